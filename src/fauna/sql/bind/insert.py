@@ -61,8 +61,10 @@ from fauna.sql.bind.new_rows import (
     staying_in,
     with_new_values,
 )
+from fauna.sql.bind.operators import compare
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
+from fauna.sql.bind.quotients import as_quotient, item_quotient
 from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, reads_row, with_row_defaults
 from fauna.sql.bind.row_queries import generated_query, row_query, row_value
@@ -396,6 +398,10 @@ class InsertBinder:
             return in_form(value, HASH)
         if output.form == INSTANT:
             return in_session_zone(self.context, value)
+        if (quotient := item_quotient(output.expr)) is not None:
+            return as_quotient(value, quotient.type)
+        if isinstance(output.expr, ColumnRef) and output.expr.boolean:
+            return compare(self.context, "<>", value, Const(value.type, False, 0))
         form = exact_form(output.expr)
         is_literal = value.type.kind in CHARS and is_coercible(output)
         return in_form(value, form) if is_literal else column_value(value, value.type, form)
@@ -422,7 +428,8 @@ class InsertBinder:
                     named.setdefault(name.parts, name)
                 elif not qualifier and query.source is not None and not is_aggregated:
                     self._must_be_of_one(name, query.source)
-        items = tuple(ast.SelectItem(name, None, ".".join(parts)) for parts, name in named.items())
+        # The empty alias keeps ORDER BY and HAVING from finding these items.
+        items = tuple(ast.SelectItem(name, "", ".".join(parts)) for parts, name in named.items())
         return replace(query, items=query.items + items), list(named)
 
     def _must_be_of_one(self, name: ast.Name, source: ast.TableRef) -> None:
@@ -458,12 +465,14 @@ class InsertBinder:
             scope.add(ScopeSource(self.statement.row_alias, "", "excluded", alias_columns))
         elif self._query is not None:
             # Columns of the SELECT's tables may be named; their values come with each row.
+            unqualified = {parts[0].lower() for parts, _ in self._extras if len(parts) == 1}
             for qualifier in dict.fromkeys(parts[:-1] for parts, _ in self._extras):
                 of_source: list[tuple[str, Typed]] = [
                     (parts[-1], value) for parts, value in self._extras if parts[:-1] == qualifier
                 ]
                 schema = qualifier[-2] if len(qualifier) > 1 else ""
-                scope.add(ScopeSource(qualifier[-1] if qualifier else "", schema, "", of_source))
+                name, hidden = (qualifier[-1], unqualified) if qualifier else ("", set())
+                scope.add(ScopeSource(name, schema, "", of_source, hidden))
         source = TableSource(table, "a0", table.name)
         sets: list[tuple[Column, Typed]] = []
         shared = AssignedValues(self.context)

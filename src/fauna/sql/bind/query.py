@@ -319,7 +319,8 @@ class QueryBinder:
         statement = self.context.statement
         if isinstance(statement, ast.Insert):
             rows = statement.query
-            return isinstance(rows, ast.Select) and rows.items is items and keeps_digits(item, rows)
+            # An upsert appends items to the list, so the first item identifies it.
+            return isinstance(rows, ast.Select) and rows.items[0] is items[0] and keeps_digits(item, rows)
         if not isinstance(statement, ast.QueryStatement):
             return False
         query = statement.query
