@@ -24,13 +24,15 @@ _ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not apply i
 class ExecutionContext(NamedTuple):
     """An execution context: the database, the values of OWN, and the principal.
 
-    as_of  the value of `system_versioning_asof`; None leaves it as it is
+    as_of              the value of `system_versioning_asof`; None leaves it as it is
+    literal_collation  that of the caller's prepared statement, which does not apply in a body
     """
 
     database: str | None
     settings: tuple[Any, ...]
     principal: Principal
     as_of: str | None = None
+    literal_collation: str | None = None
 
 
 def inside(session: State, surroundings: RoutineEnvironment, invoker: str = "") -> ExecutionContext:
@@ -57,6 +59,7 @@ class ScopeSwitch(NamedTuple):
 def _apply(session: State, context: ExecutionContext) -> None:
     session.database = context.database
     session.variables.values.update(zip(OWN, context.settings, strict=True))
+    session.variables.literal_collation = context.literal_collation
     if context.as_of is not None:
         session.variables.values[_AS_OF] = context.as_of
 
@@ -65,7 +68,8 @@ def exchange(session: State, other: ExecutionContext) -> ExecutionContext:
     """Switch the session to `other` and return its previous context."""
     values, security = session.variables.values, session.security
     as_of = None if other.as_of is None else values[_AS_OF]
-    present = ExecutionContext(session.database, tuple([values[name] for name in OWN]), security.principal, as_of)
+    settings = tuple([values[name] for name in OWN])
+    present = ExecutionContext(session.database, settings, security.principal, as_of, session.variables.literal_collation)
     switches = other.principal.definer != security.definer
     if not switches and other.principal.role != security.role:  # SET ROLE outlasts a body that runs as its caller
         other = other._replace(principal=present.principal)
