@@ -25,7 +25,7 @@ class ExecutionContext(NamedTuple):
     """An execution context: the database, the values of OWN, and the principal.
 
     as_of              the value of `system_versioning_asof`; None leaves it as it is
-    literal_collation  that of the caller's prepared statement, which does not apply in a body
+    literal_collation  that of a running prepared statement; it does not apply in a body with its own settings
     """
 
     database: str | None
@@ -43,7 +43,9 @@ def inside(session: State, surroundings: RoutineEnvironment, invoker: str = "") 
     settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
     principal = security.principal_of(surroundings.definer or invoker)
     reads_present = values[_AS_OF] != DEFAULT and (surroundings.of_write or security.is_other_account(principal.definer))
-    return ExecutionContext(surroundings.database, (*settings, _ALL_ROWS), principal, DEFAULT if reads_present else None)
+    as_of = DEFAULT if reads_present else None
+    literal_collation = None if surroundings.settings else session.variables.literal_collation
+    return ExecutionContext(surroundings.database, (*settings, _ALL_ROWS), principal, as_of, literal_collation)
 
 
 class ScopeSwitch(NamedTuple):
