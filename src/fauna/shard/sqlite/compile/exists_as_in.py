@@ -28,7 +28,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import Among, Between, Comparison, Exists, InSubquery, Is, Logic
 from fauna.shard.sqlite.compile.index_rewrites import is_constant_value, is_in_index, joined_columns
-from fauna.sqltypes import BOOL_TYPE
+from fauna.sqltypes import BOOL_TYPE, CHARS
 
 
 def exists_as_in(node: QueryOp, unindexed_ctes: Container[str]) -> Typed | None:
@@ -46,7 +46,8 @@ def exists_as_in(node: QueryOp, unindexed_ctes: Container[str]) -> Typed | None:
         return None
     inner, outer = pair
     keys = BoundSelect((OutputColumn("", "k1", inner),), source, all_of(filters) if filters else None, ctes=query.ctes)
-    test = QueryOp(BOOL_TYPE, True, "IN", (outer,), InSubquery(Among()), keys)
+    collation = inner.type.collation if inner.type.kind in CHARS else ""  # a computed column has none in SQLite
+    test = QueryOp(BOOL_TYPE, True, "IN", (outer,), InSubquery(Among((collation,))), keys)
     return Op(BOOL_TYPE, False, "IS TRUE", (test,), Is("TRUE"))
 
 
