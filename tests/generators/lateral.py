@@ -1,4 +1,4 @@
-"""Differential test of the structures that only MySQL has: LATERAL, also beside JSON_TABLE and views, and WITH before a write.
+"""Differential test against MySQL of LATERAL and of WITH before UPDATE or DELETE, combined with JSON_TABLE and views.
 
 python -m tests.generators.lateral --ports MYSQL ONE FOUR --seed 1 --queries 5000
 

@@ -59,7 +59,7 @@ def test_expressions_follow_the_new_definition(client, old, new, value):
             f"ALTER TABLE altered MODIFY a {new}",
             f"CREATE OR REPLACE TABLE created (id INT PRIMARY KEY, a {new}, {use})",
         ):
-            assert client.outcome(sql) == "0 affected" or "LEFT" in use and new == "TEXT", sql
+            assert client.outcome(sql) == "0 affected", sql
         assert outcomes("altered") == outcomes("created"), use
 
 

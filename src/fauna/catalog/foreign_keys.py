@@ -49,7 +49,7 @@ def is_self_reference(table: Table, key: ForeignKey) -> bool:
 
 
 def search_value(source: tuple[Table, Column], value: str, target: tuple[Table, Column]) -> str:
-    """Return the SQL of the value that finds the related rows in `target`.  It fails if no such value can be computed."""
+    """Return the SQL of the value that finds the related rows in `target`.  For incompatible types it raises error 3780."""
     if _are_stored_alike(source[1].sql_type, target[1].sql_type):
         return referred(source, value, target)
     names = [sqlite_literal(f"{table.name}.{column.name}") for table, column in (source, target)]

@@ -185,8 +185,9 @@ def _same_expressions(work: DdlWork, old: Table, new: Table) -> bool:
 
     def redefined(column: Column) -> Column:
         changed = after[column.number]
-        names_columns = changed.default_expr and any(names_in(work.context.parse_expression(changed.default_expr)))
-        default_expr = column.default_expr if names_columns else changed.default_expr  # it may have their new names
+        reads_columns = changed.default_expr and any(names_in(work.context.parse_expression(changed.default_expr)))
+        # A default that reads columns may use their new names, which the old table does not have.
+        default_expr = column.default_expr if reads_columns else changed.default_expr
         return replace(changed, name=column.name, generated=column.generated, default_expr=default_expr)
 
     altered = replace(old, columns=tuple(map(redefined, old.columns)))

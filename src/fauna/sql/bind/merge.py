@@ -393,6 +393,10 @@ def _charset(collation: str) -> str:
     return collation.partition("_")[0]
 
 
+def _is_unicode(collation: str) -> bool:
+    return collation.startswith(("utf", "ucs"))
+
+
 def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
     if a[1] == b[1]:
         return min(a, b)
@@ -422,8 +426,8 @@ def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
             return a
         elif _charset(b[1]).startswith("utf8"):
             return b
-        elif a[1].startswith(("utf", "ucs")) != b[1].startswith(("utf", "ucs")):
-            return a if a[1].startswith(("utf", "ucs")) else b
+        elif _is_unicode(a[1]) != _is_unicode(b[1]):
+            return a if _is_unicode(a[1]) else b
         elif "ascii" in (_charset(a[1]), _charset(b[1])):
             return b if _charset(a[1]) == "ascii" else a
     return None

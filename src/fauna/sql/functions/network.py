@@ -7,6 +7,7 @@ from typing import Final
 
 from fauna.catalog import inet6
 from fauna.plan.context import current
+from fauna.sql.convert.modes import shown
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import bytes_of, fixed, text_of
 from fauna.sqltypes import Kind, SqlType
@@ -81,7 +82,7 @@ def _packed(data: bytes | str | None) -> bytes:
     if packed is not None and len(packed) == 16:
         return packed
     if data is not None:
-        current().warn("WRONG_VALUE", "inet6", data if isinstance(data, str) else "".join(f"\\x{byte:02X}" for byte in data[:32]))
+        current().warn("WRONG_VALUE", "inet6", data if isinstance(data, str) else shown(data))
     return b""
 
 

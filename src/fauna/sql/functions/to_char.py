@@ -24,7 +24,8 @@ _ELEMENTS: Final = {
     "AD": ("AD", 2), "BC": ("AD", 2), "A.D.": ("A.D.", 4), "B.C.": ("A.D.", 4),
 }  # fmt: skip
 _PIECE: Final = re.compile("|".join(map(re.escape, _ELEMENTS)) + r'|"[^"]*"?|.', re.IGNORECASE | re.DOTALL | re.ASCII)
-_UNKNOWN_ELEMENT: Final = re.compile("[A-SU-Za-z]")  # T separates date and time in ISO 8601
+# An unquoted letter must belong to an element.  The exception is T, which separates date and time in ISO 8601.
+_STRAY_LETTER: Final = re.compile("[A-SU-Za-z]")
 
 
 def _element(fields: Fields, name: str, locale: Locale) -> str | None:
@@ -44,9 +45,12 @@ def _to_char(moment: str, pattern: str = _DEFAULT_FORMAT, *, locale: str = ENGLI
     parts = []
     for match in _PIECE.finditer(pattern):
         piece = match.group()
-        if _UNKNOWN_ELEMENT.fullmatch(piece) and piece.upper() not in _ELEMENTS:
+        if (name := piece.upper()) in _ELEMENTS:
+            text = _element(fields, name, names)
+        elif _STRAY_LETTER.fullmatch(piece):
             raise error("INVALID_ARGUMENT", f"date format not recognized at {pattern[match.start() :][:8]}", "to_char")
-        text = _element(fields, piece.upper(), names) if piece.upper() in _ELEMENTS else piece.strip('"')
+        else:
+            text = piece.strip('"')
         if text is None:
             return None
         parts.append(text)

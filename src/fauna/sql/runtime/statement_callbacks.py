@@ -166,6 +166,7 @@ def _null_for(column: str, zero: Any) -> Any:
 
 
 def _incompatible_keys(value: Any, one: str, other: str) -> None:
+    """Raise error 3780 for two columns.  `value` is unused; it keeps the statement's parameter in the SQL text."""
     raise error("FK_INCOMPATIBLE_COLUMNS", one, other)
 
 

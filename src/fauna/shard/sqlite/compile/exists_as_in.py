@@ -46,7 +46,8 @@ def exists_as_in(node: QueryOp, unindexed_ctes: Container[str]) -> Typed | None:
         return None
     inner, outer = pair
     keys = BoundSelect((OutputColumn("", "k1", inner),), source, all_of(filters) if filters else None, ctes=query.ctes)
-    collation = inner.type.collation if inner.type.kind in CHARS else ""  # a computed column has none in SQLite
+    # IN takes its collation from the left operand, and SQLite knows none for a computed column.
+    collation = inner.type.collation if inner.type.kind in CHARS else ""
     test = QueryOp(BOOL_TYPE, True, "IN", (outer,), InSubquery(Among((collation,))), keys)
     return Op(BOOL_TYPE, False, "IS TRUE", (test,), Is("TRUE"))
 
