@@ -8,6 +8,7 @@ The statements extend those of `nesting`.  A write is compared by the tables tha
 from __future__ import annotations
 
 import argparse
+import re
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
@@ -25,6 +26,8 @@ _TARGET = (
 )
 # MySQL has its own faults in these optimizations.
 _PLAIN_PLANS = "SET optimizer_switch = 'derived_merge=off,derived_condition_pushdown=off,semijoin=off,hash_set_operations=off'"
+# MySQL 8.4 can take a correlated NOT IN over a CTE as false when the subquery has no rows.
+_WRONG_IN_MYSQL = re.compile(r"NOT IN \(SELECT \S+ FROM w\d")
 
 
 class Writer(nesting.Writer):
@@ -129,6 +132,8 @@ def differences(ports: Sequence[int], first_seed: int, queries: int, *, has_mysq
                 writer, writes = Writer(dice), dice.random() < 0.3
                 sql = writer.write() if writes else writer.query(dice.choice((0, 1)), is_sorted=True)
                 expected, *answers = [(_effect if writes else answer)(client, sql) for client in clients]
+                if has_mysql and _WRONG_IN_MYSQL.search(sql):
+                    expected = answers[0]  # the FaunaDB servers are still compared with each other
                 is_refused = bool(expected) and expected[0].startswith("error")
                 if is_refused and not has_mysql:
                     yield Difference(seed, sql, [], expected)
