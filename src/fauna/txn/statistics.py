@@ -29,6 +29,8 @@ _ROUND_S: Final = 0.1  # after this much work on one shard, no further table is 
 _REST_FACTOR: Final = 10  # the pause, as a multiple of the last round's duration
 _LOCK_WAIT_S: Final = 0.5
 _CHANGED_SHARE: Final = 10  # a table is measured again when a tenth of it has changed
+_STEADY_S: Final = 10.0
+"""The minimum time between measurements of a table of constant size whose last measurement found no significant change."""
 _SIGNIFICANT: Final = 2  # the factor by which a figure must have changed: publishing makes all connections read the schema
 _SAMPLES: Final = 48
 _ANALYZE_SAMPLES: Final = 400
@@ -48,12 +50,13 @@ def analyze(shards: Sequence[ChainedShard], catalog: Catalog, table: Table, lock
 
 @dataclass(slots=True)
 class _Measured:
-    """A table's last measurement, and the number of rows changed since."""
+    """A table's last measurement, the number of rows changed since, and the earliest time at which they cause another."""
 
     extent: int
     indexes: tuple[object, ...]
     statistics: TableStatistics
     changed: int = 0
+    due_s: float = 0.0
 
 
 @dataclass(slots=True)
@@ -64,6 +67,7 @@ class _ShardState:
     swept_position, swept_s  the position and time of the latest pass over all tables
     tables                   the tables of `catalog`, by physical name
     waiting                  the tables still to be examined
+    postponed                the changed tables that wait for `_Measured.due_s`
     unsaved                  the statistics still to be published
     """
 
@@ -74,6 +78,7 @@ class _ShardState:
     tables: dict[str, Table] = field(default_factory=dict)
     waiting: deque[Table] = field(default_factory=deque)
     measured: dict[str, _Measured] = field(default_factory=dict)
+    postponed: set[str] = field(default_factory=set)
     unsaved: dict[str, Table] = field(default_factory=dict)
 
 
@@ -132,7 +137,9 @@ class StatisticsGatherer:
                 changed |= {name: 0 for name, table in state.tables.items() if not _is_measured(state, table)}
             if position != state.swept_position and now_s >= state.swept_s + _SWEEP_S * len(state.tables):
                 state.swept_position, state.swept_s, changed = position, now_s, dict.fromkeys(state.tables, 0)
-            state.waiting.extend([state.tables[name] for name in changed if name in state.tables])
+            due = {name for name in state.postponed if name not in state.measured or state.measured[name].due_s <= now_s}
+            state.postponed -= due
+            state.waiting.extend([state.tables[name] for name in changed | dict.fromkeys(due) if name in state.tables])
         deadline_s = time.thread_time() + _ROUND_S
         while state.waiting and time.thread_time() < deadline_s and not self._stopping.is_set():
             self._look_at(shard, state, state.waiting.popleft())
@@ -146,7 +153,12 @@ class StatisticsGatherer:
             grown = abs(extent - before.extent) * _CHANGED_SHARE > max(before.extent, LARGE_ROWS)
             if not grown and before.changed * _CHANGED_SHARE <= max(_rows(before.statistics), LARGE_ROWS):
                 return
-        state.measured[name] = _Measured(extent, indexes, shard.statistics.measure(name, _SAMPLES))
+            if not grown and time.monotonic() < before.due_s:
+                state.postponed.add(name)
+                return
+        statistics = shard.statistics.measure(name, _SAMPLES)
+        is_steady = before is not None and before.changed > 0 and not _differ(statistics, before.statistics)
+        state.measured[name] = _Measured(extent, indexes, statistics, due_s=time.monotonic() + _STEADY_S if is_steady else 0.0)
         state.unsaved[name] = table
 
     def _publish(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:

@@ -121,3 +121,19 @@ def test_the_background_thread_gathers_them(tmp_path: Path, monkeypatch: pytest.
             time.sleep(0.05)
     finally:
         node.close()
+
+
+def test_a_steady_table_is_sampled_less_often_and_a_later_change_is_still_found(session: Session, monkeypatch) -> None:
+    gatherer = StatisticsGatherer(lambda: session.storage.shards, lambda: session.storage.catalog)
+    now_s = time.monotonic()
+    monkeypatch.setattr(time, "monotonic", lambda: now_s)
+    fill(session, 1, 1500, "7, seq, seq")
+    for change in ("at = at", "at = at + 1", "owner = id, active = 1"):
+        run_on(session, f"UPDATE t SET {change}")
+        for _ in range(5):
+            gatherer.refresh()
+    assert key_of(session, SELECTIVE) == "active"
+    now_s += 11
+    for _ in range(5):
+        gatherer.refresh()
+    assert key_of(session, SELECTIVE) == "owner"
