@@ -66,7 +66,7 @@ MODULES = [
     session/statements/transaction session/statements/xa
     session/status/digests session/status/global_counters session/status/session_counters session/status/statement_timing
     metrics/latency shard/sqlite/statement_stats
-    session/temporary_tables session/transactions session/variables
+    session/table_access session/temporary_tables session/transactions session/variables shard/work_meter
     shard/conflict shard/deadlines shard/interrupt shard/keyed_change shard/memory_rows shard/row_locks shard/sqlite/branch
     shard/sqlite/chain/block_sealer shard/sqlite/chain/blocks shard/sqlite/chain/captured shard/sqlite/chain/netting
     shard/sqlite/chain/rows_to_read shard/sqlite/chain/sealed_tables shard/sqlite/connection shard/sqlite/fastpath_reader

@@ -105,7 +105,7 @@ def steps_of(name: str, seed: int) -> list[Step]:
     rng, steps = random.Random(f"{name}:{seed}"), []
     for sql in (statement.sql for statement in script.load(name).statements):
         try:
-            cached = "/*" not in sql and isinstance(parse(sql), CACHED) and not _UNREPEATABLE.search(sql)
+            cached = "/*" not in sql and type(parse(sql)) in CACHED and not _UNREPEATABLE.search(sql)
         except SqlError:
             cached = False
         if cached:

@@ -83,7 +83,7 @@ class PrivilegeChecker:
         session = self._session
         if isinstance(statement, ast.Explain):
             may_explain(session, self._bind(statement.statement).requirements)
-        elif isinstance(statement, CACHED):
+        elif type(statement) in CACHED:
             self._bind(statement)
         elif isinstance(statement, ast.LoadData) and not any(isinstance(node, ast.Query) for node in walk(statement)):
             must_hold(session, tuple(KINDS[ast.LoadData].requirements(session, statement)))

@@ -11,7 +11,7 @@ from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import to_read
 from fauna.shard.postponed import Postponed
-from fauna.shard.shard import LATEST, Isolation, MatchCheck, Rows, TableAccess, Transaction
+from fauna.shard.shard import LATEST, REPEATABLE_READ, SERIALIZABLE, MatchCheck, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustWait, Stored
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ def leaving_snapshot_provisional(session: State, transaction: Transaction | None
     """Keep the reads of the block from fixing the snapshot.  InnoDB locks the latest rows for them, and opens no snapshot."""
     transactions = session.transactions
     is_in_select = transactions.within and not session.statement.writes  # a function is part of that plain read
-    applies = transactions.explicit and transactions.opened.isolation is Isolation.REPEATABLE_READ and not is_in_select
+    applies = transactions.explicit and transactions.opened.isolation is REPEATABLE_READ and not is_in_select
     if transaction is None or not applies or any(each.is_fixed for each in transaction.snapshots):
         yield
         return
@@ -86,12 +86,12 @@ def read_for_write(
 ) -> Rows:  # fmt: skip
     """Read the rows that a write needs.  lock: True locks all that is read, a MatchCheck the matching rows."""
     transactions = session.transactions
-    if not lock and transactions.opened.isolation is Isolation.REPEATABLE_READ:
+    if not lock and transactions.opened.isolation is REPEATABLE_READ:
         # The values of a new row must not open the snapshot.  Without conflict checks, copied rows must be current and stay so.
         lock = transactions.overwrites() if reads else LATEST
     elif not lock and reads and not transactions.explicit and transactions.guards_reads:
         lock = not session.variables.values["innodb_snapshot_isolation"]
-    elif not lock and not reads and transactions.opened.isolation is Isolation.SERIALIZABLE and session.remote is None:
+    elif not lock and not reads and transactions.opened.isolation is SERIALIZABLE and session.remote is None:
         lock = LATEST  # the subqueries of VALUES are in no read set, so only locks can protect them
     if not lock:
         return read(session, transaction, statement, distribution, args, reads, inline)

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Callable, Sequence
 from functools import partial
 from time import monotonic, time
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import HashesPending
@@ -78,7 +78,7 @@ REPLAN_ERRORS = (
     NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesPending, SystemTableWritten, NoValuesLeft,
 )  # fmt: skip
 """The exceptions that `guarded` handles."""
-CACHED = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
+CACHED: Final = frozenset({ast.QueryStatement, ast.Insert, ast.Update, ast.Delete})
 
 
 _NORMALIZED = ("select", "insert", "update", "delete", "replace", "with", "(")
@@ -269,7 +269,7 @@ class Session(State):
                 parsed = scanned(self, texts.parse, normalized.text, flags)
             except SqlError:
                 parsed = scanned(self, texts.parse, text, flags)  # this error quotes the original text
-            if isinstance(parsed.statement, CACHED):
+            if type(parsed.statement) in CACHED:
                 return self._run_normalized(normalized, parsed)
         if normalized is not None and normalized.text[:3].lower() == "set":
             settings = set_statement_for.settings_of(self, normalized)
@@ -285,7 +285,7 @@ class Session(State):
         """Run any statement from its syntax tree, without caching plans."""
         self.statement.params = params
         self.statement.inline = inline
-        if not isinstance(statement, CACHED):
+        if type(statement) not in CACHED:
             return dispatch.run(self, statement)
         args = tuple([value for _, value in params])
         types = tuple([sql_type for sql_type, _ in params])
@@ -451,10 +451,10 @@ class Session(State):
             home = self.current_scope().home
             if statement.home is not None and statement.home != home:
                 with self.prepared.at_home(statement.home):
-                    if isinstance(statement.statement, CACHED):
+                    if type(statement.statement) in CACHED:
                         return self.run_cached(statement, params, self.packet_forms)
                     return self.run_statement(statement.statement, params, inline)
-            if isinstance(statement.statement, CACHED):
+            if type(statement.statement) in CACHED:
                 result = self._run_again(statement, params)
                 return result if result is not None else self.run_cached(statement, params, self.packet_forms)
             return dispatch.run(self, statement.statement)
@@ -470,7 +470,7 @@ class Session(State):
     def run_inner(self, statement: ast.Statement) -> Result | LocalInfile:
         """Run a nested statement; its plan is cached as long as its syntax tree is."""
         running = self.statement
-        if isinstance(statement, CACHED):
+        if type(statement) in CACHED:
             return self.run_cached(self.prepared.inner(statement), running.params)
         return self.run_statement(statement, running.params, running.inline)
 

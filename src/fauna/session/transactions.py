@@ -13,7 +13,7 @@ from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, Transaction
+from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Transaction
 from fauna.sqltypes import Stored, Ticket
 from fauna.ticket import OneShot
 from fauna.txn.storage import Storage
@@ -163,7 +163,7 @@ class Transactions:
         self._variables = variables
         self._watch = watch
         self.current: Transaction | None = None
-        self.opened = Opened(0, 0.0, Isolation.REPEATABLE_READ)
+        self.opened = Opened(0, 0.0, REPEATABLE_READ)
         self.explicit = False
         self.read_only = False
         self.heavy = False  # a statement that was too long for the event loop has written in it
@@ -234,11 +234,11 @@ class Transactions:
                 two_phase=self._two_phase,
                 user=self._user,
                 gated=not alone,
-                overwrites=self.overwrites if isolation is Isolation.REPEATABLE_READ else None,
+                overwrites=self.overwrites if isolation is REPEATABLE_READ else None,
             )
-        if consistent_snapshot and isolation >= Isolation.REPEATABLE_READ:
+        if consistent_snapshot and isolation >= REPEATABLE_READ:
             transaction.open_snapshot()
-            if isolation is Isolation.REPEATABLE_READ:
+            if isolation is REPEATABLE_READ:
                 transaction.keep_snapshot()
         return transaction
 
@@ -246,12 +246,12 @@ class Transactions:
     def guards_reads(self) -> bool:
         """Whether a write must lock a table that it both reads and writes, in place of InnoDB's gap locks."""
         if self.explicit or self.remote is not None:
-            return self.opened.isolation is Isolation.REPEATABLE_READ
-        return self.next.level >= Isolation.REPEATABLE_READ
+            return self.opened.isolation is REPEATABLE_READ
+        return self.next.level >= REPEATABLE_READ
 
     def overwrites(self) -> bool:
         """Tell whether writes and locking reads use the latest version of a row that has changed since the snapshot."""
-        return not self._variables.values["innodb_snapshot_isolation"] and self.opened.isolation is Isolation.REPEATABLE_READ
+        return not self._variables.values["innodb_snapshot_isolation"] and self.opened.isolation is REPEATABLE_READ
 
     @property
     def autocommit(self) -> bool:
@@ -348,7 +348,7 @@ class Transactions:
         The caller has committed the open transaction.
         """
         if self.current is None:
-            self.current = self._open(Isolation.READ_COMMITTED, alone=True)
+            self.current = self._open(READ_COMMITTED, alone=True)
         return self.current
 
     def _begun(self) -> Transaction:

@@ -33,6 +33,12 @@ class Isolation(IntEnum):
     SERIALIZABLE = 3
 
 
+# For code that runs in every transaction: looking up a member of an enumeration costs as much as a function call.
+READ_COMMITTED: Final = Isolation.READ_COMMITTED
+REPEATABLE_READ: Final = Isolation.REPEATABLE_READ
+SERIALIZABLE: Final = Isolation.SERIALIZABLE
+
+
 # The classes of which each statement creates instances are immutable by convention: `frozen` triples the cost of creating one.
 @dataclass(slots=True, unsafe_hash=True)
 class TableAccess:

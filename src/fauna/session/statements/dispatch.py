@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from importlib import import_module
 from typing import Any, Final, NamedTuple
 
@@ -44,9 +45,9 @@ from fauna.sqltypes import MustMove
 # Statements whose parameters are substituted: they inspect their expressions, and are too rare to need reusable plans.
 _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
-_WITHOUT_TABLES = (ast.SetStatement, ast.Do)
+_WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.Do})
 # Statements that `read_only` stops if the transaction has written.  A prepared XA transaction can always be committed.
-_COMMITS = (ast.Commit, ast.XaPrepare, ast.XaCommit)
+_COMMITS: Final = frozenset({ast.Commit, ast.XaPrepare, ast.XaCommit})
 Run = Callable[[State, Any], Result | LocalInfile]
 
 
@@ -88,18 +89,18 @@ class Kind(NamedTuple):
 
 def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     """Run `statement`; raise error 1235 if it is not supported."""
-    if table_access.retires_table(statement):
-        return table_access.in_turn(session, lambda: _run(session, statement))
-    return _run(session, statement)
-
-
-def _run(session: State, statement: ast.Statement) -> Result | LocalInfile:
-    running = session.statement
-    if running.params and isinstance(statement, _FILLED):
-        statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()
     kind = KINDS.get(type(statement))
     if kind is None:
         raise unsupported(type(statement).__name__)
+    if kind.writes and table_access.retires_table(statement):
+        return table_access.in_turn(session, partial(_run, session, statement, kind))
+    return _run(session, statement, kind)
+
+
+def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | LocalInfile:
+    running = session.statement
+    if running.params and isinstance(statement, _FILLED):
+        statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()
     if session.client.read_scope:
         read_scope.must_allow_in_session(statement)
     if session.remote is not None:
@@ -111,7 +112,7 @@ def _run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if kind.writes:
         session.must_be_writable(local=kind.local or _sets_only_retention(statement))
     if kind.again:
-        session.new_context(storing=False, keeps_warnings=isinstance(statement, _WITHOUT_TABLES))
+        session.new_context(storing=False, keeps_warnings=type(statement) in _WITHOUT_TABLES)
     try:
         if session.security.granted_privileges is not None:
             must_hold(session, tuple(kind.requirements(session, statement)))
@@ -121,7 +122,7 @@ def _run(session: State, statement: ast.Statement) -> Result | LocalInfile:
         if kind.writes and kind.ends:
             _commit_before_refused(session, statement)
         raise
-    if isinstance(statement, _COMMITS) or kind.ends and not kind.writes:
+    if type(statement) in _COMMITS or kind.ends and not kind.writes:
         table_access.check_commit(session)
     result = kind.run(session, statement)
     name = counted(statement)

@@ -33,24 +33,36 @@ ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
 
 
+class _Counter:
+    """A number that compiled code increments in place, at a third of the cost of replacing a value in a dictionary."""
+
+    __slots__ = ("value",)
+
+    def __init__(self) -> None:
+        self.value = 0
+
+
 class StatusCounters:
-    """Counters by their SHOW STATUS names. A subclass of `dict` would take three times as long to count in compiled code."""
+    """Counters by their SHOW STATUS names."""
 
     __slots__ = ("_counts",)
 
     def __init__(self) -> None:
-        self._counts: dict[str, int] = {}
+        self._counts: dict[str, _Counter] = {}
 
     def get(self, name: str) -> int:
-        return self._counts.get(name, 0)
+        counter = self._counts.get(name)
+        return 0 if counter is None else counter.value
 
     def count(self, name: str, times: int = 1) -> None:
-        counts = self._counts
-        counts[name] = counts.get(name, 0) + times
+        counter = self._counts.get(name)
+        if counter is None:
+            counter = self._counts[name] = _Counter()
+        counter.value += times
 
     def add(self, other: StatusCounters) -> None:
-        for name, value in other._counts.copy().items():
-            self.count(name, value)
+        for name, counter in other._counts.copy().items():
+            self.count(name, counter.value)
 
     def clear(self) -> None:
         self._counts.clear()
@@ -118,13 +130,15 @@ def change_of(plan: Plan) -> str:
 
 def counted(statement: ast.Statement) -> str | None:
     """Return the counter of a statement that `run_plans` does not run, or None if MariaDB has none."""
+    name = _COUNTED.get(type(statement))
+    if name in _TRANSACTION_BOUNDS:
+        return name
     if type(statement) is ast.Show:
         return _SHOWN.get(statement.what)
     if type(statement) is ast.AdminTables:
         return f"Com_{statement.action.lower()}" if statement.partitions is None else "Com_alter_table"
     if type(statement) is ast.Rollback and statement.savepoint is not None:
         return "Com_rollback_to_savepoint"
-    name = _COUNTED.get(type(statement))
     return _OF_FUNCTIONS[name] if name in _OF_FUNCTIONS and _is_of_function(statement) else name
 
 
@@ -147,6 +161,7 @@ def _is_of_function(statement: ast.Statement) -> bool:
     return isinstance(statement, (ast.DropProcedure, routine_ast.AlterRoutine)) and statement.kind == "FUNCTION"
 
 
+_TRANSACTION_BOUNDS: Final = frozenset({"Com_begin", "Com_commit"})  # the most frequent by far
 _COUNTED: Final[dict[type[ast.Statement], str]] = {
     ast.CreateTable: "Com_create_table", ast.AlterTable: "Com_alter_table", ast.DropTable: "Com_drop_table",
     ast.TruncateTable: "Com_truncate", ast.RenameTable: "Com_rename_table", ast.CreateView: "Com_create_view",

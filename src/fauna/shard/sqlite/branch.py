@@ -38,7 +38,7 @@ from fauna.errors import SqlError, error
 from fauna.shard.deadlocks import Owner
 from fauna.shard.postponed import Postponed
 from fauna.shard.row_locks import Key, RowTicket
-from fauna.shard.shard import Isolation, Siblings, Statements, TableAccess, TransactionOptions
+from fauna.shard.shard import READ_COMMITTED, SERIALIZABLE, Siblings, Statements, TableAccess, TransactionOptions
 from fauna.shard.sqlite.chain.block_sealer import BY_ITSELF, Stamp
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.mvcc.lock_waits import Waiting
@@ -89,8 +89,8 @@ class SqliteBranch:
         self.terms = terms
         self.siblings = siblings
         self.lock_wait_timeout_s = terms.lock_wait_timeout_s
-        self.reads_latest = terms.isolation <= Isolation.READ_COMMITTED
-        self.pausable = pausable = not terms.alone and terms.isolation < Isolation.SERIALIZABLE
+        self.reads_latest = terms.isolation <= READ_COMMITTED
+        self.pausable = pausable = not terms.alone and terms.isolation < SERIALIZABLE
         self.reads_lock = False
         self.used_tables: set[str] | None = None
         self.is_open = True

@@ -25,7 +25,7 @@ from fauna.errors import SqlError, error
 from fauna.result.packets import PacketQuery
 from fauna.shard.conflict import Changed, Place, ReadSet, SnapshotFate, decide, is_changed, merge, place_of
 from fauna.shard.engine_errors import EngineError, NoSuchObject
-from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, TransactionOptions
+from fauna.shard.shard import REPEATABLE_READ, Isolation, MatchCheck, Siblings, TableAccess, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.mvcc.index_entries import have_left_index
@@ -89,7 +89,7 @@ class Snapshot:
         self._siblings = siblings
         self._abort = abort
         self._overwrites = terms.overwrites
-        self._guards_gaps = terms.isolation is Isolation.REPEATABLE_READ and not terms.alone
+        self._guards_gaps = terms.isolation is REPEATABLE_READ and not terms.alone
         self._starts = starts
         self.reader: Handle | None = None
         self.retired: tuple[Handle, ...] = ()
