@@ -9,6 +9,7 @@ from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
 from fauna.ir.operations import SAME
+from fauna.sql.bind.selectors import value_places
 from fauna.sql.functions.results import JSON_RESULTS
 from fauna.sql.functions.spatial_relations import GEOMETRIES
 from fauna.sql.runtime import declared
@@ -109,8 +110,8 @@ def _form_of(node: Typed) -> str:
     if node.name in JSON_RESULTS:
         return "" if node.type.kind not in CHARS else JSON_TYPED if node.name == JSON_TYPED else "json"
     if node.name in _CHOOSERS:
-        values = node.args[1:] if node.name == "NVL2" else node.args
-        forms = _one_json({exact_form(each) for each in values if each.type.kind == node.type.kind})
+        values = [node.args[place] for place in value_places(node)]
+        forms = _one_json({exact_form(each) for each in values if each.type.kind is not Kind.NULL})
         if HASHED in forms or HASH in forms:
             return HASH
         if len(forms) > 1 and node.name in _UNIFIERS:
