@@ -82,6 +82,8 @@ from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.sqlite.compile.text import sql_literal
 from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 
+_WHOLE: Final = INTEGERS | {Kind.YEAR, Kind.BIT}
+
 _CALL: Final = re.compile(r"\w\(")
 _AS_IT_IS: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))  # operations that return a single operand unchanged
 
@@ -110,7 +112,7 @@ def _equates_other_type(term: Typed) -> bool:
     kinds = {arg.type.kind for arg in term.args}
     columns = sum(isinstance(arg, ColumnRef) for arg in term.args)
     is_mixed = Kind.DECIMAL in kinds or Kind.DOUBLE in kinds and len(kinds) > 1
-    return term.name == "=" and columns == 1 and (is_mixed or kinds <= INTEGERS and any(map(_may_be_fraction, term.args)))
+    return term.name == "=" and columns == 1 and (is_mixed or kinds <= _WHOLE and any(map(_may_be_fraction, term.args)))
 
 
 def _may_be_fraction(node: Typed) -> bool:
