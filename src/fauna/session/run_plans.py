@@ -387,7 +387,7 @@ def inserted(session: State, plan: InsertPlan, context: StatementContext, counts
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
     session.status_counters.inserted(plan, counts)
     # A statement that brings its own ids leaves it to the next one.
-    if (counts.generated_id or counts.duplicates) and not session.transactions.within:
+    if (counts.generated_id or counts.duplicates) and _owns_insert_id(session):
         session.variables.values["insert_id"] = 0
     info = ""
     if many or context.warnings_count and session.variables.values["sql_warnings"]:
@@ -547,7 +547,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         session.statement.inline,
         values["auto_increment_increment"],
         values["auto_increment_offset"],
-        0 if session.transactions.within else values["insert_id"],  # it is for the client's statement, not its triggers
+        values["insert_id"] if _owns_insert_id(session) else 0,
         session.transactions.guards_reads,
         session.watch.stop_reason,
         check_found=partial(check_found_rows, session, transaction),
@@ -650,3 +650,8 @@ def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]
     except (EngineError, SqlError):
         return None
     return held(rows[0][0])
+
+
+def _owns_insert_id(session: State) -> bool:
+    """Return whether `SET insert_id` applies to the running statement.  A trigger or function has a value of its own."""
+    return not session.transactions.within or "insert_id" in session.bodies.overwritten

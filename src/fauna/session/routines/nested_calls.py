@@ -7,7 +7,7 @@ from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING, Any, Final
 from typing import Literal as OneOf
 
-from fauna.errors import SqlError, error
+from fauna.errors import SqlError, error, unsupported
 from fauna.plan.context import StatementContext, current, this_thread
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.interpreter import Running
@@ -21,6 +21,7 @@ WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thre
 _OPTIONS: Final = frozenset({
     "foreign_key_checks", "unique_checks", "check_constraint_checks", "sql_safe_updates", "sql_notes", "sql_warnings",
     "sql_big_selects", "sql_buffer_result", "sql_if_exists", "sql_quote_show_create", "explicit_defaults_for_timestamp",
+    "insert_id",
 })  # fmt: skip
 """The variables that MariaDB restores when a function or trigger ends, though not when a procedure does."""
 
@@ -71,6 +72,8 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
     try:
         with transaction.aside() if transaction is not None else nullcontext():
             yield
+        if "insert_id" in session.bodies.overwritten and session.variables.values["insert_id"]:
+            raise unsupported("SET insert_id in a trigger or function that does not use it")
         if tells and diagnostics.context.warnings_count:
             _pass_on(diagnostics.context, context)
     except BaseException as problem:
