@@ -22,9 +22,9 @@ from fauna.sql.bind.coerce import (
     wide_of,
 )
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.extracted import is_json_typed
 from fauna.sql.bind.fixed_floats import real_type
+from fauna.sql.bind.forms import declared_word
 from fauna.sql.bind.instants import instant_of
 from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.merge import NOT_FIXED, aggregate_collation, precision_of

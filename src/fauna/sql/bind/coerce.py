@@ -14,7 +14,7 @@ from functools import partial
 from typing import Final
 
 from fauna.catalog.charsets import charset_of, string_codec
-from fauna.errors import SqlError
+from fauna.errors import SqlError, error
 from fauna.ir.expressions import (
     AggregateOp,
     ColumnRef,
@@ -46,6 +46,7 @@ from fauna.ir.operations import (
 from fauna.parser.raw_text import raw
 from fauna.plan.context import DateModes, SessionCalls, StatementContext, current, using
 from fauna.sql.bind.extracted import has_json_number, is_json_typed, read_as_number, unquoted
+from fauna.sql.bind.forms import declared_word
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
@@ -140,6 +141,8 @@ def _converted_now(value: Stored, convert: Convert) -> Stored:
 
 def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed:
     """Convert `node` to `target` by MySQL's rules; return the node itself if nothing changes."""
+    if mode is not Mode.STORE and (target.kind in NUMERIC or target.kind in TEMPORAL) and (word := declared_word(node)):
+        raise error("ILLEGAL_PARAMETER_DATA_TYPE", word, f"conversion to {target.kind.name.lower()}")
     if target.kind in STRINGS and has_varying_fraction(node):
         node = without_zero_fraction(node, SqlType(Kind.VARCHAR, display_length(node.type), collation="utf8mb4_bin"))
     if is_hex(node) and target.kind in NUMERIC:

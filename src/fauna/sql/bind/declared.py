@@ -9,9 +9,9 @@ from fauna.errors import error
 from fauna.ir.expressions import Const, Op, Slot, Typed
 from fauna.ir.operations import SAME, CallbackFunction
 from fauna.sql.bind.coerce import mapped, retyped
-from fauna.sql.bind.forms import form_of, is_column
+from fauna.sql.bind.forms import declared_word, form_of, is_column
 from fauna.sql.runtime.declared import BYTES_IN, DECLARED, TEXTUAL, compared
-from fauna.sqltypes import BYTES, CHARS, Kind, SqlType
+from fauna.sqltypes import BYTES, CHARS, NUMERIC, TEMPORAL, Kind, SqlType
 
 
 def in_declared_form(nodes: list[Typed]) -> list[Typed]:
@@ -48,6 +48,12 @@ def common_word(nodes: Sequence[Typed], forms: Sequence[str], operation: str) ->
     return word
 
 
+def must_not_meet_numbers(operands: Sequence[Typed], operation: str) -> None:
+    """Raise error 4078 if a UUID or an address is combined with a number or a time.  Read as a number, most UUIDs equal 0."""
+    if any(node.type.kind in NUMERIC or node.type.kind in TEMPORAL for node in operands):
+        common_word(operands, [declared_word(node) for node in operands], operation.lower())
+
+
 def as_declared(node: Typed, word: str, *, quiet: bool = False) -> Typed:
     """Convert a value to the declared type; an invalid text becomes NULL, with a warning unless `quiet`."""
     target = DECLARED[word.upper()]
@@ -66,14 +72,6 @@ def in_bytes(node: Typed) -> Typed:
         return node
     target = SqlType(Kind.BINARY, BYTES_IN[word], collation="binary")
     return Op(target, node.nullable, "BYTES", (node,), CallbackFunction("declared_bytes", (word,)))
-
-
-def declared_word(node: Typed) -> str:
-    """Return 'uuid', 'inet4' or 'inet6' for a value of that type, else ''.  The result of UUID() counts as a text."""
-    if node.type.kind is not Kind.CHAR or isinstance(node, Op) and node.name == "UUID" and not node.args:
-        return ""
-    form = form_of(node)
-    return form if form in TEXTUAL else ""
 
 
 def _formed(node: Typed, word: str, *, quiet: bool) -> Typed:

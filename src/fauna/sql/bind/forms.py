@@ -50,6 +50,14 @@ def form_of(node: Typed) -> str:
     return plain_form(exact_form(node))
 
 
+def declared_word(node: Typed) -> str:
+    """Return 'uuid', 'inet4' or 'inet6' for a value of that type, else ''.  The result of UUID() counts as a text."""
+    if node.type.kind is not Kind.CHAR or isinstance(node, Op) and node.name == "UUID" and not node.args:
+        return ""
+    form = form_of(node)
+    return form if form in TEXTUAL else ""
+
+
 def plain_form(form: str) -> str:
     """Return a form without the distinction between JSON text and MySQL's JSON type."""
     return "json" if form == JSON_TYPED else form

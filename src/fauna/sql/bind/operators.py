@@ -56,7 +56,7 @@ from fauna.sql.bind.coerce import (
     wide_of,
 )
 from fauna.sql.bind.context import BindContext, ListOutOfPlace
-from fauna.sql.bind.declared import compared_word, in_declared_form
+from fauna.sql.bind.declared import compared_word, in_declared_form, must_not_meet_numbers
 from fauna.sql.bind.enum_members import has_equal_members, is_member_text, member_positions
 from fauna.sql.bind.exact_constants import constants_against
 from fauna.sql.bind.fixed_floats import as_displayed, real_type
@@ -101,6 +101,7 @@ EXACT_KINDS = INTEGERS | {Kind.DECIMAL, Kind.YEAR, Kind.BIT}
 
 def arithmetic(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     """Bind + - * / DIV %."""
+    must_not_meet_numbers((left, right), op)
     if op == "DIV":
         left, right = _exact_text(left), _exact_text(right)
     left, right = numeric_operand(left), numeric_operand(right)
@@ -318,6 +319,7 @@ def complement(node: Typed) -> Typed:
 def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[list[Typed], str]:
     """Convert `operands` so that SQLite's comparison gives MySQL's result; also return the collation ('' for none)."""
     must_not_have(operation, operands)
+    must_not_meet_numbers(operands, operation)
     operands = as_json_values(operands, operation)
     operands = compared_by(with_years(in_declared_form(operands)), compared_word(operands), operation)
     if operation not in ("greatest", "least"):  # they return an operand, as a local time

@@ -12,9 +12,8 @@ from typing import Final
 from fauna.ir.expressions import Op, OrderKey, QueryOp, Typed, WindowOp
 from fauna.ir.operations import CallbackFunction
 from fauna.sql.bind.coerce import mapped, to_text
-from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.extracted import is_json_typed
-from fauna.sql.bind.forms import form_of
+from fauna.sql.bind.forms import declared_word, form_of
 from fauna.sql.runtime.declared import BYTES_IN, order_key
 from fauna.sqltypes import CHARS, Kind, varbinary
 
