@@ -326,20 +326,22 @@ def test_index_use(mariadb_server: Server, faunadb_server: Server, name: str, co
 
 
 @pytest.mark.parametrize(
-    "subquery",
+    "condition",
     [
-        "SELECT 1 FROM t p WHERE p.n = o.id",
-        "SELECT 1 FROM (SELECT n, MAX(id) m FROM t GROUP BY n) g WHERE g.m = o.id",
-        "WITH g AS (SELECT DISTINCT n FROM t) SELECT 1 FROM g WHERE g.n = o.id",
+        "EXISTS (SELECT 1 FROM t p WHERE p.n = o.id)",
+        "EXISTS (SELECT 1 FROM (SELECT n, MAX(id) m FROM t GROUP BY n) g WHERE g.m = o.id)",
+        "EXISTS (WITH g AS (SELECT DISTINCT n FROM t) SELECT 1 FROM g WHERE g.n = o.id)",
+        "id > ALL (SELECT n / 2 FROM t)",
+        "id < ANY (SELECT n FROM t)",
     ],
 )
-def test_exists_without_an_index_is_linear(faunadb_server: Server, subquery: str) -> None:
+def test_a_subquery_without_an_index_is_linear(faunadb_server: Server, condition: str) -> None:
     with faunadb_server.database(DATABASE):
         client = Client(faunadb_server, "+00:00")
         with contextlib.closing(client.connection):
             client.run(f"CREATE TABLE t (id INT PRIMARY KEY, n INT) SELECT seq id, -seq n FROM seq_1_to_{LARGE}")
             before = client.work_so_far()
-            client.run(f"SELECT COUNT(*) FROM t o WHERE EXISTS ({subquery})")
+            client.run(f"SELECT COUNT(*) FROM t o WHERE {condition}")
             assert client.work_so_far() - before < 20 * LARGE
 
 

@@ -28,7 +28,7 @@ from fauna.ir.operations import Among, AnyRow, Case, Comparison, Exists, Extreme
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.bound_trees import contains, everything
+from fauna.sql.bind.bound_trees import contains, everything, sources_read
 from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.coerce import members_as_text, unrounded
 from fauna.sql.bind.context import BindContext
@@ -198,15 +198,32 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
     must_not_have(node.quantifier, [given, output.expr])
     value = _compared_value(binder.context, output, column)
     if has_window_call(given) or contains(given, is_volatile_call):
-        return evaluated_once(binder.context, given, lambda left: _by_extremes(binder, node.op, left, value, query, alias))
+        return evaluated_once(
+            binder.context, given, lambda left: _by_extremes(compare(binder.context, node.op, left, value), query, alias)
+        )
     test = compare(binder.context, node.op, given, value)
+    if isinstance(test, Op) and isinstance(test.operation, Comparison) and _has_fixed_extremes(test, query):
+        return _by_extremes(test, query, alias)
     return QueryOp(BOOL_TYPE, True, "ANY", (test,), AnyRow(alias), query)
 
 
-def _by_extremes(binder: Binder, op: str, left: Typed, value: Typed, query: BoundQuery, alias: str) -> Typed:
-    """Bind `left op ANY (query)` with `left` outside the subquery, by comparing it with the least and the greatest value."""
-    test = compare(binder.context, op, left, value)
-    if not isinstance(test, Op) or not isinstance(test.operation, Comparison) or op == "<=>":
+def _has_fixed_extremes(test: Op, query: BoundQuery) -> bool:
+    """Return whether the least and the greatest value of the query can be computed once, instead of a search for each row.
+
+    `_by_extremes` repeats the query and the left operand, so both must be deterministic and without subqueries."""
+    if test.name == "<=>" or not sources_read(test.args[0]):
+        return False
+    for part in everything((test, query)):
+        if isinstance(part, QueryOp) or isinstance(part, Op) and not part.deterministic or getattr(part, "limit", None):
+            return False
+    return not any(isinstance(part, ColumnRef) and part.outer for part in everything(query))
+
+
+def _by_extremes(test: Typed, query: BoundQuery, alias: str) -> Typed:
+    """Bind `left op ANY (query)` with `left` outside the subquery, by comparing it with the least and the greatest value.
+
+    test  the comparison of `left` with the query's column"""
+    if not isinstance(test, Op) or not isinstance(test.operation, Comparison) or test.name == "<=>":
         raise unsupported("this comparison of a window function or a random value with ANY or ALL")
     (operand, values), collation = test.args, test.operation.collation
 
@@ -214,7 +231,7 @@ def _by_extremes(binder: Binder, op: str, left: Typed, value: Typed, query: Boun
         aggregate = AggregateOp(of.type, True, name, (of,), Extreme(name == "MAX", by))
         return only_value(BoundSelect((OutputColumn("", "k1", aggregate),), DerivedSource(query, alias), aggregate=True))
 
-    ends = {">": ("MIN",), ">=": ("MIN",), "<": ("MAX",), "<=": ("MAX",)}.get(op, ("MIN", "MAX"))
+    ends = {">": ("MIN",), ">=": ("MIN",), "<": ("MAX",), "<=": ("MAX",)}.get(test.name, ("MIN", "MAX"))
     holds = any_of([replace(test, args=(operand, extreme(values, name, collation))) for name in ends])
     is_unknown = any_of([is_test(operand, "NULL", False), extreme(is_test(values, "NULL", False), "MAX", "")])
     is_empty = not_(QueryOp(BOOL_TYPE, False, "EXISTS", (), Exists(), query))
