@@ -448,7 +448,7 @@ class GroupConcat(Operation):
     instants     so many operands before those are not joined: DISTINCT compares them too
     """
 
-    separator: str
+    separator: str | bytes
     distinct: bool = False
     collation: str | None = None
     limited: bool = False

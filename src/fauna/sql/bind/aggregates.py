@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fauna.catalog.charsets import charset_of
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import AggregateOp, OrderKey, Typed, extra_scale, runtime_scale
 from fauna.ir.operations import SAME, Average, Count, Extreme, GroupConcat, LibraryAggregate, Sum
@@ -187,7 +188,10 @@ def _group_concat(binder: Binder, node: ast.AggregateCall, args: list[Typed], or
     if node.limit is not None:
         parts = (node.limit.count, node.limit.offset or ast.Literal(ast.LiteralKind.INTEGER, 0))
         rows = [_row_count(binder.scalar(part)) for part in parts]
-    separator = node.separator if node.separator is not None else ","
+    written = node.separator if node.separator is not None else ","
+    separator: str | bytes = written
+    if binary and not written.isascii() and (charset := charset_of(binder.context.scope.collation)).name != "binary":
+        separator = written.encode(charset.codec, "replace")
     kind = Kind.BLOB if binary else Kind.TEXT
     # MariaDB reports group_concat_max_len multiplied twice by the bytes of the longest character.
     result = SqlType(kind, 1_048_576 if binary else 4_194_304, collation="binary" if binary else collation)

@@ -260,7 +260,7 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     elif name == "TIMESTAMPADD":
         args = [args[0], _interval_amount(args[1], args[0]), args[2]]
     args = [_prepared(entry, a, form) for a, form in zip(args, _forms(entry, len(args)), strict=True)]
-    if name.startswith("JSON_"):
+    if _reads_bytes_as_utf8(context, name, args):
         args = [_json_text(a) if a.type.kind in BYTES else a for a in args]
     elif len(args) > 1:
         args = _strings_as_text(args, _forms(entry, len(args)))
@@ -295,6 +295,15 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
         return _as_byte_string(call, entry)
     is_varying = name == "FROM_UNIXTIME" and result.kind is Kind.DATETIME and decimals_of(args[0].type) >= NOT_FIXED
     return with_varying_fraction(call) if is_varying else call
+
+
+def _reads_bytes_as_utf8(context: BindContext, name: str, args: list[Typed]) -> bool:
+    """Return whether the function copies from its byte strings into a text.  Read as Latin-1, they would be encoded twice."""
+    if name == "REGEXP_REPLACE":
+        return args[0].type.kind not in BYTES and args[1].type.kind not in BYTES
+    if name in ("DATE_FORMAT", "TIME_FORMAT", "FROM_UNIXTIME"):
+        return context.scope.collation == "binary"
+    return name.startswith("JSON_") or name in ("EXTRACTVALUE", "UPDATEXML", "SFORMAT", "TO_CHAR")
 
 
 def _as_byte_string(call: Typed, entry: Function) -> Typed:

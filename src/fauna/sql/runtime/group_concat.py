@@ -32,7 +32,7 @@ def _bytes_max() -> int:
 
 def _joined(parts: Sequence[Any], separator: Any, codec: str, pace: WorkMeter) -> Any:
     is_bytes = bool(parts) and isinstance(parts[0], bytes)
-    if is_bytes:
+    if is_bytes and isinstance(separator, str):
         separator = separator.encode()
     joined = separator.join(parts)
     if len(joined) > SMALL_BYTES:
