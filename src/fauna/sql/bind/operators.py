@@ -62,7 +62,7 @@ from fauna.sql.bind.exact_constants import constants_against
 from fauna.sql.bind.fixed_floats import as_displayed, real_type
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.hashed import compared, is_comparable, must_not_have
-from fauna.sql.bind.instants import all_instants
+from fauna.sql.bind.instants import all_instants, instant_of
 from fauna.sql.bind.json_comparison import as_json_values
 from fauna.sql.bind.merge import aggregate_collation, operand_length, operand_precision, precision_of
 from fauna.sql.bind.ordering import compared_by
@@ -535,7 +535,8 @@ def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) ->
     is_stored = isinstance(operand, ColumnRef) and operand.table is not None
     is_key_lookup = is_stored and isinstance(items[0], Constant) and not negate  # it then waits like `=`
     is_equality = len(items) == 1 and (is_key_lookup or extracted.is_extracted(operand) or extracted.is_extracted(items[0]))
-    if len(forms) > 1 and not _one_class(operand, items) or is_comparable(operand) or is_equality:
+    is_mixed = len(forms) > 1 and not _one_class(operand, items) or _mixes_instants(b, operand, items)
+    if is_mixed or is_comparable(operand) or is_equality:
         # MySQL compares pair by pair when the list mixes types, and reads a list of one value as `=`.
         tests = [compare(b, "=", operand, item) for item in items]
         result = any_of(tests)
@@ -594,6 +595,13 @@ def _family(node: Typed) -> str:
     if kind in TEMPORAL:
         return "temporal"
     return "real" if kind in FLOATS else "number"
+
+
+def _mixes_instants(b: BindContext, operand: Typed, items: list[Typed]) -> bool:
+    """Return whether a TIMESTAMP is compared with both instants and local times."""
+    if instant_of(b, operand) is None:
+        return False
+    return len({instant_of(b, item) is None for item in items if item.type.kind is not Kind.NULL}) > 1
 
 
 def _one_class(operand: Typed, items: list[Typed]) -> bool:
