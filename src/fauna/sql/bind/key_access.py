@@ -53,11 +53,18 @@ def check_scans(context: BindContext, statement: ast.Statement) -> None:
             raise error("UPDATE_WITHOUT_KEY_IN_SAFE_MODE")
     if scope.max_join_size is not None:
         for node in walk(statement):
-            if isinstance(node, ast.Select) and node.source is not None:
+            if isinstance(node, (ast.Select, ast.Update, ast.Delete)) and node.source is not None and _is_sized(node):
                 context.volatile = True  # the verdict depends on the sizes of tables
                 scanned = _scanned(context, node.source, node.where, scope.database)
                 if scanned and math.prod(map(context.row_count, scanned)) > scope.max_join_size:
                     raise error("TOO_BIG_SELECT")
+
+
+def _is_sized(node: ast.Select | ast.Update | ast.Delete) -> bool:
+    """Return whether max_join_size applies.  As in MariaDB, it does not to a write of a single table."""
+    if isinstance(node, ast.Delete):
+        return bool(node.targets)
+    return isinstance(node, ast.Select) or not isinstance(node.source, ast.NamedTable)
 
 
 def _scanned(context: BindContext, source: ast.TableRef, where: ast.Expr | None, database: str | None) -> list[Table]:
