@@ -11,6 +11,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Typed
 from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql import parameter_substitution
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.assignment import stored
@@ -122,6 +123,8 @@ def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
     if column.column.auto_increment:
         return Const(column.type, False, 0)
     if column.column.default_expr:
+        if column.table is None and reads_row(binder.context, column.column):
+            raise unsupported("DEFAULT() of a view's column whose default names other columns (assign DEFAULT instead)")
         table = column.table or Table("", column.source_name, 0, ())  # of a view, whose row has other columns
         row: list[tuple[str, Typed]] = [
             (c.name, replace(column, type=c.sql_type, nullable=True, physical=c.physical, name=c.name, column=c))
@@ -209,6 +212,13 @@ SYNTAX: Final[dict[type[ast.Expr], Callable[[Any, Any], Typed]]] = {
 
 def _no_subquery(*_: object) -> Any:
     raise unsupported("a subquery in a DEFAULT")
+
+
+def reads_row(context: BindContext, column: Column) -> bool:
+    """Return whether the column's default names other columns."""
+    if "`" not in column.default_expr:  # the catalog quotes every name
+        return False
+    return any(isinstance(node, ast.Name) for node in walk(context.parse_view(f"SELECT {column.default_expr}")))
 
 
 def default_value(context: BindContext, table: Table, column: Column, row: Sequence[tuple[str, Typed]] = ()) -> Typed | None:

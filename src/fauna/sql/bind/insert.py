@@ -44,7 +44,7 @@ from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.calls_per_row import split_calls
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.expressions import ExpressionBinder, reads_row
 from fauna.sql.bind.forms import HASH, HASHED, column_value, exact_form, in_form, output_form, read_as_column
 from fauna.sql.bind.hashed import as_hash, carried, kept
 from fauna.sql.bind.insert_target import InsertTarget
@@ -66,7 +66,7 @@ from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.quotients import as_quotient, item_quotient
 from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
-from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, reads_row, with_row_defaults
+from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, with_row_defaults
 from fauna.sql.bind.row_queries import generated_query, row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
@@ -461,7 +461,7 @@ class InsertBinder:
 
         if self.statement.row_alias:
             names = self.statement.row_alias_columns or [self.target.name_of(c) for c in self._named_columns()]
-            alias_columns = [(n, inserted(c.name)) for n, c in zip(names, self._named_columns(), strict=False)]
+            alias_columns = [(n, inserted(self.target.name_of(c))) for n, c in zip(names, self._named_columns(), strict=False)]
             scope.add(ScopeSource(self.statement.row_alias, "", "excluded", alias_columns))
         elif self._query is not None:
             # Columns of the SELECT's tables may be named; their values come with each row.

@@ -9,9 +9,8 @@ from fauna.catalog.schema import Column, Table
 from fauna.errors import error
 from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, Typed
 from fauna.parser import ast
-from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.expressions import default_value
+from fauna.sql.bind.expressions import default_value, reads_row
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, as_column, columns_of, of_derived
 
@@ -29,13 +28,6 @@ def must_be_default(context: BindContext, table: Table, column: Column, value: a
     if is_strict(context, ignore=ignore):
         raise error("GENERATED_COLUMN_NON_DEFAULT", column.name, table.name)
     context.notes.append(("GENERATED_COLUMN_NON_DEFAULT", column.name, table.name))
-
-
-def reads_row(context: BindContext, column: Column) -> bool:
-    """Return whether the column's default names other columns."""
-    if "`" not in column.default_expr:  # the catalog quotes every name
-        return False
-    return any(isinstance(node, ast.Name) for node in walk(context.parse_view(f"SELECT {column.default_expr}")))
 
 
 def default_in_row(context: BindContext, table: Table, column: Column, row: Given) -> Typed | None:
