@@ -21,6 +21,11 @@ class Diagnostics:
         self.row_count = -1
         self.found_rows = 0
 
+    def keep_insert_id(self, context: StatementContext) -> None:
+        """Take over the value of the statement's LAST_INSERT_ID(n).  Until then, another attempt starts from the earlier one."""
+        if context.insert_id is not None:
+            self.last_insert_id = context.insert_id
+
     def keep_context(self) -> None:
         """Prevent the next statement from reusing the current context, which is still in use."""
         self.reusable = None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 WRONG_VALUE_COUNT: Final = 1136
+_SETS_INSERT_ID: Final = re.compile(r"last_insert_id`?\s*\(\s*[^\s)]", re.IGNORECASE)
 
 
 class MustPlanRowsTogether(Exception):
@@ -100,6 +102,8 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
     statement, plans, key = session.statement, session.instance.plans, session.scope.key
     statement.times = []
     has_variables = any("@" in segment.digest for segment in segments)
+    if len(segments) > 1 and any(_SETS_INSERT_ID.search(segment.digest) for segment in segments):
+        raise MustPlanRowsTogether  # later rows may read the value
     for segment in segments:
         rows = _rows(segment)
         kept = not (statement.wide or statement.constants_by_row)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from fauna.catalog.charsets import string_codec
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 _Found = TypeVar("_Found")
 _REPLANS_MAX: Final = 8
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))
+_BATCH_ROWS: Final = 512
 
 
 def evaluate(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[SqlType, Stored]:
@@ -101,12 +103,7 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     if is_kept:
         must_hold(session, plan.requirements.outputs)
         session.statement.assigns = True
-    if session.table_locks.active:
-        table_access.check_plan(session, plan.requirements)
-    if plan.sequences:
-        session.sequences_ready(plan.sequences)
-    if plan.requirements.calls:
-        begin_calls(session, plan)
+    _begin_query(session, plan)
     if session.statement.inline and (plan.locking or plan.past):
         raise MustMove
     if plan.locking:
@@ -118,9 +115,31 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
         reads, inline = plan.reads(args, session.supply), session.statement.inline
         with reading.leaving_snapshot_provisional(session, transaction):
             rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads, inline))
-    if session.diagnostics.context.insert_id is not None:
-        session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
+    _end_query(session, plan)
+    return [column.sql_type for column in plan.columns], rows
+
+
+def batches(session: State, plan: QueryPlan) -> Iterator[Sequence[Row]]:
+    """Yield the rows of a non-locking query without arguments, for a statement that consumes all of them itself."""
+    _begin_query(session, plan)
+    transaction, reads = session.transactions.for_reading(), plan.reads((), session.supply)
+    with closing(reading.read(session, transaction, plan.statement, plan.distribution, (), reads)) as rows:
+        while batch := rows.fetch(_BATCH_ROWS):
+            yield batch
+    _end_query(session, plan)
+
+
+def _begin_query(session: State, plan: QueryPlan) -> None:
+    if session.table_locks.active:
+        table_access.check_plan(session, plan.requirements)
+    if plan.sequences:
+        session.sequences_ready(plan.sequences)
+    if plan.requirements.calls:
+        begin_calls(session, plan)
+
+
+def _end_query(session: State, plan: QueryPlan) -> None:
+    session.diagnostics.keep_insert_id(session.diagnostics.context)
     session.sequences_moved()
     if plan.requirements.calls:
         end_calls(session)
-    return [column.sql_type for column in plan.columns], rows

@@ -215,6 +215,7 @@ def _all_at_once(session: State, plan: QueryPlan, rows: Rows, context: Statement
         listed += batch
     session.sequences_moved()
     durable = session.transactions.end_statement()
+    session.diagnostics.keep_insert_id(context)
     session.diagnostics.row_count = -1
     if plan.count is None:
         session.diagnostics.found_rows = plan.found_rows(len(listed), args, session.supply)
@@ -235,8 +236,7 @@ def _result(
             session.watch.add_stats(SORTED)
         if plan.count is None:
             session.diagnostics.found_rows = plan.found_rows(len(listed), args, session.supply)
-        if context.insert_id is not None:
-            session.diagnostics.last_insert_id = context.insert_id
+        session.diagnostics.keep_insert_id(context)
         return Result(plan.columns, iter(listed), warnings=context.warnings_count, status=session.status, ready=True)
     session.diagnostics.keep_context()  # the stream uses it while other statements run
     result = Result(plan.columns, _stream(session, rows, context, plan, args), status=session.status, close=rows.close)
@@ -271,8 +271,7 @@ def _in_packets(session: State, plan: QueryPlan, packets: Packets, context: Stat
     diagnostics = session.diagnostics
     diagnostics.row_count = -1
     diagnostics.found_rows = plan.found_rows(packets.count, args, session.supply)
-    if context.insert_id is not None:
-        diagnostics.last_insert_id = context.insert_id
+    diagnostics.keep_insert_id(context)
     result = Result(plan.columns, None, warnings=context.warnings_count, status=session.status, ready=True)
     result.packets = packets
     return result
@@ -297,8 +296,7 @@ def _stream(session: State, rows: Rows, context: StatementContext, plan: QueryPl
             yield from batch
         if plan.count is None:
             session.diagnostics.found_rows = plan.found_rows(count, args, session.supply)
-        if context.insert_id is not None:
-            session.diagnostics.last_insert_id = context.insert_id
+        session.diagnostics.keep_insert_id(context)
     finally:
         rows.close()
 
@@ -312,6 +310,7 @@ def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
     if len(plan.into) != len(plan.columns):
         raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
     durable = session.transactions.end_statement() if plan.locking or plan.requirements.calls else None
+    session.diagnostics.keep_insert_id(session.diagnostics.context)
     if listed:
         for name, column, value in zip(plan.into, plan.columns, listed[0], strict=False):
             user_variables.store(session.variables.user_defined, name, kept(column.sql_type, value))
@@ -379,12 +378,17 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     return inserted(session, plan, session.diagnostics.context, counts, many)
 
 
-def inserted(session: State, plan: InsertPlan, context: StatementContext, counts: Counts, many: bool) -> Result:
-    """Finish an INSERT whose rows are written.  many: it is not a single row of VALUES."""
+def keep_insert_id(session: State, context: StatementContext, counts: Counts) -> None:
+    """Set LAST_INSERT_ID() after inserting.  A generated id takes precedence over LAST_INSERT_ID(n)."""
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
     elif context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
+
+
+def inserted(session: State, plan: InsertPlan, context: StatementContext, counts: Counts, many: bool) -> Result:
+    """Finish an INSERT whose rows are written.  many: it is not a single row of VALUES."""
+    keep_insert_id(session, context, counts)
     session.status_counters.inserted(plan, counts)
     # A statement that brings its own ids leaves it to the next one.
     if (counts.generated_id or counts.duplicates) and _owns_insert_id(session):
@@ -475,11 +479,12 @@ def changed(session: State, plan: ChangePlan, context: StatementContext, counts:
     """Finish an UPDATE or DELETE whose rows are written."""
     updates = isinstance(plan, (UpdatePlan, RowwiseUpdatePlan))
     session.status_counters.changed(change_of(plan), counts.changed if updates else counts.affected)
+    session.diagnostics.keep_insert_id(context)
     if not updates:
         return finished(session, counts, "", plan.returning if isinstance(plan, (DeletePlan, RowwiseDeletePlan)) else None)
     info = f"Rows matched: {counts.matched}  Changed: {counts.changed}  Warnings: {context.warnings_count}"
     if context.insert_id is not None:
-        session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
+        counts.insert_id = context.insert_id
     return finished(session, counts, info, None)
 
 

@@ -100,6 +100,10 @@ class LastCommit:
                 self._before = self._latest
             self._latest = ticket
 
+    @property
+    def ticket(self) -> Ticket | None:
+        return self._latest
+
     def name(self) -> str | None:
         ticket = self._latest if _has_succeeded(self._latest) else self._before
         return ticket.commit if ticket is not None else None

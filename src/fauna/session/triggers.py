@@ -46,6 +46,7 @@ class Firing:
     def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> set[str]:
         diagnostics = self._session.diagnostics
         insert_id = diagnostics.last_insert_id
+        diagnostics.keep_insert_id(diagnostics.context)
         try:
             return self._fire(table, time, event, old, new)
         finally:

@@ -24,9 +24,9 @@ from fauna.plan.context import StatementContext
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.plan.writing import InsertPlan
 from fauna.result import Result
-from fauna.session import locking_reads, run_plans
+from fauna.session import locking_reads, run_plans, table_access
 from fauna.session.audit import hooks
-from fauna.session.binding import bind_context
+from fauna.session.binding import bind, bind_context
 from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
@@ -71,6 +71,8 @@ def run(session: State, statement: ast.Statement) -> Result:
     if temporary and _changes_nothing(session, statement):  # so it needs no lock, and leaves the transaction as it is
         _plan(session, statement, session.storage.catalog, session.new_context(storing=True), lambda table: False)
         return session.done()
+    if isinstance(statement, ast.CreateTable) and statement.query is not None and session.table_locks.active:
+        table_access.check_plan(session, bind(session, ast.QueryStatement(statement.query)).requirements)
     if temporary:
         session.transactions.must_repeat()
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
@@ -429,8 +431,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: Onlin
     try:
         with session.hashes.at_once():
             counts = session.executor.insert(run, [(insert, ((),))], ())
-        if counts.generated_id:
-            session.diagnostics.last_insert_id = counts.generated_id
+        run_plans.keep_insert_id(session, statement, counts)
         return counts.affected, counts.insert_id
     except SqlError as problem:
         # A function has used the table that OR REPLACE has just dropped.

@@ -10,7 +10,8 @@ from fauna.errors import unsupported
 from fauna.plan.context import StatementContext
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.session import reading, run_plans
+from fauna.session import run_plans
+from fauna.session.evaluation import batches
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -37,10 +38,7 @@ def run(session: State, plan: Plan) -> Measured:
     if plan.locking or plan.into:
         raise unsupported("ANALYZE of a SELECT … INTO or FOR UPDATE")
     context = session.new_context(storing=False)
-    transaction = session.transactions.for_reading()
-    reads = plan.reads((), session.supply)
-    rows = reading.read(session, transaction, plan.statement, plan.distribution, (), reads)
-    while rows.fetch(256):
+    for _ in batches(session, plan):
         pass
     return Measured(_since(started), _counted(context))
 

@@ -25,9 +25,9 @@ from fauna.plan.query import QueryPlan
 from fauna.plan.steps import GatherAndFinish, GatherFrom, OnOneShard, ReadStep, to_read, to_write
 from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.result import Result
-from fauna.session import reading
 from fauna.session.audit import hooks
 from fauna.session.binding import bind_context, planned
+from fauna.session.evaluation import batches
 from fauna.session.explain import analyze
 from fauna.session.explain import json as explain_json
 from fauna.session.explain.access_paths import Access, Select
@@ -373,12 +373,8 @@ def _explain_analyze(session: State, plan: Plan) -> Result:
     session.new_context(storing=False)
     fetched: list[Fetched] = []
     session.statement.noted = fetched
-    started, count = time.perf_counter(), 0
-    transaction = session.transactions.for_reading()
-    reads = plan.reads((), session.supply)
-    rows = reading.read(session, transaction, plan.statement, plan.distribution, (), reads)
-    while batch := rows.fetch(256):
-        count += len(batch)
+    started = time.perf_counter()
+    count = sum(map(len, batches(session, plan)))
     shards = session.scope.slots.shards
     step = to_read(plan.distribution, (), session.supply, shards)
     return _text(session, analyzed(step, fetched, count, started, named=plan.distribution is not None and shards > 1))

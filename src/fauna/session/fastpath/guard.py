@@ -50,5 +50,4 @@ def selected(session: State, context: StatementContext, rows: int) -> None:
     diagnostics = session.diagnostics
     diagnostics.row_count = -1
     diagnostics.found_rows = rows
-    if context.insert_id is not None:
-        diagnostics.last_insert_id = context.insert_id
+    diagnostics.keep_insert_id(context)

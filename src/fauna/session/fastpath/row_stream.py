@@ -49,8 +49,7 @@ class PacketRows:
         self.sequence, self.count, self.done = source.sequence, source.count, source.done
         if source.done:
             diagnostics.found_rows = self._plan.found_rows(source.count, self._args, self._session.supply)
-            if context.insert_id is not None:
-                diagnostics.last_insert_id = context.insert_id
+            diagnostics.keep_insert_id(context)
         return packets
 
     def close(self) -> None:

@@ -29,5 +29,4 @@ class ExpressionWarnings:
         context = self._context
         if problem is not None or context.warnings_count:
             self._diagnostics.context = context
-        if context.insert_id is not None:
-            self._diagnostics.last_insert_id = context.insert_id
+        self._diagnostics.keep_insert_id(context)

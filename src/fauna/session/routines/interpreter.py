@@ -400,10 +400,10 @@ def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tupl
 def _counted(run: Running, result: Result) -> Result:
     """Account for a statement that has finished, except for reading its rows."""
     session = run.session
+    if result.durable is not None and session.storage.gate is not None:
+        result.durable.wait()  # with several shards, the next statement sees the commit only then
+    run.durable = result.durable or run.durable
     if result.columns is None:
-        if result.durable is not None and session.storage.gate is not None:
-            result.durable.wait()  # with several shards, the next statement sees the commit only then
-        run.durable = result.durable or run.durable
         run.affected += result.affected_rows
     if not run.within:
         session.transactions.pause()

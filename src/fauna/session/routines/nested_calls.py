@@ -39,10 +39,12 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
         raise error("SP_NO_RECURSION")
     running = Running(session, frame, within=kind, label=label)
     session.bodies.running.append(linked)
-    called_back = int(kind == "function")
+    called_back, caller = int(kind == "function"), current()
     session.watch.functions += called_back
     try:
         with _part_of_statement(session, tells=kind == "function"), session.hashes.in_body():
+            if kind == "function":
+                session.diagnostics.keep_insert_id(caller)
             running.run()
             insert_id = session.diagnostics.last_insert_id
         if kind == "trigger":  # `Firing` restores it after the event's last trigger

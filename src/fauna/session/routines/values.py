@@ -137,8 +137,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         params = statement.params.build(args, session.supply)
         found = session.instance.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)
     rows: list[Row] = list(found)
-    if session.diagnostics.context.insert_id is not None:
-        session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
+    session.diagnostics.keep_insert_id(session.diagnostics.context)
     if plan.sequences:
         session.sequences_moved()
     if plan.requirements.calls:

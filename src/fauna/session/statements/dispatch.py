@@ -124,7 +124,11 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
         raise
     if type(statement) in _COMMITS or kind.ends and not kind.writes:
         table_access.check_commit(session)
+    last_commit = session.transactions.last_commit
+    before = last_commit.ticket
     result = kind.run(session, statement)
+    if isinstance(result, Result) and result.durable is None and last_commit.ticket is not before:
+        result.durable = last_commit.ticket  # a part of the statement has committed, as in ANALYZE UPDATE
     name = counted(statement)
     if name is not None:
         session.status_counters.count(name)

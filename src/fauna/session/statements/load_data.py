@@ -198,8 +198,7 @@ class _Load:
             except Postponed as postponed:
                 postponed.let_go()
                 raise
-        if counts.generated_id:
-            session.diagnostics.last_insert_id = counts.generated_id
+        run_plans.keep_insert_id(session, session.diagnostics.context, counts)
         session.status_counters.count("Innodb_rows_inserted", counts.records - (0 if replacing else counts.duplicates))
         counts.insert_id = 0
         deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)

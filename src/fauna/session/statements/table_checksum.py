@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import closing
 from dataclasses import replace
 
 from fauna.catalog.schema import Table
@@ -10,9 +9,9 @@ from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.plan.query import QueryPlan
 from fauna.result import Result
-from fauna.session import reading
 from fauna.session.audit import hooks
 from fauna.session.binding import bind_context, planned
+from fauna.session.evaluation import batches
 from fauna.session.state import State
 from fauna.session.statements.row_checksum import RowChecksum
 from fauna.sql.bind.context import SlotTypes
@@ -20,7 +19,6 @@ from fauna.sql.bind.query import find_relation
 from fauna.sqltypes import BIGINT_TYPE, ResultColumn, Row, varchar
 
 _COLUMNS = (ResultColumn("Table", varchar(128)), ResultColumn("Checksum", BIGINT_TYPE))
-_BATCH = 500
 
 
 def checksum_tables(session: State, statement: ast.AdminTables) -> Result:
@@ -61,10 +59,7 @@ def _checksum(session: State, table: Table) -> int:
     if session.security.audited:
         hooks.planned(session, plan)
     total = RowChecksum(kept)
-    transaction = session.transactions.for_reading()
-    rows = reading.read(session, transaction, plan.statement, plan.distribution, (), plan.reads((), session.supply))
-    with closing(rows):
-        while batch := rows.fetch(_BATCH):
-            for row in batch:
-                total.add(row)
+    for batch in batches(session, plan):
+        for row in batch:
+            total.add(row)
     return total.total

@@ -1,0 +1,71 @@
+"""A query or a write inside another statement waits for table locks, and its commit is visible when that statement ends."""
+
+import pymysql
+import pytest
+
+from tests.harness import faunadb
+from tests.router.shards.support import run
+
+
+@pytest.fixture(scope="module", params=["1", "4"])
+def server(request):
+    with faunadb.start("--shards", request.param) as started:
+        yield started
+
+
+@pytest.fixture
+def client(server):
+    with server.connect() as connection:
+        run(connection, "CREATE OR REPLACE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+        run(connection, "INSERT INTO t SELECT seq, 0 FROM seq_1_to_8", "CREATE VIEW v AS SELECT * FROM t")
+        yield connection
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "CREATE TABLE z SELECT SUM(n) x FROM t",
+        "CREATE TEMPORARY TABLE t SELECT * FROM t",
+        "CREATE TABLE z (x INT) SELECT (SELECT SUM(n) FROM v) x",
+        "CHECKSUM TABLE t",
+        "ANALYZE SELECT * FROM t",
+        "EXPLAIN ANALYZE SELECT * FROM v",
+    ],
+)
+def test_a_read_waits_for_a_write_lock_only(server, client, statement):
+    run(client, "SET lock_wait_timeout = 0")
+    with server.connect() as holder:
+        run(holder, "LOCK TABLES d.t WRITE")
+        with pytest.raises(pymysql.OperationalError, match="1205"):
+            run(client, statement)
+        run(holder, "LOCK TABLES d.t READ")
+        run(client, statement)
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "ANALYZE UPDATE t SET n = n + 1",
+        "ANALYZE SELECT f()",
+        "EXPLAIN ANALYZE SELECT f()",
+        "BEGIN NOT ATOMIC DECLARE c CURSOR FOR SELECT f(); OPEN c; CLOSE c; END",
+        "BEGIN NOT ATOMIC DECLARE x INT; SELECT f() INTO x; END",
+    ],
+)
+def test_the_next_statement_sees_the_write(client, statement):
+    run(client, "CREATE FUNCTION f() RETURNS INT BEGIN UPDATE t SET n = n + 1; RETURN 1; END")
+    for turn in range(1, 21):
+        assert run(client, statement, "SELECT SUM(n) FROM t") == [(8 * turn,)]
+    assert run(client, "ROLLBACK", "SELECT SUM(n) FROM t") == [(160,)]
+
+
+def test_a_row_alias_names_the_columns_of_a_view(client):
+    run(client, "CREATE VIEW swapped AS SELECT id AS n, n AS id FROM t")
+    run(client, "INSERT INTO swapped (n, id) VALUES (1, 7) AS new ON DUPLICATE KEY UPDATE id = new.id")
+    assert run(client, "SELECT n FROM t WHERE id = 1") == [(7,)]
+
+
+def test_a_default_that_names_columns_is_refused_through_a_view(client):
+    run(client, "ALTER TABLE t ADD b INT DEFAULT (n * 2)", "CREATE VIEW hiding AS SELECT id, b FROM t")
+    with pytest.raises(pymysql.NotSupportedError, match="1235"):
+        run(client, "UPDATE hiding SET b = DEFAULT(b)")
