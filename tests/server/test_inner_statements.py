@@ -42,6 +42,15 @@ def test_a_read_waits_for_a_write_lock_only(server, client, statement):
         run(client, statement)
 
 
+def test_a_subquery_of_load_data_waits_for_a_write_lock(server, client, tmp_path):
+    (tmp_path / "ids").write_text("1\n")
+    with server.connect(local_infile=True) as loader:
+        run(loader, "CREATE TABLE d.z LIKE d.t", "SET lock_wait_timeout = 0")
+        run(client, "LOCK TABLES t WRITE")
+        with pytest.raises(pymysql.OperationalError, match="1205"):
+            run(loader, f"LOAD DATA LOCAL INFILE '{tmp_path}/ids' INTO TABLE d.z (id) SET n = (SELECT COUNT(*) FROM d.t)")
+
+
 @pytest.mark.parametrize(
     "statement",
     [

@@ -17,7 +17,7 @@ from fauna.parser import ast
 from fauna.plan.context import StatementContext
 from fauna.plan.writing import InsertPlan
 from fauna.result import LocalInfile, Result
-from fauna.session import run_plans
+from fauna.session import run_plans, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind, bind_context
 from fauna.session.failures import failed
@@ -180,6 +180,8 @@ class _Load:
         plan = self._plan()
         if session.security.audited:
             hooks.planned(session, plan)
+        if table_access.is_restricted(session):
+            table_access.check_plan(session, plan.requirements)
         pieces = self._hashed_ahead(plan, pieces) if plan.requirements.hashes else pieces
         plan, transaction = self._locked_with_current(plan)
         context = session.new_context(storing=True)
