@@ -43,7 +43,7 @@ from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
 from fauna.sql.bind.security_barrier import as_materialized
 from fauna.sql.bind.terms import mentions
 from fauna.sql.bind.volatile import evaluated_once
-from fauna.sqltypes import BOOL_TYPE
+from fauna.sqltypes import BOOL_TYPE, CHARS
 
 _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
@@ -225,7 +225,9 @@ def _by_extremes(test: Typed, query: BoundQuery, alias: str) -> Typed:
     test  the comparison of `left` with the query's column"""
     if not isinstance(test, Op) or not isinstance(test.operation, Comparison) or test.name == "<=>":
         raise unsupported("this comparison of a window function or a random value with ANY or ALL")
-    (operand, values), collation = test.args, test.operation.collation
+    operand, values = test.args
+    # A comparison names no collation if it uses that of its left column.
+    collation = test.operation.collation or (operand.type.collation if operand.type.kind in CHARS else "")
 
     def extreme(of: Typed, name: str, by: str) -> Typed:
         aggregate = AggregateOp(of.type, True, name, (of,), Extreme(name == "MAX", by))
