@@ -361,3 +361,16 @@ def test_a_join_of_two_number_types_without_an_index_is_linear(
             before = client.work_so_far()
             client.run(f"SELECT COUNT(x.b) FROM t LEFT JOIN {source} x ON t.a = x.b")
             assert client.work_so_far() - before < 20 * LARGE
+
+
+def test_a_join_searches_a_timestamp_index_in_a_named_zone(faunadb_server: Server) -> None:
+    with faunadb_server.database(DATABASE):
+        client = Client(faunadb_server, "Europe/Berlin")
+        with contextlib.closing(client.connection):
+            rows = f"SELECT seq id, CONCAT('user', seq) name, FROM_UNIXTIME(1700000000 + seq * 600) t FROM seq_1_to_{LARGE}"
+            client.run(f"CREATE TABLE u (id INT PRIMARY KEY, name VARCHAR(30) UNIQUE, t TIMESTAMP NULL, KEY (t)) {rows}")
+            client.run(f"CREATE TABLE o (id INT PRIMARY KEY, t DATETIME) {rows}")
+            client.run("ANALYZE TABLE u, o")
+            before = client.work_so_far()
+            client.run("SELECT COUNT(u.id) FROM o LEFT JOIN u ON o.t = u.t AND u.name LIKE 'user2%'")
+            assert client.work_so_far() - before < 20 * LARGE

@@ -256,7 +256,8 @@ def _comparison(context: BindContext, test: Op, operation: Comparison) -> Typed:
 
 def _bounds(inverse: _Inverse, operator: str, value: Typed) -> list[Typed]:
     column = inverse.column
-    if inverse.discrete and (operator == "<=>" or operator == "=" and len(inverse.sides) == 1):
+    # The planner prefers any range of constants to a range for each row of a join, so a join searches for both bounds.
+    if inverse.discrete and (operator == "<=>" or operator == "=" and (len(inverse.sides) == 1 or _reads_columns(value))):
         tests = [_compared(column, operator, inverse.bound(value, side)) for side in inverse.sides]
         return tests if len(tests) == 1 else [any_of(tests)]
     if operator == "<=>":
