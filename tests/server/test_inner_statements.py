@@ -74,6 +74,14 @@ def test_a_row_alias_names_the_columns_of_a_view(client):
     assert run(client, "SELECT n FROM t WHERE id = 1") == [(7,)]
 
 
+def test_values_in_a_subquery_must_not_be_ambiguous(client):
+    upsert = "INSERT INTO t VALUES (3, 0) ON DUPLICATE KEY UPDATE n = (SELECT SUM(s.id) FROM s WHERE s.id = VALUES({}))"
+    run(client, "CREATE TABLE s SELECT id FROM t")
+    with pytest.raises(pymysql.OperationalError, match="1052"):
+        run(client, upsert.format("id"))
+    assert run(client, upsert.format("t.id"), "SELECT n FROM t WHERE id = 3") == [(3,)]
+
+
 def test_a_default_that_names_columns_is_refused_through_a_view(client):
     run(client, "ALTER TABLE t ADD b INT DEFAULT (n * 2)", "CREATE VIEW hiding AS SELECT id, b FROM t")
     with pytest.raises(pymysql.NotSupportedError, match="1235"):

@@ -384,11 +384,11 @@ def _column(p: Stream) -> Name:
 
 def _values(p: Stream) -> Expr:
     """Parse VALUES(col) or VALUE(col)."""
-    p.advance()
+    is_plural = p.advance().key == "VALUES"
     p.expect("(")
     name = _column(p)
     p.expect(")")
-    return InsertedValue(name)
+    return InsertedValue(name, is_plural)
 
 
 def _default(p: Stream) -> Expr:

@@ -299,9 +299,12 @@ class DefaultValue(Expr):
 
 @dataclass(frozen=True, slots=True)
 class InsertedValue(Expr):
-    """VALUES(col) / VALUE(col) in ON DUPLICATE KEY UPDATE."""
+    """VALUES(col) / VALUE(col) in ON DUPLICATE KEY UPDATE.
+
+    is_plural  it is written VALUES, which MariaDB refuses in a subquery"""
 
     column: Name
+    is_plural: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fauna.errors import error
 from fauna.ir.expressions import ColumnRef, Const, Typed
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
@@ -46,9 +47,15 @@ def inserted_value(binder: Binder, node: ast.InsertedValue) -> Typed:
     if binder.inserted is not None:
         return loaded(binder.context, binder.inserted(node.column.parts[-1]))
     scope = binder.scope  # of a subquery, whose own columns hide those of the new row
+    is_hidden = False
     while scope.inserted is None:
-        if scope.parent is None or scope.lookup_here(node.column.parts) is not None:
+        if scope.parent is None:
             return Const(NULL_TYPE, True, None)
+        is_hidden = is_hidden or scope.lookup_here(node.column.parts) is not None
         scope = scope.parent
+    if is_hidden:
+        if node.is_plural:
+            raise error("NON_UNIQ", node.column.parts[-1], "VALUES()")
+        return Const(NULL_TYPE, True, None)
     value = scope.inserted(node.column.parts[-1])
     return loaded(binder.context, replace(value, outer=True) if isinstance(value, ColumnRef) else value)
