@@ -225,9 +225,7 @@ def _by_extremes(test: Typed, query: BoundQuery, alias: str) -> Typed:
     test  the comparison of `left` with the query's column"""
     if not isinstance(test, Op) or not isinstance(test.operation, Comparison) or test.name == "<=>":
         raise unsupported("this comparison of a window function or a random value with ANY or ALL")
-    operand, values = test.args
-    # A comparison names no collation if it uses that of its left column.
-    collation = test.operation.collation or (operand.type.collation if operand.type.kind in CHARS else "")
+    (operand, values), collation = test.args, _collation_of(test)
 
     def extreme(of: Typed, name: str, by: str) -> Typed:
         aggregate = AggregateOp(of.type, True, name, (of,), Extreme(name == "MAX", by))
@@ -239,6 +237,12 @@ def _by_extremes(test: Typed, query: BoundQuery, alias: str) -> Typed:
     is_empty = not_(QueryOp(BOOL_TYPE, False, "EXISTS", (), Exists(), query))
     results = [Const(BOOL_TYPE, True, each) for each in (0, 1, None, 0)]
     return Op(BOOL_TYPE, True, "CASE", (is_empty, holds, is_unknown, *results), Case())
+
+
+def _collation_of(test: Op) -> str:
+    """Return the collation by which a comparison of texts is made.  It names none if it uses that of its left column."""
+    named, left = test.operation.collation if isinstance(test.operation, Comparison) else "", test.args[0].type
+    return named or (left.collation if left.kind in CHARS else "")
 
 
 def at_most_one_row(query: BoundQuery) -> bool:
@@ -257,13 +261,16 @@ def at_most_one_row(query: BoundQuery) -> bool:
 
 
 def _unique_lookup(query: BoundSelect) -> bool:
-    if not isinstance(query.source, TableSource) or query.where is None:
+    if not isinstance(query.source, TableSource) or query.where is None or query.group_by:  # ROLLUP adds rows
         return False
     fixed = set()
     for term in conjuncts(query.where):
-        if isinstance(term, Op) and term.name == "=":
-            for one, other in ((term.args[0], term.args[1]), (term.args[1], term.args[0])):
-                if isinstance(one, ColumnRef) and one.source == query.source.alias and not mentions(other, query.source.alias):
+        if not isinstance(term, Op) or term.name != "=" or contains(term, is_volatile_call):
+            continue
+        for one, other in (term.args, term.args[::-1]):
+            if isinstance(one, ColumnRef) and one.source == query.source.alias and not mentions(other, query.source.alias):
+                # Under another collation, several values of the key can be equal.
+                if one.type.kind not in CHARS or one.column is not None and _collation_of(term) == one.column.sql_type.collation:
                     fixed.add(one.name.lower())
     return any(
         index.unique and all(p.length is None and p.column.lower() in fixed for p in index.parts)
