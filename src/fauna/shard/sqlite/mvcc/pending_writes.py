@@ -361,6 +361,9 @@ class PendingWrites:
             return any(access.table in self._tables for access in reads)
         for table, low, high in ((access.table, access.low, access.high) for access in reads):
             for change in changes:
-                if change[0] == table and (low is None or low <= change[3]) and (high is None or change[2] <= high):
+                if change[0] != table:
+                    continue
+                least, greatest = min(change[2], change[3]), max(change[2], change[3])  # an UPDATE can lower the rowid
+                if (low is None or low <= greatest) and (high is None or least <= high):
                     return True
         return False
