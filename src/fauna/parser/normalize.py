@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fauna import native
 from fauna.errors import SqlError
@@ -79,6 +79,10 @@ class Normalized(NamedTuple):
     rows: int = 1
     tail: tuple[LiteralValue, ...] = ()
     more: tuple[Normalized, ...] = ()
+
+    def first_row(self) -> tuple[Any, ...]:
+        """Return the literals of `text`, which are the arguments of its plan: those of the first row, then the tail."""
+        return (*self.literals[: len(self.literals) // self.rows], *self.tail)
 
 
 @dataclass(frozen=True)

@@ -58,7 +58,7 @@ def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None)
     plans, key = session.instance.plans, plan_key(session)
     if parsed is None:
         parsed = scanned(session, plans.texts.parse, normalized.text, session.scope.flags)
-    literals = normalized.literals if normalized.rows == 1 and not normalized.more else _rows(normalized)[0]
+    literals = normalized.first_row()
     lists = frozenset([i for i, value in enumerate(literals) if type(value) is tuple])
     if not lists.isdisjoint(parsed.naming):
         raise ListOutOfPlace
@@ -107,7 +107,7 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
     for segment in segments:
         rows = _rows(segment)
         kept = not (statement.wide or statement.constants_by_row)
-        plan = plans.find(segment.digest, key, segment._replace(literals=rows[0])) if kept else None
+        plan = plans.find(segment.digest, key, segment) if kept else None
         unchecked = rows[1:]
         try:
             if plan is None:

@@ -66,8 +66,9 @@ class PlanCache:
         """Find a plan like `find`, and return it with its validity conditions."""
         variants = self._plans.get((digest, scope))
         if variants is not None:
+            literals = normalized.first_row() if normalized.tail else normalized.literals
             for cached in variants:
-                if cached.serves(normalized.literals, normalized.text):
+                if cached.serves(literals, normalized.text):
                     return cached
         return None
 
