@@ -29,7 +29,7 @@ def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored], l
     return list(run.read(query.statement, query.distribution, args, locked, bool(locked) or LATEST))
 
 
-def must_be_in_view(run: Run, check: ViewCheck, rowid: Stored) -> None:
-    """Raise `OutsideView` unless the view shows the row that has been written."""
-    if not query_row(run, check.query, (), (rowid,)):
+def must_be_in_view(run: Run, check: ViewCheck, rowid: Stored, found: Row = ()) -> None:
+    """Raise `OutsideView` unless the view shows the row that has been written.  found: the row of an UPDATE's select."""
+    if not query_row(run, check.query, (), (*[found[position] for position in check.joined], rowid)):
         raise OutsideView(check)

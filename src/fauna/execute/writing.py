@@ -171,7 +171,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                         continue
                     values = (values[0], *computed[0])
                 shards = _shards_now(run, target, row, may_have_moved)
-                outcome = update_row(run, target, shards, values, ignore=plan.ignore)
+                outcome = update_row(run, target, shards, values, ignore=plan.ignore, found=row)
                 if outcome is not None:
                     matched += 1
                     changed += outcome
@@ -266,14 +266,15 @@ def _shards_now(run: Run, target: TargetUpdate | TargetDelete, row: Row, may_hav
 
 
 def update_row(
-    run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool, upsert: bool = False
+    run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool, upsert: bool = False, found: Row = ()
 ) -> int | None:
     """Update a row, of which each of `shards` has a copy.  values: its rowid, then those of the target's columns.
+    found: the row of the statement's select that has matched it.
 
     Return 1 if the row has changed, 0 if not, and None if IGNORE has skipped it and its AFTER triggers.  As in MariaDB, a
     row that UPDATE IGNORE skips because of a key counts as unchanged."""
     if not target.triggered:
-        return _update_row(run, target, shards, values, ignore=ignore, upsert=upsert)
+        return _update_row(run, target, shards, values, found, ignore=ignore, upsert=upsert)
     table, writer = target.table, run.transaction.writer(shards[0])
     old = row_if_there(writer, table, values[0])
     if old is None:
@@ -285,7 +286,7 @@ def update_row(
         target = replace(target, sql=target.sql_if_assigned)
     settle_nulls(run.context, run.supply, table, new, target.columns)
     values = (values[0], *[new[name] for name in target.columns])
-    changed = _update_row(run, target, shards, values, ignore=ignore, upsert=upsert)
+    changed = _update_row(run, target, shards, values, found, ignore=ignore, upsert=upsert)
     if changed and has_after(table, "UPDATE"):
         new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, rowid_after(target, values))
     if changed is not None:
@@ -307,7 +308,9 @@ def _shard_now(target: TargetUpdate, row: Mapping[str, Stored], shard: int) -> i
     return shard if move is None else move.shard_of([row[move.columns[position]] for position in move.positions])
 
 
-def _update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool, upsert: bool) -> int | None:
+def _update_row(
+    run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, found: Row, *, ignore: bool, upsert: bool
+) -> int | None:
     context, transaction, shard = run.context, run.transaction, shards[0]
     context.matched = context.changed = 0
     children = target.children if context.foreign_key_checks else ()
@@ -331,7 +334,7 @@ def _update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: R
         for query in target.policy_checks if matched else ():
             query_row(run, query, (), (rowid_after(target, values),))
         if matched and target.view_check is not None:
-            must_be_in_view(run, target.view_check, rowid_after(target, values))
+            must_be_in_view(run, target.view_check, rowid_after(target, values), found)
         kept = True
         return changed
     except EngineError as problem:
@@ -339,11 +342,11 @@ def _update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: R
         if isinstance(problem, UniqueViolation) and (upsert or not ignore):
             known = {name: value for name, value in old.items() if not target.table.by_name[name].generated}
             known.update(_row_with(transaction.writer(shard), target, values))
-        found = run.explain(problem, target.table, list(known.values()), list(known))
+        explained = run.explain(problem, target.table, list(known.values()), list(known))
         if not ignore or not is_ignorable(problem):
-            raise found from None
+            raise explained from None
         if upsert or not isinstance(problem, UniqueViolation):  # MariaDB's UPDATE skips duplicates without a warning
-            context.warn_error(found)
+            context.warn_error(explained)
         return None if upsert or isinstance(problem, (CheckViolation, OutsideView)) else 0
     finally:
         if nested:

@@ -88,11 +88,15 @@ class RowQuery:
 
 @dataclass(frozen=True, slots=True)
 class ViewCheck:
-    """WITH CHECK OPTION: `query` returns a row if the written row is still in the view."""
+    """WITH CHECK OPTION: `query` returns a row if the written row is still in the view.
+
+    joined  for an UPDATE of a join view, the positions in the statement's select of the other tables' rowids; `query` takes
+            these rowids first, so that it tests the view's row that the statement has matched"""
 
     schema: str
     view: str
     query: RowQuery
+    joined: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from fauna.ir.expressions import (
     Typed,
     all_of,
 )
-from fauna.ir.operations import EQUAL, Case
+from fauna.ir.operations import EQUAL, PLAIN, Case
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.writing import RowQuery
 from fauna.sql.bind.context import BindContext
@@ -48,14 +48,19 @@ def if_present(alias: str, value: Typed) -> Typed:
     return Op(value.type, True, "CASE", (is_test(rowid_of(alias), "NULL", True), value), Case())
 
 
+def is_row(row: TableSource, index: int, *, null_safe: bool = False) -> Typed:
+    """Return the condition that a table's rowid equals the `row_value` at `index`."""
+    rowid, column = rowid_of(row.alias), row.table.rowid_column
+    if column is not None:  # by its own name it routes the query to one shard
+        rowid = ColumnRef(column.sql_type, null_safe, row.alias, column.physical, column.name, row.name, row.table, column)
+    operands = rowid, row_value(rowid.type, index)
+    return Op(BOOL_TYPE, False, "<=>", operands, PLAIN["<=>"]) if null_safe else Op(BOOL_TYPE, True, "=", operands, EQUAL)
+
+
 def row_query(
     context: BindContext, row: TableSource, values: Sequence[Typed], source: Source | None = None, where: Sequence[Typed] = ()
 ) -> RowQuery:
     """Plan the query that selects `values` for one row of `row`, which is given by its rowid.  source: a join that has `row`."""
-    rowid, column = rowid_of(row.alias), row.table.rowid_column
-    if column is not None:  # by its own name it routes the query to one shard
-        rowid = ColumnRef(column.sql_type, False, row.alias, column.physical, column.name, row.name, row.table, column)
-    wanted = Op(BOOL_TYPE, True, "=", (rowid, row_value(rowid.type, -1)), EQUAL)
     outputs = tuple([OutputColumn("", f"k{number}", value) for number, value in enumerate(values, 1)])
-    select = BoundSelect(outputs, source or row, all_of([wanted, *where]))
+    select = BoundSelect(outputs, source or row, all_of([is_row(row, -1), *where]))
     return RowQuery(context.compiler.statement(select), distribute(context, select))

@@ -361,8 +361,9 @@ def _rowwise_update(
     outputs: list[OutputColumn] = []
     targets = []
 
-    def add(node: Typed) -> None:
+    def add(node: Typed) -> int:
         outputs.append(OutputColumn("", f"k{len(outputs) + 1}", node))
+        return len(outputs) - 1
 
     for alias, chosen in sets.items():
         first = len(outputs)
@@ -383,7 +384,7 @@ def _rowwise_update(
         names = tuple([column.name.lower() for column in columns])
         keys, references = set_keys(context, table, chosen), set_references(context, table, chosen)
         triggered = meets_triggers(table, "UPDATE")
-        check = written[alias].check()
+        check = written[alias].check(add)
         target = TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later)
         targets.append(replace(target, sql_if_assigned=update_if_assigned(context, table, chosen)))
     targets = sorted(targets, key=lambda each: not _is_renumbered(each, targets))

@@ -10,7 +10,7 @@ policies for writing are those of the innermost definer.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeVar, cast
@@ -41,10 +41,10 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.row_policies import note_hidden_children
-from fauna.sql.bind.row_queries import if_present, row_query
+from fauna.sql.bind.row_queries import if_present, is_row, row_query
 from fauna.sql.bind.security import policies_in
 from fauna.sql.bind.security_barrier import behind
-from fauna.sql.bind.target_rows import may_change
+from fauna.sql.bind.target_rows import may_change, rowid_of
 from fauna.sql.bind.target_table import table_sources
 from fauna.sql.updatable_views import is_updatable, reads_own_table
 from fauna.sqltypes import BIGINT_TYPE, SqlType
@@ -128,13 +128,20 @@ class WrittenTable:
     def is_checked(self) -> bool:
         return self.view is not None and bool(self.view.view.check_option)
 
-    def check(self) -> ViewCheck | None:
-        """Plan WITH CHECK OPTION.  As in MariaDB, the view that the statement names decides alone."""
+    def check(self, select: Callable[[Typed], int] | None = None) -> ViewCheck | None:
+        """Plan WITH CHECK OPTION.  As in MariaDB, the view that the statement names decides alone.
+
+        select  adds a value to the query that finds the rows of an UPDATE, and returns its position"""
         merged = self.view
         if merged is None or not self.is_checked:
             return None
-        query = row_query(self._context, self.source, [Const(BIGINT_TYPE, False, 1)], merged.source, merged.checked)
-        return ViewCheck(merged.view.schema, merged.view.name, query)
+        where, joined = list(merged.checked), list[int]()
+        for table in merged.tables:
+            if select is not None and table.alias != self.source.alias:
+                where.append(is_row(table, len(joined), null_safe=True))
+                joined.append(select(rowid_of(table.alias)))
+        query = row_query(self._context, self.source, [Const(BIGINT_TYPE, False, 1)], merged.source, where)
+        return ViewCheck(merged.view.schema, merged.view.name, query, tuple(joined))
 
 
 def among_writable(
