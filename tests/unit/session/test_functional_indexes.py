@@ -172,3 +172,11 @@ def test_an_index_does_not_keep_the_settings_of_its_creator(session: Session) ->
     run_on(session, "INSERT INTO u VALUES (1, '2020-01-01 10:00:00.7', 'aaa')")
     run_on(session, "SET sql_mode = DEFAULT, default_regex_flags = ''")
     assert rows(session, f"SELECT id FROM u WHERE {second} = '2020-01-01 10:00:00' AND {part} = 'aaa'") == [(1,)]
+
+
+def test_an_index_does_not_ignore_the_collation_of_a_cast(session: Session) -> None:
+    is_a = "(CAST(s AS CHAR(5)) = 'a')"
+    run_on(session, f"CREATE TABLE u (id INT PRIMARY KEY, s VARCHAR(9), KEY ({is_a}))")
+    run_on(session, "INSERT INTO u VALUES (1, 'a'), (2, 'A')")
+    run_on(session, "SET NAMES utf8mb4 COLLATE utf8mb4_bin")
+    assert rows(session, f"SELECT id FROM u WHERE {is_a} = 1") == [(1,)]

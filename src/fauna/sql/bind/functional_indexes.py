@@ -129,8 +129,11 @@ def _uses_connection_collation(node: Typed) -> bool:
     if not isinstance(node, Op) or node.type.kind in CHARS or node.name == "CONVERT":
         return False
     texts = [arg for arg in node.args if arg.type.kind in CHARS]
-    return bool(texts) and not any(contains(text, _is_text_column) for text in texts)
+    return bool(texts) and not any(map(_has_column_collation, texts))
 
 
-def _is_text_column(node: Typed) -> bool:
+def _has_column_collation(node: Typed) -> bool:
+    """Tell whether a text column's collation reaches the result.  CAST replaces it with the connection's."""
+    if isinstance(node, Op):
+        return node.name != "CAST" and any(map(_has_column_collation, node.args))
     return isinstance(node, ColumnRef) and bool(node.type.collation)
