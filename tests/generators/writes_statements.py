@@ -1,4 +1,4 @@
-"""Random INSERT, REPLACE, UPDATE and DELETE statements, and transaction control, for a generated schema."""
+"""Random INSERT, REPLACE, UPDATE and DELETE statements, lookups and transaction control, for a generated schema."""
 
 from __future__ import annotations
 
@@ -41,6 +41,11 @@ def _assignable(table: Table, columns: list[Column]) -> list[Column]:
     return [column for column in columns if not (both and column.name == "boss")]
 
 
+def _literals(table: Table, row: Sequence[str | None], columns: list[Column]) -> list[str]:
+    values = [(column, row[table.columns.index(column)]) for column in columns]
+    return ["NULL" if value is None else f"'{value}'" if column.text else value for column, value in values]
+
+
 class Statements:
     """A source of statements.  It looks at the current rows, so that most statements find rows and parents.
 
@@ -55,8 +60,10 @@ class Statements:
         self.savepoints: list[str] | None = None  # None outside a transaction
 
     def next(self, contents: Contents) -> Step:
-        self.contents, self.random = contents, self.values
+        before, self.contents, self.random = self.contents, contents, self.values
         random = self.values
+        if before and random.random() < (0.1 if self.savepoints is None else 0.7) and (lookup := self._lookup(before)):
+            return lookup
         if len(contents[LOG]) > LOG_ROWS_MAX:
             return Step(f"DELETE FROM {LOG}")
         if random.random() < (0.04 if self.savepoints is None else 0.2):
@@ -67,6 +74,22 @@ class Statements:
             return self._insert(table)
         kinds = [self._insert, self._insert_select, self._update, self._delete, self._update_join, self._delete_join]
         return random.choices(kinds, [38, 9, 32, 11, 6, 4])[0](table)
+
+    def _lookup(self, before: Contents) -> Step | None:
+        """Read by a key that the last statement has added or removed.  A lookup takes other paths than a scan of the table."""
+        now = self.contents
+        changed = [
+            (table, row)
+            for table in self.tables
+            for row in (*before[table.name], *now[table.name])
+            if (row in before[table.name]) != (row in now[table.name])
+        ]
+        if not changed:
+            return None
+        table, row = self.values.choice(changed)
+        key = self.values.choice([table.key, table.key, *table.unique, *[each.columns for each in table.foreign]])
+        terms = [f"{column.name} = {value}" for column, value in zip(key, _literals(table, row, key), strict=True)]
+        return Step(f"SELECT * FROM {table.name} WHERE {' AND '.join(terms)}{self._chance(0.2, ' FOR UPDATE')}")
 
     def _control(self) -> str:
         random, savepoints = self.random, self.savepoints
@@ -99,9 +122,7 @@ class Statements:
         rows = self.contents[table.name]
         if not rows:
             return [self.values.choice(column.values) for column in columns]
-        row = self.values.choice(rows)
-        values = [(column, row[table.columns.index(column)]) for column in columns]
-        return ["NULL" if value is None else f"'{value}'" if column.text else value for column, value in values]
+        return _literals(table, self.values.choice(rows), columns)
 
     def _row(self, table: Table) -> dict[str, str]:
         row = {column.name: self._value(column) for column in table.columns}
