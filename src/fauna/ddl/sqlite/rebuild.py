@@ -54,6 +54,8 @@ def apply(
     # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
     ignore = ignore and not work.catalog.children_of(old)
     skips = ignore and not _unique_keys(new) <= _unique_keys(old)
+    if ignore and not skips and _fills_nulls_in_key(old, new):
+        ignore = skips = not _keeps_types(old, new)  # MariaDB drops duplicates only while it copies the table
     in_place = not skips and _in_place(work, old, new, renames)
     if in_place and not force and not _prefers_copy(work, old, new):
         _change_in_place(work, old, new)
@@ -90,6 +92,13 @@ def _prefers_copy(work: DdlWork, old: Table, new: Table) -> bool:
 def _unique_keys(table: Table) -> set[tuple[tuple[int, SqlType, int | None], ...]]:
     keys = [[(table.by_name[part.column.lower()], part.length) for part in each.parts] for each in table.indexes if each.unique]
     return {tuple([(column.number, column.sql_type, length) for column, length in key]) for key in keys}
+
+
+def _fills_nulls_in_key(old: Table, new: Table) -> bool:
+    """Tell whether a column of a unique key becomes NOT NULL, so that its NULLs become equal values."""
+    nullable = {column.number for column in old.columns if column.nullable}
+    keyed = {number for key in _unique_keys(new) for number, _, _ in key}
+    return any(column.number in nullable & keyed and not column.nullable for column in new.columns)
 
 
 def _to_be_numbered(work: DdlWork, old: Table, new: Table) -> str:
