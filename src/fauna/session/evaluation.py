@@ -103,7 +103,7 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     if is_kept:
         must_hold(session, plan.requirements.outputs)
         session.statement.assigns = True
-    _begin_query(session, plan)
+    begin_query(session, plan)
     if session.statement.inline and (plan.locking or plan.past):
         raise MustMove
     if plan.locking:
@@ -115,21 +115,22 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
         reads, inline = plan.reads(args, session.supply), session.statement.inline
         with reading.leaving_snapshot_provisional(session, transaction):
             rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads, inline))
-    _end_query(session, plan)
+    end_query(session, plan)
     return [column.sql_type for column in plan.columns], rows
 
 
 def batches(session: State, plan: QueryPlan) -> Iterator[Sequence[Row]]:
     """Yield the rows of a non-locking query without arguments, for a statement that consumes all of them itself."""
-    _begin_query(session, plan)
+    begin_query(session, plan)
     transaction, reads = session.transactions.for_reading(), plan.reads((), session.supply)
     with closing(reading.read(session, transaction, plan.statement, plan.distribution, (), reads)) as rows:
         while batch := rows.fetch(_BATCH_ROWS):
             yield batch
-    _end_query(session, plan)
+    end_query(session, plan)
 
 
-def _begin_query(session: State, plan: QueryPlan) -> None:
+def begin_query(session: State, plan: QueryPlan) -> None:
+    """Prepare the locks, sequences and stored functions of a query that is part of the running statement."""
     if session.table_locks.active:
         table_access.check_plan(session, plan.requirements)
     if plan.sequences:
@@ -138,7 +139,8 @@ def _begin_query(session: State, plan: QueryPlan) -> None:
         begin_calls(session, plan)
 
 
-def _end_query(session: State, plan: QueryPlan) -> None:
+def end_query(session: State, plan: QueryPlan) -> None:
+    """Keep the effects of a query that `begin_query` has prepared."""
     session.diagnostics.keep_insert_id(session.diagnostics.context)
     session.sequences_moved()
     if plan.requirements.calls:

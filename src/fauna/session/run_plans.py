@@ -378,7 +378,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     return inserted(session, plan, session.diagnostics.context, counts, many)
 
 
-def keep_insert_id(session: State, context: StatementContext, counts: Counts) -> None:
+def keep_generated_id(session: State, context: StatementContext, counts: Counts) -> None:
     """Set LAST_INSERT_ID() after inserting.  A generated id takes precedence over LAST_INSERT_ID(n)."""
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
@@ -388,7 +388,7 @@ def keep_insert_id(session: State, context: StatementContext, counts: Counts) ->
 
 def inserted(session: State, plan: InsertPlan, context: StatementContext, counts: Counts, many: bool) -> Result:
     """Finish an INSERT whose rows are written.  many: it is not a single row of VALUES."""
-    keep_insert_id(session, context, counts)
+    keep_generated_id(session, context, counts)
     session.status_counters.inserted(plan, counts)
     # A statement that brings its own ids leaves it to the next one.
     if (counts.generated_id or counts.duplicates) and _owns_insert_id(session):
