@@ -23,6 +23,7 @@ from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.shard.postponed import Postponed
+from fauna.sql.bind.coerce import without_hex
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines import code
 from fauna.sql.routines.allowed import must_fit_within
@@ -299,7 +300,8 @@ def _assign_user(run: Running, frame: Frame, it: code.AssignUser) -> int | None:
 
 def _keep(run: Running, frame: Frame, it: code.Keep) -> None:
     with ExpressionWarnings(run.session, storing=False):
-        frame.values[it.slot] = evaluated(run.session, frame, it.value)
+        sql_type, value = evaluated(run.session, frame, it.value)
+    frame.values[it.slot] = without_hex(sql_type), value
 
 
 def _jump(run: Running, frame: Frame, it: code.Jump) -> int:

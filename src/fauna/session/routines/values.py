@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
-from fauna.session import locking_reads, reading, table_access
+from fauna.session import locking_reads, reading
 from fauna.session.audit import hooks
-from fauna.session.function_calls import begin_calls, end_calls, shares_table
+from fauna.session.evaluation import begin_query, end_query
+from fauna.session.function_calls import shares_table
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.privileges.masked_values import check_query, must_hold_no_mask
 from fauna.session.routines.fast_expressions import OutOfRange, quick
@@ -18,6 +19,7 @@ from fauna.session.routines.linked import types_of
 from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.statement import Statement
 from fauna.sql import user_variables
+from fauna.sql.bind.coerce import is_hex_type
 from fauna.sql.bind.expression_text import with_names
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines.code import Expression, Target
@@ -114,13 +116,8 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     if plan.requirements.outputs or plan.requirements.assigns:
         session.statement.takes = True
         check_query(session, plan.requirements)
-    if session.table_locks.active:
-        table_access.check_plan(session, plan.requirements)
-    if plan.sequences:
-        session.sequences_ready(plan.sequences)
     of_target = bool(plan.tables) and shares_table(session, plan)
-    if plan.requirements.calls:
-        begin_calls(session, plan)
+    begin_query(session, plan)
     statement = plan.statement
     if plan.locking:
         found: Any = locking_reads.all_rows(session, plan, args)
@@ -137,11 +134,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         params = statement.params.build(args, session.supply)
         found = session.instance.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)
     rows: list[Row] = list(found)
-    session.diagnostics.keep_insert_id(session.diagnostics.context)
-    if plan.sequences:
-        session.sequences_moved()
-    if plan.requirements.calls:
-        end_calls(session)
+    end_query(session, plan)
     if len(rows) > 1:
         raise error("SUBQUERY_NO_1_ROW")
     if rows and plan.columns[0].form:
@@ -164,6 +157,8 @@ def truth(session: State, frame: Frame, sql_type: SqlType, value: Stored) -> boo
     from fauna.sql.convert import Mode, conversion
     from fauna.sqltypes import DOUBLE_TYPE
 
+    if is_hex_type(sql_type) and isinstance(value, bytes):
+        return any(value)
     function = conversion(sql_type, DOUBLE_TYPE, Mode.IMPLICIT)
     return bool(function(value) if function is not None else value)
 

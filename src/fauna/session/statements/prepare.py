@@ -18,6 +18,7 @@ from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
 from fauna.session.statement import Params
 from fauna.session.statements import bulk
+from fauna.sql.bind.coerce import without_hex
 from fauna.sql.bind.functions import is_native
 from fauna.sqltypes import CHARS, NULL_TYPE, MustMove, MustWait
 
@@ -84,7 +85,10 @@ def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.
     collation = current_revision((prepared.home or session.scope.home).literal_collation)
     values = [(NULL_TYPE, None) if isinstance(each, NoArgument) else evaluate(session, each) for each in using]
     binary = f"{collation.partition('_')[0]}_bin"
-    return [(t.with_(collation=collation) if t.kind in CHARS and t.collation != binary else t, value) for t, value in values]
+    return [
+        (t.with_(collation=collation) if t.kind in CHARS and t.collation != binary else without_hex(t), value)
+        for t, value in values
+    ]
 
 
 def deallocate(session: State, statement: ast.DeallocateStatement) -> Result:

@@ -345,7 +345,17 @@ def exact_number(node: Typed) -> Typed:
 
 def is_hex(node: Typed) -> bool:
     """Return whether `node` is 0x31 or b'110001', a byte string that counts as a number among numbers."""
-    return node.type.kind is Kind.VARBINARY and node.type.unsigned and isinstance(node, Constant)
+    return is_hex_type(node.type) and isinstance(node, Constant)
+
+
+def is_hex_type(sql_type: SqlType) -> bool:
+    """Return whether this is the type of a literal such as 0x31."""
+    return sql_type.kind is Kind.VARBINARY and sql_type.unsigned
+
+
+def without_hex(sql_type: SqlType) -> SqlType:
+    """Return the type of a value that is passed on: a literal such as 0x31 becomes a plain byte string."""
+    return sql_type.with_(unsigned=False) if is_hex_type(sql_type) else sql_type
 
 
 def is_never_negative(node: Typed) -> bool:
@@ -360,12 +370,16 @@ def hex_number(node: Typed) -> Typed:
     return mapped(node, UBIGINT_TYPE.with_(length=digits), _bytes_number, "HEX", SAME)
 
 
+HEX_NUMBER: Final = decimal_type(65, 0, wide=True)
+
+
 def hex_to_store(node: Typed) -> Typed:
     """Convert 0x31 or b'110001' for a numeric column, keeping all digits so that an overflow is detected."""
-    return mapped(node, decimal_type(65, 0, wide=True), _all_bytes_number, "HEX", SAME)
+    return mapped(node, HEX_NUMBER, all_bytes_number, "HEX", SAME)
 
 
-def _all_bytes_number(value: Stored) -> Stored:
+def all_bytes_number(value: Stored) -> Stored:
+    """Return the number that a hexadecimal literal spells, as a value of `HEX_NUMBER`."""
     return None if value is None else to_wide(min(int.from_bytes(bytes(value), "big"), 10**65 - 1))  # type: ignore[arg-type]
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fauna.catalog.charsets import charset_of
 from fauna.ir.expressions import Typed, extra_scale, runtime_scale
-from fauna.sql.bind.coerce import coercible_as_text, converted, rescaled, retyped, shown, to_bytes, to_text
+from fauna.sql.bind.coerce import coercible_as_text, converted, rescaled, retyped, shown, to_bytes, to_text, without_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word, compared_word
 from fauna.sql.bind.forms import form_of
@@ -36,7 +36,7 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
         values = [shown(v) for v in values]
     values = coercible_as_text(values)
     collation = aggregate_collation(values, operation, context.scope.collation)
-    target = merge_types([value_type(v) for v in values], collation)
+    target = without_hex(merge_types([value_type(v) for v in values], collation))
     if (
         target.kind in STRINGS
         and target.kind in (Kind.ENUM, Kind.SET)
