@@ -185,7 +185,7 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
         args = [exact_number(a) if is_hex(a) or has_json_number(a) or a.type.kind in _NUMBERED else a for a in args]
-    if node.name == "FORMAT" and (args[0].type.kind in _NUMBERED or has_json_number(args[0])):
+    if node.name == "FORMAT" and (args[0].type.kind in _NUMBERED or is_hex(args[0]) or has_json_number(args[0])):
         args[0] = exact_number(args[0])
     result = call(binder.context, node.name, args, list(node.args), binder)
     if node.name in ("DATE", "TIMESTAMP", "STR_TO_DATE"):
@@ -365,6 +365,8 @@ def _interval_amount(value: Typed, unit: Typed | None) -> Typed:
     name = str(unit.value) if isinstance(unit, Const) else "DAY"
     if value.type.kind in TEMPORAL or value.type.kind in (Kind.ENUM, Kind.SET):
         return to_text(value, "utf8mb4_bin") if "_" in name else numeric_operand(value)
+    if is_hex(value) and "_" not in name:
+        return exact_number(value)
     if has_json_number(value) and "_" not in name:
         return to_real(value) if name == "SECOND" else to_integer(value)
     return value if "_" in name or name == "SECOND" else unrounded(value)
