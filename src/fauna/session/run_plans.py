@@ -419,6 +419,8 @@ def _insert_in_transaction(
 ) -> Counts:
     plan = plans[0][0]
     transaction = writable(session, plan)
+    if plan.sequences:  # before the write lock, so that the reservation is no part of the transaction
+        session.sequences_ready(plan.sequences)
     named = not many and plan.point is not None and session.transactions.explicit
     # A single row's shard is locked once the row is known.  A statement that needs other shards locks all, in order.
     others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
@@ -426,8 +428,6 @@ def _insert_in_transaction(
     if not named and (spreads or plan.place is None or others or not plan.is_plain):
         _lock(session, transaction, plan, ())
     context = _insert_context(session, plan, many=many)
-    if plan.sequences:
-        session.sequences_ready(plan.sequences)
     counts = session.executor.write_row(transaction, context, plan, tail) if named else None
     if counts is None:
         if named:
@@ -502,11 +502,11 @@ def _change_context(session: State, plan: ChangePlan) -> StatementContext:
 
 def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Counts:
     transaction = writable(session, plan)
+    if plan.sequences:
+        session.sequences_ready(plan.sequences)
     named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
     step = None if named else _lock(session, transaction, plan, args)
     context = _change_context(session, plan)
-    if plan.sequences:
-        session.sequences_ready(plan.sequences)
     counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
     if counts is None:
         step = step or _lock(session, transaction, plan, args)

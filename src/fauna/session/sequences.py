@@ -15,7 +15,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Sequence
 from fauna.errors import FaunaError, error
 from fauna.rowstore.sequences import RemoteSequences
-from fauna.shard.shard import Isolation, Shard, Statements, Transaction, TransactionOptions, lock_now, locked
+from fauna.shard.shard import Isolation, Shard, Statements, Transaction, TransactionOptions, lock_now, locked, waited
 from fauna.sqltypes import INT64_MAX, MustWait
 
 RESERVED_MIN: Final = 1000  # values reserved at a time, unless the sequence's CACHE is larger
@@ -23,6 +23,7 @@ READY_MIN: Final = 100  # fewer than this in memory: reserve before a statement 
 
 _READ: Final = "SELECT next, cycles FROM {}"
 _WRITE: Final = "UPDATE {} SET next = ?1, cycles = ?2"
+_ROWID: Final = 1  # of the only row in a sequence's table
 _CLOSE_WAIT_S: Final = 1.0
 
 
@@ -42,12 +43,14 @@ class _Pool:
     left      the number of values left before the file must be updated
     uncached  the first value after those that CACHE holds, as a SELECT from the sequence shows it
     cycles    the number of times that the sequence has wrapped around
+    returned  the number of values that a transaction has given back; they count once the file is seen to record them
     """
 
     next: int
     left: int
     uncached: int
     cycles: int = 0
+    returned: int = 0
 
 
 class Sequences:
@@ -60,13 +63,20 @@ class Sequences:
         self._pools: dict[int, _Pool] = {}
 
     def ready(self, number: int) -> bool:
-        pool = self._pools.get(number)
-        return pool is not None and pool.left >= READY_MIN
+        """Tell whether a statement can start without reserving."""
+        with self._lock:
+            pool = self._pools.get(number)
+            if pool is not None and pool.returned:
+                ((recorded, _),) = self._shard.autocommit_query(_READ.format(self.must_get(number).physical), (), inline=False)
+                if recorded == self._after(number, pool.next, pool.returned):
+                    pool.left, pool.returned = pool.returned, 0
+            return pool is not None and pool.left >= READY_MIN
 
     def reserve(self, number: int, wanted: int = 0) -> None:
         """Reserve values in a separate transaction.  This may wait for the write lock, so the caller must not hold it."""
         branch = locked(self._shard)
         try:
+            waited(lambda: self._lock_row(number, branch.statements))
             with self._lock:
                 pool = self._advance(number, branch.statements, wanted)
                 branch.commit().wait()
@@ -75,8 +85,17 @@ class Sequences:
             branch.rollback()
             raise
 
-    def reserve_privately(self, number: int, writer: Statements, wanted: int = 0) -> _Pool:
-        """Reserve a private pool inside the transaction of `writer`, which holds the write lock."""
+    def reserve_privately(self, number: int, writer: Statements, wanted: int, previous: _Pool | None) -> _Pool:
+        """Return a private pool that the transaction of `writer` has recorded.  previous: its pool so far.
+
+        A failed statement or ROLLBACK TO may have undone the record of `previous`."""
+        self._lock_row(number, writer)
+        if previous is not None:
+            ((recorded, _),) = writer.query(_READ.format(self.must_get(number).physical), (), (), inline=False)
+            if previous.left >= max(READY_MIN, wanted) and recorded == self._after(number, previous.next, previous.left):
+                return previous
+            self.give_back(number, previous)  # its values come first, so that the sequence has no gap
+            previous.left = 0
         with self._lock:
             pool = self._advance(number, writer, wanted)
             count = pool.left + max(wanted, self._chunk(number))
@@ -85,12 +104,12 @@ class Sequences:
             pool.uncached = pool.next
             return private
 
-    def give_back(self, number: int, private: _Pool, *, committed: bool) -> None:
-        """Take back a transaction's unused values; after a rollback, the file does not record them as reserved."""
+    def give_back(self, number: int, private: _Pool) -> None:
+        """Take back a transaction's unused values.  The file may not record them, even after a commit."""
         with self._lock:
             pool = self._pools.get(number)
             if pool is not None and not pool.left and pool.next == self._after(number, private.next, private.left):
-                pool.next, pool.left = private.next, private.left if committed else 0
+                pool.next, pool.returned = private.next, private.left
                 pool.uncached, pool.cycles = private.uncached, private.cycles
 
     def take(self, number: int, private: _Pool | None = None) -> int:
@@ -124,16 +143,20 @@ class Sequences:
             ((following, cycles),) = self._shard.autocommit_query(_READ.format(self.must_get(number).physical), (), inline=False)
             return int(following), int(cycles)  # type: ignore[arg-type]
 
-    def set(self, number: int, value: int, used: bool) -> int | None:
-        """Run SETVAL, which only moves forward.  The caller then reserves, which persists the value."""
+    def set(self, number: int, value: int, used: bool, private: _Pool | None = None) -> int | None:
+        """Run SETVAL, which only moves forward.  A value beyond the reserved ones is persisted when the caller reserves again."""
         with self._lock:
-            sequence = self.must_get(number)
-            pool = self._pools[number]
-            step = sequence.increment or 1
+            pool = private or self._pools[number]
+            step = self.must_get(number).increment or 1
             following = self._after(number, value, int(used))  # beyond the last value, it ends or restarts the sequence
             if (following - pool.next) * step < 0:
                 return None
-            pool.next, pool.left, pool.uncached = following, 0, following
+            shared, end = self._pools[number], self._after(number, pool.next, pool.left)
+            pool.left = max(pool.left + (pool.next - following) // step, 0)
+            pool.next = pool.uncached = following
+            if pool is not shared and (shared.next == end and not shared.left or (following - shared.next) * step > 0):
+                shared.next = shared.uncached = self._after(number, following, pool.left)
+                shared.left = 0
             return value
 
     def release(self, number: int) -> list[tuple[str, tuple[int, int]]]:
@@ -144,7 +167,7 @@ class Sequences:
             pool = self._pools.get(number)
             if pool is None:
                 return []
-            pool.left = 0
+            pool.left = pool.returned = 0
             return [(_WRITE.format(self.must_get(number).physical), (self._after(number, pool.uncached, 0), pool.cycles))]
 
     def close(self) -> None:
@@ -178,6 +201,10 @@ class Sequences:
                 if isinstance(relation, Sequence):
                     yield relation
 
+    def _lock_row(self, number: int, writer: Statements) -> None:
+        """Wait for a transaction with a private pool.  Waiting under `_lock` would keep it from taking values and from ending."""
+        writer.claim([(self.must_get(number).physical, _ROWID)])
+
     def _chunk(self, number: int) -> int:
         return max(self.must_get(number).cache, RESERVED_MIN)
 
@@ -191,6 +218,7 @@ class Sequences:
         if pool is None:
             ((following, cycles),) = writer.query(_READ.format(physical), (), (), inline=False)
             pool = self._pools[number] = _Pool(int(following), 0, int(following), int(cycles))  # type: ignore[arg-type]
+        pool.returned = 0
         end = self._after(number, pool.next, pool.left + max(wanted, self._chunk(number)))
         writer.write(_WRITE.format(physical), (end, pool.cycles))
         return pool
@@ -202,6 +230,7 @@ class SessionSequences:
     def __init__(self, shared: Sequences, last: dict[int, int]) -> None:
         self._shared = shared
         self._private: dict[int, _Pool] = {}
+        self._claimed: set[int] = set()  # sequences whose row the transaction holds or has waited for
         self._last = last
         self.moved: list[int] = []  # sequences whose SETVAL must be persisted
         self.remote: RemoteSequences | None = None
@@ -225,25 +254,26 @@ class SessionSequences:
     def set(self, number: int, value: int, used: bool) -> int | None:
         if self.remote is not None:
             return self.remote.set(self._shared.must_get(number), value, used)
-        moved = self._shared.set(number, value, used)
-        if moved is not None:
-            self._private.pop(number, None)
+        moved = self._shared.set(number, value, used, self._private.get(number))
+        if moved is not None and not self.ready(number):
             self.moved.append(number)
         return moved
 
     def ready(self, number: int) -> bool:
-        private = self._private.get(number)
-        return self.remote is not None or (private.left >= READY_MIN if private is not None else self._shared.ready(number))
+        return self.remote is not None or number not in self._private and self._shared.ready(number)
 
     def reserve(self, number: int, transaction: Transaction | None, wanted: int = 0) -> None:
-        """Reserve values.  `transaction` is the session's transaction if it holds the write lock."""
-        writer = transaction.writer(SINGLE_SHARD) if transaction is not None else None
-        if writer is None or not writer.branch.holds_lock:
-            self._shared.reserve(number, wanted)
+        """Reserve values, inside the session's `transaction` if a separate one would have to wait for it."""
+        claimed = number in self._claimed
+        writer = transaction.writer(SINGLE_SHARD) if transaction is not None and (claimed or transaction.holds_lock) else None
+        if writer is not None and (claimed or writer.branch.holds_lock):
+            self._claimed.add(number)
+            self._private[number] = self._shared.reserve_privately(number, writer, wanted, self._private.get(number))
         else:
-            self._private[number] = self._shared.reserve_privately(number, writer, wanted)
+            self._shared.reserve(number, wanted)
 
-    def transaction_ended(self, *, committed: bool) -> None:
+    def transaction_ended(self) -> None:
         for number, private in self._private.items():
-            self._shared.give_back(number, private, committed=committed)
+            self._shared.give_back(number, private)
         self._private.clear()
+        self._claimed.clear()

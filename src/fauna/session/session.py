@@ -347,7 +347,7 @@ class Session(State):
                 return cast(Found, dumped_system_tables.write(self, written))
             except NoValuesLeft as short:
                 self.transactions.statement_failed()
-                self.sequences.reserve(short.number, self.transactions.locked, 1000 << 2 * wanted)
+                self.sequences.reserve(short.number, self.transactions.current, 1000 << 2 * wanted)
             self.current_scope()
         raise error("UNKNOWN_ERROR", "The table definition keeps changing; try again")
 

@@ -303,7 +303,7 @@ class State:
     def _transaction_ended(self, *, committed: bool) -> None:
         if self.scope.old_slots:
             self.scope_is_old = True
-        self.sequences.transaction_ended(committed=committed)
+        self.sequences.transaction_ended()
         if self.transactions.besides.lines:
             self.besides_left(committed=committed)
 
@@ -398,16 +398,16 @@ class State:
         self.must_pass_read_only()
         if numbers and self.transactions.is_read_only:
             raise error("READ_ONLY_TRANSACTION")
+        if numbers and self.statement.inline:  # SETVAL, or running out of values, waits for the write lock
+            raise MustMove
         for number in numbers:
             if not self.sequences.ready(number):
-                if self.statement.inline:
-                    raise MustMove
-                self.sequences.reserve(number, self.transactions.locked)
+                self.sequences.reserve(number, self.transactions.current)
 
     def sequences_moved(self) -> None:
         """Persist the changes made by SETVAL."""
         while self.sequences.moved:
-            self.sequences.reserve(self.sequences.moved.pop(), self.transactions.locked)
+            self.sequences.reserve(self.sequences.moved.pop(), self.transactions.current)
 
     def use(self, database: str) -> None:
         """Set the default database; raise error 1044 if it is not visible, or 1049 if it does not exist."""
