@@ -15,15 +15,16 @@ from fauna.shard.sqlite_files import connect_to_scratch
 _CACHE_KIB: Final = 2048
 _CREATE: Final = (
     "CREATE TEMP TABLE net (id INTEGER PRIMARY KEY, name TEXT NOT NULL, key BLOB NOT NULL, part INTEGER NOT NULL, "
-    "before BLOB, after BLOB, UNIQUE (name, key))"
+    "before BLOB, after BLOB, UNIQUE (name, key, part))"
 )
-_FIND: Final = "SELECT id, before, after FROM net WHERE name = ?1 AND key = ?2"
+_FIND: Final = "SELECT id, before, after FROM net WHERE name = ?1 AND key = ?2 AND part = ?3"
 _ADD: Final = "INSERT INTO net (name, key, part, before, after) VALUES (?1, ?2, ?3, ?4, ?5)"
-_PUT: Final = "UPDATE net SET part = ?2, before = ?3, after = ?4 WHERE id = ?1"
+_PUT: Final = "UPDATE net SET before = ?2, after = ?3 WHERE id = ?1"
+# Only the changes of one part are in order.  Before the transaction one part at most had a key, and so has one after it.
 # Removals come before insertions, so that a consumer with other rules of key equality never sees a duplicate key.
 _ALL: Final = (
-    "SELECT name, part, before, after FROM net WHERE before IS NOT NULL OR after IS NOT NULL "
-    "ORDER BY after IS NOT NULL, before IS NULL, id"
+    "SELECT name, max(part), max(before) AS first, max(after) AS last FROM net GROUP BY name, key "
+    "HAVING first IS NOT NULL OR last IS NOT NULL ORDER BY last IS NOT NULL, first IS NULL, min(id)"
 )
 
 
@@ -50,17 +51,17 @@ class Netting:
 
     def add(self, table: str, key: bytes, part: int, before: bytes | None, after: bytes | None) -> None:
         """Record one change of the row with this primary key."""
-        found: list[Any] = self._run(_FIND, (table, key)).fetchall()
+        found: list[Any] = self._run(_FIND, (table, key, part)).fetchall()
         if not found:
             self._run(_ADD, (table, key, part, before, after))
             return
         number, first, last = found[0]
         if last == before:  # consecutive changes of one row
-            self._run(_PUT, (number, part, first, after))
+            self._run(_PUT, (number, first, after))
         elif after is not None:
-            self._run(_PUT, (number, part, first if first is not None else before, after))
+            self._run(_PUT, (number, first if first is not None else before, after))
         else:  # two rows had this key, and the removal of the old one comes last
-            self._run(_PUT, (number, part, first if first is not None else before, last))
+            self._run(_PUT, (number, first if first is not None else before, last))
 
     def rows(self) -> Iterator[Net]:
         """Yield the net changes: deletions first, then updates, then insertions."""

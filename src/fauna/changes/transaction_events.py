@@ -217,6 +217,7 @@ class TransactionEvents:
             shape = self._shape(header.shard, net.table)
             assert shape is not None
             op = events.DELETE if net.after is None else events.CREATE if net.before is None else events.UPDATE
+            op = events.READ if op == events.CREATE and net.table in self._rebuilt else op
             row_id = shape.row_id(net.after or net.before or b"")
             yield Told(op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b"")
 

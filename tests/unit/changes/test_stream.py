@@ -377,3 +377,13 @@ def test_rows_without_a_primary_key_are_named_by_their_number(db: Database) -> N
     mirror = mirrored(read(db))
     assert all(set(json.loads(key)) == {"_rowid"} for key in mirror.tables["d.t"])
     assert sorted(row["a"] for row in mirror.tables["d.t"].values()) == [1, 5]
+
+
+@pytest.mark.parametrize(
+    "change", ["MODIFY id VARCHAR(9)", "DROP PRIMARY KEY, ADD PRIMARY KEY (v)", "DROP PRIMARY KEY, ADD PRIMARY KEY (id, v)"]
+)
+def test_a_new_shard_key_loses_no_rows(db: Database, change: str) -> None:
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY, v INT NOT NULL)")
+    db.execute("INSERT INTO t VALUES " + ", ".join(f"({i}, {i + 5})" for i in range(40)))
+    db.execute(f"ALTER TABLE t {change}")
+    assert [event["op"] for event in check(db, "d.t")[-41:]] == ["t", *["r"] * 40]
