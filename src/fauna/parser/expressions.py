@@ -36,6 +36,7 @@ from fauna.parser.ast import (
     SystemVariable,
     Unary,
     UserVariable,
+    call_name,
 )
 from fauna.parser.core import (
     AND,
@@ -452,12 +453,12 @@ def column(p: Stream) -> Expr:
     """Parse a, t.a, db.t.a; db.function(…), `function`(…)."""
     parts = [identifier(p)]
     if p.token.key == "(":
-        return Call(parts[0].upper(), arguments(p), None, parts[0])
+        return Call(call_name(parts[0]), arguments(p), None, parts[0])
     while p.token.key == "." and p.peek().kind in (WORD, QUOTED) and len(parts) < 3:
         p.advance()
         parts.append(identifier_after_dot(p))
     if p.token.key == "(" and len(parts) == 2:
-        return Call(parts[1].upper(), arguments(p), parts[0], parts[1])
+        return Call(call_name(parts[1]), arguments(p), parts[0], parts[1])
     return Name(tuple(parts))
 
 

@@ -30,6 +30,7 @@ from fauna.parser.ast import (
     UnitArg,
     WindowCall,
     WindowSpec,
+    call_name,
 )
 from fauna.parser.clauses import limit_clause, order_items
 from fauna.parser.core import BIT_OR, PRODUCT, Stream
@@ -84,7 +85,7 @@ def call(p: Stream) -> Expr:
     name = token.key
     if name in AGGREGATES:
         return _aggregate(p, name)
-    function = Call(name, _arguments(p), None, str(token.value))
+    function = Call(call_name(str(token.value)), _arguments(p), None, str(token.value))
     if name in ("PERCENTILE_CONT", "PERCENTILE_DISC") and p.at("WITHIN"):
         return _percentile(p, function)
     if name == "MEDIAN" and len(function.args) == 1 and p.at("OVER"):

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from fauna.parser.ast import call_name
 from fauna.sqltypes import SqlType
 
 
@@ -27,19 +28,19 @@ class ProgramFunction(NamedTuple):
 
 
 class ProgramFunctions:
-    """The function registry of one instance.  `by_name` (upper case) is replaced, never mutated; `version` counts the changes."""
+    """The function registry of one instance.  `by_name` has `call_name` keys and is never mutated; `version` counts changes."""
 
     def __init__(self) -> None:
         self.by_name: Mapping[str, ProgramFunction] = NONE
         self.version = 0
 
     def add(self, function: ProgramFunction) -> None:
-        self.by_name = MappingProxyType({**self.by_name, function.name.upper(): function})
+        self.by_name = MappingProxyType({**self.by_name, call_name(function.name): function})
         self.version += 1
 
     def remove(self, name: str) -> bool:
         """Remove a function and return whether it existed."""
-        left = {key: function for key, function in self.by_name.items() if key != name.upper()}
+        left = {key: function for key, function in self.by_name.items() if key != call_name(name)}
         found = len(left) < len(self.by_name)
         self.by_name = MappingProxyType(left)
         self.version += found

@@ -175,6 +175,11 @@ class Call(Expr):
     written: str = field(default="", compare=False)
 
 
+def call_name(written: str) -> str:
+    """Return the `name` of a call.  Beyond ASCII it is in lower case, as in the catalog: upper case would turn ß into SS."""
+    return written.upper() if written.isascii() else written.lower()
+
+
 @dataclass(frozen=True, slots=True)
 class UnitArg(Expr):
     """A bare keyword as an argument: an interval unit (upper case), a character set, DATE/TIME/DATETIME."""

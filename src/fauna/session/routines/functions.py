@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.catalog.schema import Procedure
 from fauna.errors import SqlError, error
+from fauna.parser.ast import call_name
 from fauna.session.privileges.definers import must_exist
 from fauna.session.routines import python_functions
 from fauna.session.routines.frame import Frame, Value
@@ -67,7 +68,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     call = _signature(signature)
     if not schema:
         return python_functions.value_of(
-            session.instance.functions.by_name[name.upper()], list(zip(call.types, values, strict=True))
+            session.instance.functions.by_name[call_name(name)], list(zip(call.types, values, strict=True))
         )
     security, before = session.security, session.security.policy_for
     try:
