@@ -13,7 +13,7 @@ from fauna.catalog.secret_names import secret_names
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import STOPPED, SqlError, error, without_names
 from fauna.parser.raw_text import with_shown_bytes
-from fauna.plan.hidden_values import without_value
+from fauna.plan.hidden_values import IN_POLICY, without_value
 from fauna.session.audit import hooks
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.full_disk import means_full
@@ -71,7 +71,10 @@ def failed(
         if problem.errno in _INTERRUPTED and explicit and not session.transactions.explicit:
             problem = error("STOPPED_WITH_TRANSACTION", problem.message)  # the client must not go on as if it were open
         problem = with_arguments(problem, args, types)
-        if session.statement.hides_values and (message := without_value(problem.errno, problem.message)) != problem.message:
+        hides = (
+            session.statement.hides_values or session.statement.has_context and IN_POLICY in session.diagnostics.context.scratch
+        )
+        if hides and (message := without_value(problem.errno, problem.message)) != problem.message:
             problem = SqlError(problem.errno, problem.sqlstate, message)
         session.diagnostics.row_count = -1
         if not session.statement.has_context:  # it failed before it had a list of warnings of its own

@@ -186,11 +186,6 @@ class Transactions:
         self.moved: object = None
 
     @property
-    def locked(self) -> Transaction | None:
-        """Return the current transaction if it holds the write lock."""
-        return self.current if self.current is not None and self.current.holds_lock else None
-
-    @property
     def takes_long(self) -> bool:
         """Return whether ending the transaction is too slow for the event loop."""
         return self.heavy or self.current is not None and self.current.is_large

@@ -95,9 +95,9 @@ class PrivilegeCollector:
         if not (isinstance(relation, Table) and relation.temporary):
             self.columns[RequiredPrivilege(privilege, relation.schema, relation.name, names)] = None
 
-    def also(self, privilege: str, table: Table) -> None:
-        """Require a further privilege on a table of FROM that is also written."""
-        if not table.temporary:
+    def also(self, privilege: str, table: Table | View) -> None:
+        """Require a further privilege on a table or view of FROM that may be written."""
+        if not (isinstance(table, Table) and table.temporary):
             self.columns[RequiredPrivilege(privilege, table.schema, table.name, ())] = None
 
     def read(self, node: Typed) -> None:

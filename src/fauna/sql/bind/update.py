@@ -88,6 +88,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         for table in table_sources(source):
             if table.alias not in written:
                 context.needed.also("SELECT", table.table)
+        for view in views.only_read(source, written):
+            context.needed.also("SELECT", view)
         context.needed.columns.update(named)
     set_requirements, context.needed.columns = context.needed.columns, {}
     source, where = views.applied(source, condition(queries, scope, statement))

@@ -10,7 +10,7 @@ policies for writing are those of the innermost definer.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeVar, cast
@@ -195,6 +195,13 @@ class ViewMerger:
             values, columns, order_by or (inner[0].order_by if len(inner) == 1 else ()), inner,
         )  # fmt: skip
         return merged
+
+    def only_read(self, source: Source, written: Container[str]) -> Iterator[View]:
+        """Yield the views of FROM that have none of the tables with the aliases `written`."""
+        for derived in derived_sources(source):
+            view, merged = self._context.needed.sources.get(derived.alias), self._merged.get(derived.alias)
+            if view is not None and not (merged and any(table.alias in written for table in merged.tables)):
+                yield view
 
     def _base_column(self, value: Typed) -> ColumnRef | None:
         ref = next((node for node in walk(value, without=_LEAVES) if isinstance(node, ColumnRef)), None)

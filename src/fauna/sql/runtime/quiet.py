@@ -12,6 +12,7 @@ from typing import Any, Final
 import apsw
 
 from fauna.plan.context import DateModes, StatementContext, current, this_thread
+from fauna.plan.hidden_values import IN_POLICY
 
 _QUIET: Final = "quiet"
 
@@ -29,12 +30,14 @@ def _begin() -> int:
     """Switch to the quiet context.  Return whether it was in use already, as in a policy inside another one."""
     context = current()
     quiet = this_thread.context = _contexts(context)[1]
+    context.scratch[IN_POLICY] = None
     return int(quiet is context)
 
 
 def _end(was_quiet: Any, value: Any) -> Any:
     if not was_quiet:
-        this_thread.context = _contexts(current())[0]
+        context = this_thread.context = _contexts(current())[0]
+        context.scratch.pop(IN_POLICY, None)
     return value
 
 

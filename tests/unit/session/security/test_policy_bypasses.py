@@ -112,3 +112,31 @@ def test_a_duplicate_key_error_quotes_no_hidden_row(story: Story) -> None:
     """)
     assert story.answer("ann", "UPDATE t SET g = 1").message == "Duplicate entry '<hidden>' for key 'g'"
     assert story.answer("root", "UPDATE t SET g = 1").message == "Duplicate entry '1-HID' for key 'g'"
+
+
+def test_an_error_in_a_policy_quotes_no_value(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, e VARCHAR(300) ENCRYPTED, n INT)
+        INSERT INTO t VALUES (1, REPEAT('HID', 99), 4242)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+    """)
+    for condition in ("UUID_TO_BIN(e) IS NULL", "EXP(n) < 10", "IS_FREE_LOCK(e)"):
+        story.tell(f"CREATE OR REPLACE POLICY a ON t USING ({condition})")
+        assert "'<hidden>'" in story.answer("ann", "SELECT id FROM t").message
+    story.tell("CREATE OR REPLACE POLICY a ON t USING (ABS(n) > 0)")
+    assert "'mine'" in story.answer("ann", "UPDATE t SET id = CONCAT('mine', LEFT(id, 0))").message
+
+
+def test_an_update_needs_select_on_a_view_that_it_only_reads(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE x (id INT PRIMARY KEY, a INT)
+        CREATE TABLE y (b INT)
+        CREATE VIEW g AS SELECT b, COUNT(*) c FROM y GROUP BY b
+        CREATE VIEW plain AS SELECT b FROM y
+        GRANT SELECT, UPDATE ON d.x TO w
+        GRANT UPDATE ON d.g TO w
+        GRANT UPDATE ON d.plain TO w
+        w: UPDATE d.x, d.g SET x.a = 1 => 1142
+        w: UPDATE d.x, d.plain SET x.a = 1 => 1142
+        w: UPDATE d.x, d.plain SET plain.b = 1
+    """)
