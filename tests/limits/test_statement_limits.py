@@ -323,3 +323,7 @@ def test_large_rows_are_streamed(server: Server) -> None:
     with server.connect(database="d", cursorclass=pymysql.cursors.SSCursor) as connection, connection.cursor() as cursor:
         cursor.execute("SELECT REPEAT('x', 4000000 + i) FROM n WHERE i < 20")
         assert sum(len(row[0]) >= 4_000_000 for row in cursor) == 20
+
+
+def test_a_regular_expression_without_enough_memory_is_an_error_and_no_mismatch(cursor: Any) -> None:
+    assert answer(cursor, "SELECT REPEAT('a', 400000) REGEXP '^(a|b)*$'") == (1139, [])

@@ -564,8 +564,8 @@ def find_all(value: Any, steps: tuple[Step, ...]) -> list[Hit]:
     """Return everything a path with wildcards matches, each once, in document order."""
     hits, wrap = [Hit("$", value)], True
     for kind, what in steps:
-        wrap = wrap and kind != "any"  # a scalar counts as an array of itself, but not behind `**`
         hits = _with_descendants(hits) if kind == "any" else [each for at in hits for each in _step_from(at, kind, what, wrap)]
+        wrap = kind != "any"  # a scalar counts as an array of itself, but not directly behind `**`
     return sorted(hits, key=lambda hit: hit.order)
 
 

@@ -41,6 +41,7 @@ _MATCH_TYPES: Final = {"i": "(?i)", "c": "(?-i)", "m": "(?m)", "n": "(?s)"}
 # Errors whose offset MariaDB's PCRE2 gives at the character, and the binding's behind it: a quantifier, a closing parenthesis.
 _REPORTED_BEHIND: Final = frozenset({109, 122})
 _HEAP_LIMIT: Final = "(*LIMIT_HEAP=65536)"  # KiB
+_OUT_OF_HEAP: Final = -63  # PCRE2_ERROR_HEAPLIMIT
 _LEADING_OPTIONS: Final = re.compile(r"(?:\(\*(?:U[A-Z]+|NO[A-Z_]+|LIMIT_[A-Z]+=\d+|CR|LF|CRLF|ANY|ANYCRLF|NUL|BSR_[A-Z]+)\))*")
 # The binding reads \x as JavaScript does, so PCRE2's own forms of it are rewritten in octal.
 _ESCAPE: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|x\{([0-9A-Fa-f]{1,8})\}|x([0-9A-Fa-f])(?![0-9A-Fa-f])|.)", re.DOTALL)
@@ -130,6 +131,8 @@ def _match(pattern: Pattern, operation: str, arguments: tuple[Any, ...], finish:
 
 def _reported(found: Outcome) -> Any:
     result, code, message = found
+    if code == _OUT_OF_HEAP:  # MariaDB has no such limit and may find a match, so "no match" would be a wrong answer
+        raise error("REGEXP", f"{message}; repeat a character class instead of a group, or use a possessive quantifier")
     if code:
         report("REGEXP", message)
     return result
