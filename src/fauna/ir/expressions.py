@@ -394,13 +394,24 @@ def has_aggregate(node: Typed) -> bool:
     return isinstance(node, AggregateOp) or isinstance(node, Op) and any(has_aggregate(a) for a in node.args)
 
 
-_RANDOM: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "RANDOM_BYTES", "NEXTVAL", "SYSDATE"})
+RANDOM_FUNCTIONS: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "RANDOM_BYTES", "NEXTVAL"})
+VARYING_CALL: Final = "VARYING CALL"
+"""The name of a stored function's call that may give a new value each time."""
+_RANDOM: Final = RANDOM_FUNCTIONS | {"SYSDATE"}
 _WITH_EFFECT: Final = frozenset({":=", "SETVAL", "SLEEP", "GET_LOCK", "RELEASE_LOCK", "INSERT ID"})
 
 
 def is_random_call(node: object) -> bool:
     """Tell whether the node itself gives a new value each time it is evaluated."""
     return isinstance(node, Op) and not node.deterministic and node.name in _RANDOM and _callback(node) != "recall_"
+
+
+def has_varying_call(node: Typed) -> bool:
+    """Tell whether an expression, subqueries aside, may differ between rows even if the columns that it reads do not."""
+    if not isinstance(node, Op):
+        return False
+    is_varying = not node.deterministic and (node.name in RANDOM_FUNCTIONS or node.name in (":=", VARYING_CALL))
+    return is_varying or any(map(has_varying_call, node.args))
 
 
 def conjuncts(node: Typed | None) -> list[Typed]:

@@ -648,14 +648,15 @@ class QueryBinder:
         context.volatile, context.guards = context.volatile or inner.volatile, inner.guards
         context.tables.update(inner.tables)
         context.guards += has_hidden_rows(context)  # the definer may see them, and then the view's own condition hides them
-        query = query if has_random_column(query) else with_hidden_digits(query, view)
+        materialized = has_random_column(query, view)
+        query = query if materialized else with_hidden_digits(query, view)
         outputs = _renamed(query.outputs, view.columns)
         query = replace(query, outputs=tuple(replace(o, alias=f"k{i + 1}") for i, o in enumerate(query.outputs)))
         query = context.searched.with_row_numbers(query)
 
         def read(alias: str) -> Source:
             context.needed.sources[alias] = view
-            return DerivedSource(query, alias, has_random_column(query), view=ref.alias or view.name)
+            return DerivedSource(query, alias, materialized, view=ref.alias or view.name)
 
         return self._add_columns(scope, ref.alias or view.name, view.schema, outputs, read, view=view, query=query)
 

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
-from fauna.ir.expressions import AggregateOp, Op, Typed
+from fauna.ir.expressions import VARYING_CALL, AggregateOp, Op, Typed
 from fauna.ir.operations import CallbackFunction, LibraryAggregate
 from fauna.parser import ast
 from fauna.plan.program_functions import ProgramFunction
@@ -19,7 +20,7 @@ from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
 from fauna.sql.bind.variables import type_key
 from fauna.sql.routines.code import Target
-from fauna.sql.routines.stored import is_aggregate, sets_user_variables
+from fauna.sql.routines.stored import is_aggregate, sets_user_variables, varies
 from fauna.sql.runtime.declared import IN_VARIABLES
 from fauna.sqltypes import BYTES_MAX, NUMERIC, Kind, SqlType
 
@@ -47,7 +48,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
     called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
-    return in_session_zone(context, called)
+    return in_session_zone(context, replace(called, name=VARYING_CALL) if varies(context.catalog, function) else called)
 
 
 def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:
@@ -111,7 +112,7 @@ def _called(
     returns: SqlType,
     args: _Arguments,
     targets: Sequence[Target | None] = (),
-) -> Typed:
+) -> Op:
     """Build the call.  schema: "" for a function of the embedding program."""
     in_policy = bool(binder.context.policies.applying)
     signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy])

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from fauna.catalog.schema import Column, Table
+from fauna.catalog.schema import Column, Table, View
 from fauna.ir.expressions import (
+    VARYING_CALL,
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
@@ -19,6 +20,7 @@ from fauna.ir.operations import CallbackFunction, Case
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of, read_as_column
+from fauna.sql.bind.merged_queries import is_merged
 from fauna.sqltypes import BOOL_TYPE
 
 
@@ -101,8 +103,12 @@ def all_evaluated_once(context: BindContext, operands: list[Typed], build: Calla
     return evaluated_once(context, operands[place], lambda value: all_evaluated_once(context, [*before, value, *after], build))
 
 
-def has_random_column(query: BoundQuery) -> bool:
-    """Tell whether a query's rows must be stored before another query reads them, lest each mention get a new value."""
+def has_random_column(query: BoundQuery, view: View | None = None) -> bool:
+    """Tell whether a query's rows must be stored before another query reads them, lest each mention get a new value.
+
+    As in MariaDB, a stored function runs for each mention if the query is merged."""
+    if not is_merged(query, view) and any(isinstance(part, Op) and part.name == VARYING_CALL for part in everything(query)):
+        return True
     if isinstance(query, BoundSetOperation):
         return has_random_column(query.left) or has_random_column(query.right)
     if isinstance(query, BoundSelect):

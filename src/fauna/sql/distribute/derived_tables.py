@@ -19,6 +19,7 @@ from fauna.ir.expressions import (
     Typed,
     condition_of,
     conjuncts,
+    has_varying_call,
 )
 from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.security_barrier import is_leakproof
@@ -106,6 +107,8 @@ def without_unused_outputs(query: BoundQuery) -> BoundQuery:
     parts = list(everything(query))
     if not any(isinstance(part, DerivedSource) for part in parts):
         return query
+    if any(isinstance(part, BoundSelect) and part.where is not None and has_varying_call(part.where) for part in parts):
+        return query  # the engine ties such a condition to each row by naming all columns
     named = {(part.source, part.physical) for part in parts if isinstance(part, ColumnRef)}
 
     def change(part: Any) -> Any:

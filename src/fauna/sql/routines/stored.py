@@ -7,6 +7,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Catalog, Procedure
+from fauna.ir.expressions import RANDOM_FUNCTIONS
 from fauna.parser import ast, parse_body, parse_flags_of, parse_row_type
 from fauna.parser.trees import walk
 from fauna.sql.routines.allowed import Place
@@ -39,6 +40,11 @@ def has_effects(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _EFFECTS)
 
 
+def varies(catalog: Catalog, function: Procedure) -> bool:
+    """Tell whether two calls with equal arguments may differ within a statement, through side effects or random values."""
+    return not function.deterministic and _has_any(catalog, function, _EFFECTS, RANDOM_FUNCTIONS)
+
+
 def reads_tables(catalog: Catalog, function: Procedure) -> bool:
     """Tell whether a function's result may depend on rows."""
     return _has_any(catalog, function, {ast.NamedTable, ast.CallProcedure})
@@ -48,13 +54,13 @@ def sets_user_variables(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _SETTING)
 
 
-def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type]) -> bool:
-    """Return whether the function's body, or that of a function it calls, has a node of one of `kinds`."""
+def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type], names: Set[str] = frozenset()) -> bool:
+    """Return whether the function's body, or that of a function it calls, has a node of `kinds` or a call of `names`."""
     seen, left = {id(function)}, [function]
     while left:
         caller = left.pop()
         doing = _doing(caller.body, caller.sql_mode)
-        if not doing.kinds.isdisjoint(kinds):
+        if not doing.kinds.isdisjoint(kinds) or any(name in names for _, name in doing.calls):
             return True
         for schema, name in doing.calls:
             called = catalog.routine("FUNCTION", schema or caller.schema, name)

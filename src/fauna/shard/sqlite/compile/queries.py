@@ -46,6 +46,7 @@ from fauna.ir.expressions import (
     conjuncts,
     has_aggregate,
     has_lateral,
+    has_varying_call,
     has_window,
     indexed,
     is_associative,
@@ -145,6 +146,7 @@ class Emitter:
         self._numbers: dict[ParamSource, int] = {}
         self._copies = MergedCopies()
         self._unindexed_ctes: set[str] = set()
+        self._cte_columns: dict[str, tuple[str, ...]] = {}
         self._has_sorted = False  # a query with ORDER BY has been written
         self._volatile = 0  # how many volatile calls have been written
 
@@ -172,16 +174,44 @@ class Emitter:
             return f"CASE WHEN 1 THEN {text} END"
         return text
 
-    def condition(self, node: Typed) -> str:
-        """Write a WHERE or ON condition.
+    def condition(self, node: Typed, rows: Source | None = None) -> str:
+        """Write a WHERE or ON condition.  rows: what it is evaluated for.
 
         Given the term `column = constant`, SQLite puts the constant in place of the column in all other terms, and may test
         those first.  That would open a barrier, and would pass functions a value of another type.  COLLATE hides a term from
         this rewrite, but not from the choice of indexes."""
         terms = [(term, self.has_barrier or _equates_other_type(term)) for term in conjuncts(node)]
-        if not any(hidden for _, hidden in terms):
+        columns = (
+            self._columns_of(rows) if rows is not None and not isinstance(rows, TableSource) and has_varying_call(node) else []
+        )
+        if not columns and not any(hidden for _, hidden in terms):
             return self.expr(node)
-        return logic(AND, [f"({self.expr(term)}) COLLATE BINARY" if hidden else self.expr(term) for term, hidden in terms])
+        texts = [(self._for_each_row(term, columns), hidden) for term, hidden in terms]
+        return logic(AND, [f"({text}) COLLATE BINARY" if hidden else text for text, hidden in texts])
+
+    def _for_each_row(self, term: Typed, columns: list[str]) -> str:
+        """Write a term.  One such as RAND() < 0.5 also names `columns`, or SQLite would test it once for each outer row."""
+        text = self.expr(term)
+        if not columns or not has_varying_call(term):
+            return text
+        return f"CASE WHEN 1 THEN {text} {' '.join([f'WHEN {column} THEN 0' for column in columns])} END"
+
+    def _columns_of(self, source: Source) -> list[str]:
+        """Return columns that together depend on every table of a source."""
+        if isinstance(source, JoinSource):
+            return self._columns_of(source.left) + self._columns_of(source.right)
+        if isinstance(source, DerivedSource):
+            names = ["k1"] if source.unpacked else [output.alias for output in source.query.outputs]
+        elif isinstance(source, CteSource):
+            names = list(self._cte_columns.get(source.cte, ()))
+        elif isinstance(source, InfoSource):
+            names = list(source.columns[:1])
+        elif isinstance(source, TableSource):
+            table = source.table
+            names = [(table.rowid_column or next(each for each in table.columns if not each.generated)).physical]
+        else:
+            names = ["_rowid_"]
+        return [f"{source.alias}.{name}" for name in names]
 
     def _expr(self, node: Typed, over: str) -> str:
         if isinstance(node, ColumnRef):
@@ -372,7 +402,7 @@ class Emitter:
             right = f"({right})"
         left = self.source(join.left)
         word = {"INNER": "JOIN", "LEFT": "LEFT JOIN", "RIGHT": "RIGHT JOIN"}[join.kind]
-        on = f" ON {self.condition(join.on)}" if join.on is not None else " ON 1" if join.kind != "INNER" else ""
+        on = f" ON {self.condition(join.on, join)}" if join.on is not None else " ON 1" if join.kind != "INNER" else ""
         return f"{left} {word} {right}{on}"
 
     # ── queries ──
@@ -393,6 +423,7 @@ class Emitter:
             return ""
         texts = []
         for cte in ctes:
+            self._cte_columns[cte.name] = cte.columns
             text = self.query(cte.query)
             if hides_indexes(cte.query):
                 self._unindexed_ctes.add(cte.name)
@@ -419,7 +450,7 @@ class Emitter:
         if select.source is not None:
             text += f" FROM {self.source(select.source)}"
         if select.where is not None:
-            text += f" WHERE {self.condition(select.where)}"
+            text += f" WHERE {self.condition(select.where, select.source)}"
         if grouped:
             text += " GROUP BY " + ", ".join(self._group_key(OrderKey(o.expr)) for o in select.outputs)
         if select.group_by:
@@ -517,6 +548,8 @@ class Emitter:
             text += f" LIMIT {sign}{self.expr(query.limit)}"
             if query.offset is not None:
                 text += f" OFFSET {self.expr(query.offset)}"
+            elif not query.order_by and query is not self.whole:
+                text += " OFFSET 0"  # or SQLite merges the query into an outer one, whose ORDER BY would then choose the rows
         return text
 
     def _output(self, output: OutputColumn, distinct: bool) -> str:
