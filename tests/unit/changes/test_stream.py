@@ -387,3 +387,13 @@ def test_a_new_shard_key_loses_no_rows(db: Database, change: str) -> None:
     db.execute("INSERT INTO t VALUES " + ", ".join(f"({i}, {i + 5})" for i in range(40)))
     db.execute(f"ALTER TABLE t {change}")
     assert [event["op"] for event in check(db, "d.t")[-41:]] == ["t", *["r"] * 40]
+
+
+def test_rows_are_repeated_under_a_new_primary_key(db: Database) -> None:
+    db.execute("CREATE TABLE t (id VARCHAR(5) NOT NULL, v INT NOT NULL, PRIMARY KEY (id, v)) PARTITION BY KEY (id)")
+    db.execute("INSERT INTO t VALUES ('a', 1), ('b', 2), ('c', 3)")
+    db.execute("ALTER TABLE t DROP PRIMARY KEY")
+    db.execute("DELETE FROM t WHERE id = 'a'")
+    db.execute("ALTER TABLE t ADD PRIMARY KEY (id)")
+    db.execute("DELETE FROM t WHERE id = 'b'")
+    check(db, "d.t")

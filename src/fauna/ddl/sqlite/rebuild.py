@@ -57,6 +57,8 @@ def apply(
     if ignore and not skips and _fills_nulls_in_key(old, new):
         ignore = skips = not _keeps_types(old, new)  # MariaDB drops duplicates only while it copies the table
     in_place = not skips and _in_place(work, old, new, renames)
+    # A change stream names rows by their primary key, so it must repeat them under a new one, as it does after a copy.
+    force = force or _key_columns(old) != _key_columns(new)
     if in_place and not force and not _prefers_copy(work, old, new):
         _change_in_place(work, old, new)
         if auto_increment is not None and new.auto_column is not None:
@@ -87,6 +89,11 @@ def _prefers_copy(work: DdlWork, old: Table, new: Table) -> bool:
     """Tell whether to add columns by copying the table.  A copy would compute generated columns again."""
     is_plain = not any(column.generated for column in old.columns)
     return len(new.columns) > len(old.columns) and is_plain and work.context.is_cheap_to_copy(old)
+
+
+def _key_columns(table: Table) -> list[int]:
+    key = table.primary_key
+    return [table.by_name[part.column.lower()].number for part in key.parts] if key is not None else []
 
 
 def _unique_keys(table: Table) -> set[tuple[tuple[int, SqlType, int | None], ...]]:
