@@ -130,10 +130,9 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
     if granted_privileges is None:
         return
     set_ = tuple([name for name, _ in body.sets])
-    read = tuple([name for _, name, _ in body.given if name not in set_])
     requirements = [RequiredPrivilege("TRIGGER", table.schema, table.name)]
     requirements += [RequiredPrivilege("UPDATE", table.schema, table.name, set_)] if set_ else []
-    requirements += [RequiredPrivilege("SELECT", table.schema, table.name, read)] if read else []
+    requirements += [RequiredPrivilege("SELECT", table.schema, table.name, body.reads)] if body.reads else []
     user, _, host = trigger.definer.rpartition("@")
     denied_errors.must_hold(granted_privileges, requirements, Who(Name(user, host), host))
 

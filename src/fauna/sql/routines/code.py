@@ -308,13 +308,15 @@ class Row:
 
     fixed    it has no other fields
     refusal  the error for an assignment to a field
+    named    a field's slot for each time that the body names it
     """
 
-    __slots__ = ("fields", "fixed", "name", "refusal")
+    __slots__ = ("fields", "fixed", "name", "named", "refusal")
 
     def __init__(self, name: str, *, fixed: bool = False, refusal: SqlError | None = None) -> None:
         self.name = name
         self.fields: dict[str, int] = {}
+        self.named: list[int] = []
         self.fixed = fixed
         self.refusal = refusal
 

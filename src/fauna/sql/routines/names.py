@@ -107,6 +107,7 @@ class Names:
             if row.fixed:
                 raise error("ROW_VARIABLE_DOES_NOT_HAVE_FIELD", row.name, name)
             slot = row.fields[name.lower()] = self.new_slot(name)
+        row.named.append(slot)
         return slot
 
     def must_find(self, name: str) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final, NamedTuple
@@ -24,14 +25,16 @@ class Body(NamedTuple):
     """A compiled trigger body.
 
     given  the row, column and slot of each column that is named
-    sets   the column and slot of each one that may be assigned
+    sets   the column and slot of each one that is assigned; see `columns_set`
     calls  the function calls, in a trigger that may assign columns
+    reads  the columns that are named other than as the target of an assignment
     """
 
     code: Code
     given: tuple[tuple[str, str, int], ...]
     sets: tuple[tuple[str, int], ...]
     calls: tuple[ast.Call, ...]
+    reads: tuple[str, ...]
 
 
 def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement, *, is_new: bool = False) -> Body:
@@ -42,9 +45,10 @@ def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement, *, is_
         if fields.fields and row not in _HAS[event]:
             raise error("TRG_NO_SUCH_ROW_IN_TRG", row, event)
     given = tuple([(row, column, slot) for row, fields in rows.items() for column, slot in fields.fields.items()])
-    set_ = set(_assigned(found))
-    sets = tuple([(column, slot) for row, column, slot in given if row == "NEW" and slot in set_])
-    return Body(found, given, sets, tuple(_calls(found)) if rows["NEW"].refusal is None else ())
+    assigned, named = Counter(_assigned(found)), Counter([*rows["NEW"].named, *rows["OLD"].named])
+    sets = tuple([(column, slot) for row, column, slot in given if row == "NEW" and slot in assigned])
+    reads = tuple([column for _, column, slot in given if named[slot] != assigned[slot]])
+    return Body(found, given, sets, tuple(_calls(found)) if rows["NEW"].refusal is None else (), reads)
 
 
 def _refusal(row: str, time: Time, event: RowEvent) -> SqlError | None:
@@ -62,8 +66,6 @@ def _assigned(found: Code) -> Iterator[code.Target]:
             yield each.slot
         elif isinstance(each, (code.Run, code.Fetch)):
             yield from each.into.fields.values() if isinstance(each.into, Row) else each.into or ()
-        elif isinstance(each, code.CallRoutine):
-            yield from [target for target in each.targets if target is not None]
 
 
 def _calls(found: Code) -> Iterator[ast.Call]:
@@ -76,8 +78,13 @@ def _calls(found: Code) -> Iterator[ast.Call]:
 
 
 def columns_set(catalog: Catalog, table: Table, body: Body) -> tuple[tuple[str, int], ...]:
-    """`Body.sets`, and the columns of NEW that get the OUT parameters of functions, as these are now."""
-    given_back = set()
+    """`Body.sets`, and the columns of NEW that get the OUT parameters of routines, as these are now."""
+    given_back: set[code.Target | None] = set()
+    for each in body.code.instructions:
+        if isinstance(each, code.CallRoutine):
+            procedure = catalog.routine("PROCEDURE", each.name[0] if len(each.name) > 1 else table.schema, each.name[-1])
+            parameters = procedure.parameters if procedure is not None else ()
+            given_back.update([target for p, target in zip(parameters, each.targets, strict=False) if p.mode != "IN"])
     for call in body.calls:
         function = catalog.routine("FUNCTION", call.schema or table.schema, call.name)
         for parameter, arg in zip(function.parameters if function is not None else (), call.args, strict=False):
