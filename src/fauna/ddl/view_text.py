@@ -44,7 +44,7 @@ def with_hidden_tables_qualified(query: ast.Query, schema: str) -> ast.Query:
         def change(node: Any) -> Any:
             if isinstance(node, ast.NamedTable) and node.table.schema is None and node.table.name.lower() in names - visible:
                 return replace(node, table=ast.TableName(node.table.name, schema))
-            if not isinstance(node, (ast.Select, ast.SetOperation)) or (with_ := node.with_) is None:
+            if not isinstance(node, (ast.Select, ast.SetOperation, ast.ValuesQuery)) or (with_ := node.with_) is None:
                 return None
             own = [cte.name.lower() for cte in with_.ctes]
             ctes = [visit(cte, visible.union(own if with_.recursive else own[:at])) for at, cte in enumerate(with_.ctes)]

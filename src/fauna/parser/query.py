@@ -58,7 +58,10 @@ def query(p: Stream) -> Query:
         found = _with_into(p, found)
     p.depth -= 1
     if with_ is not None and isinstance(found, Select | SetOperation | ValuesQuery):
-        found = replace(found, with_=with_)
+        inner = found.with_ or With((), with_.recursive)  # of a query in parentheses
+        if inner.recursive != with_.recursive:
+            raise unsupported("WITH directly around WITH RECURSIVE, or the reverse; list all expressions in one clause")
+        found = replace(found, with_=With((*with_.ctes, *inner.ctes), with_.recursive))
     return found
 
 

@@ -103,7 +103,7 @@ CASES = [
     ),
     (
         "SELECT (SELECT w FROM part WHERE item = i.id) FROM item i",
-        "SELECT (SELECT onerow(count(*), k1) FROM (SELECT a2.w AS k1 FROM part AS a2 WHERE (a2.item = a1.id) LIMIT 2)) AS k1 FROM item AS a1",
+        "SELECT (SELECT onerow(count(*), k1) FROM (SELECT a2.w AS k1 FROM part AS a2 WHERE (a2.item = a1.id) LIMIT 2 OFFSET 0)) AS k1 FROM item AS a1",
     ),
     (
         "SELECT ROW_NUMBER() OVER (PARTITION BY name ORDER BY n) FROM item",

@@ -64,7 +64,7 @@ from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.quotients import as_stored_item, before_rounding, item_quotient, keeps_digits, read_column, with_hidden_digits
-from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
+from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive, own_ctes
 from fauna.sql.bind.required_privileges import INFORMATION_SCHEMA
 from fauna.sql.bind.row_policies import CHANGES, LOCKING_READ, allowed, as_now, has_hidden_rows, reject_if_policies_apply
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
@@ -91,7 +91,7 @@ from fauna.sql.bind.times import Period
 from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
 from fauna.sql.bind.volatile import any_volatile, has_random_column
-from fauna.sql.bind.windows import named_windows
+from fauna.sql.bind.windows import check_unused_windows, named_windows
 from fauna.sql.functions.letters import is_merged_boolean
 from fauna.sql.information_schema.performance_schema import no_rows
 from fauna.sql.runtime.declared import DECLARED, TEXTUAL
@@ -150,7 +150,9 @@ class QueryBinder:
             sql_name = f"w{self.context.new_alias()}"
             if with_.recursive and is_recursive(cte):
                 members, operators = _chain(cte.query)
-                body, outputs = bind_recursive(inner, cte, members, operators, sql_name, parent)
+                of_body, own = inner.bind_ctes(own_ctes(cte), parent)
+                bound += own
+                body, outputs = bind_recursive(of_body, cte, members, operators, sql_name, parent)
                 if isinstance(cte.query, ast.SetOperation) and cte.query.limit is not None:
                     limit, offset = self._limit(cte.query.limit, Scope(parent=parent))
                     body = replace(body, limit=limit, offset=offset)
@@ -228,6 +230,9 @@ class QueryBinder:
         scope.clause = "ORDER"
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
         order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
+        if windows:
+            unused = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=[], windows=windows)
+            check_unused_windows(unused, select)
         if group_by and not order_by and not select.rollup:
             order_by = _order_of_groups(group_by, outputs)
         limit, offset = self._limit(select.limit, scope)

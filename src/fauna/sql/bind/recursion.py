@@ -65,6 +65,18 @@ def is_recursive(cte: ast.Cte) -> bool:
     return any(_mentions(cte.query, cte.name))
 
 
+def own_ctes(cte: ast.Cte) -> ast.With:
+    """Return the WITH clause at the start of a recursive body, after refusing the clauses that a recursion cannot follow."""
+    body = cte.query
+    if not isinstance(body, ast.SetOperation):
+        return ast.With(())
+    if body.limit is not None and body.order_by:
+        raise unsupported("ORDER BY with LIMIT in a recursive WITH; sort in the query that reads it")
+    if body.with_ is not None and any(_mentions(body.with_, cte.name)):
+        raise unsupported("a recursive WITH that reads itself in another WITH clause")
+    return body.with_ or ast.With(())
+
+
 def in_binding_order(with_: ast.With) -> list[ast.Cte]:
     """Return the expressions of a WITH so that each follows those it reads: under RECURSIVE it may read later ones."""
     names: dict[str, ast.Cte] = {}
@@ -215,6 +227,8 @@ def _check_place(member: ast.Query, name: str) -> None:
     """Check that a member names the expression once, and not in a subquery or on the optional side of an outer join."""
     if not isinstance(member, ast.Select) or member.order_by or member.limit is not None:
         raise unsupported("ORDER BY, LIMIT or parentheses around a member of a recursive WITH")
+    if member.with_ is not None:
+        raise unsupported("a WITH clause in a recursive member; put it before the first member")
     mentions = list(_mentions(member, name))
     if len(mentions) > 1 or not any(_mentions(member.source, name)) or _is_outer_joined(member.source, name):
         raise error("NOT_STANDARD_COMPLIANT_RECURSIVE", name)
@@ -249,10 +263,17 @@ def _joined(ref: ast.TableRef | None) -> Iterator[ast.TableRef]:
 
 
 def _mentions(node: object, name: str) -> Iterator[ast.NamedTable]:
-    """Yield the references to `name` in FROM, at any depth."""
+    """Yield the references to `name` in FROM, at any depth, except where an inner WITH clause redefines it."""
+    hidden: set[int] = set()
     for part in walk(node, without=(ast.Literal, ast.Name)):
         if isinstance(part, ast.NamedTable) and part.table.schema is None and part.table.name.lower() == name.lower():
-            yield part
+            if id(part) not in hidden:
+                yield part
+        elif isinstance(part, (ast.Select, ast.SetOperation, ast.ValuesQuery)) and part.with_ is not None:
+            names = [cte.name.lower() for cte in part.with_.ctes]
+            if name.lower() in names:
+                before = () if part.with_.recursive else part.with_.ctes[: names.index(name.lower()) + 1]
+                hidden |= set(map(id, walk(part))) - set(map(id, walk(before)))
 
 
 def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:

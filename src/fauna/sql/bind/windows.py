@@ -194,6 +194,23 @@ def named_windows(select: ast.Select) -> dict[str, ast.WindowSpec]:
     return windows
 
 
+def check_unused_windows(binder: Binder, select: ast.Select) -> None:
+    """Check the names and privileges of the windows that no function uses, because a cluster's MariaDB may evaluate them."""
+    specs = [part for part in walk((select.items, select.order_by), without=(ast.Query,)) if isinstance(part, ast.WindowSpec)]
+    used: set[str] = set()
+    while specs:
+        name = (specs.pop().name or "").lower()
+        if name in binder.windows and name not in used:
+            used.add(name)
+            specs.append(binder.windows[name])
+    for name, spec in binder.windows.items():
+        if name not in used:
+            if any(isinstance(part, ast.Query) for part in walk(spec)):
+                raise unsupported(f"a subquery in the unused window '{name}'; remove the window")
+            for expr in (*spec.partition_by, *[item.expr for item in spec.order_by]):
+                binder.scalar(expr)
+
+
 def _window_spec(binder: Binder, window: ast.WindowSpec, within: tuple[str, ...] = ()) -> ast.WindowSpec:
     """Return the window with what it inherits.  within: the named windows that are being resolved."""
     if window.name is None:
