@@ -351,10 +351,10 @@ def _copy(work: DdlWork, old: Table, new: Table, *, ignore: bool) -> None:
 def _order(old: Table) -> str:
     """Return ORDER BY the primary key, so that rows are numbered and checked in InnoDB's order."""
     key = old.primary_key
-    if key is None or old.rowid_column is not None:
+    if key is None:
         return " ORDER BY rowid"
-    columns = [old.column(part.column) for part in key.parts]
-    return " ORDER BY " + ", ".join(column.physical for column in columns if column is not None)
+    names = ["rowid"] if old.rowid_column is not None else [old.by_name[part.column.lower()].physical for part in key.parts]
+    return " ORDER BY " + ", ".join(name + " DESC" * part.descending for name, part in zip(names, key.parts, strict=True))
 
 
 def _null_guard(work: DdlWork, old: Table, new: Table, before: Mapping[int, Column]) -> list[ScriptLine]:

@@ -153,7 +153,7 @@ def _key_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> t
     shifts = any(isinstance(node, ColumnRef) and node.physical in keyed for value in values for node in everything(value))
     if not shifts or any(column.is_encrypted for column, _ in parts):
         return ()
-    return tuple([OrderKey(_as_it_is(source, column), descending) for column, descending in parts])
+    return tuple([OrderKey(_as_it_is(source, column), descending=descending) for column, descending in parts])
 
 
 def _gap_closing_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]], where: Typed | None) -> tuple[OrderKey, ...]:
@@ -172,7 +172,7 @@ def _gap_closing_order(source: Source, sets: dict[str, list[tuple[Column, Typed]
         columns = [table.by_name[part.column.lower()] for part in index.parts]
         is_plain = not any(column.is_encrypted or column.generated for column in columns)
         if index.unique and is_plain and columns[0].physical in searched and any(each.physical in lowered for each in columns):
-            return tuple([OrderKey(_as_it_is(source, column), False) for column in columns])
+            return tuple([OrderKey(_as_it_is(source, column)) for column in columns])
     return ()
 
 
