@@ -266,6 +266,11 @@ class PendingWrites:
         self._displaced = True
         self.offered = False
 
+    def knows_earlier_writes(self) -> bool:
+        """Tell whether the writes before the current one can be replayed.  A large statement's rows precede its audit record."""
+        earlier = self.writer.change_capture.changes[: self.base]
+        return all(sql is not None or new is not None or op == "DELETE" for _, op, _, _, sql, new in earlier)
+
     def undo_statement(self) -> None:
         """Roll back the engine transaction, keeping the changes of earlier statements as the write set."""
         if self.before_unlock is not None:
