@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from fauna.catalog.schema import Column, Table
-from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, OutputColumn, Slot, Typed
+from fauna.errors import unsupported
+from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, OutputColumn, Slot, TableSource, Typed
 from fauna.plan.query import QueryPlan, accesses
 from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.metadata import result_columns
@@ -33,6 +35,8 @@ def visibility_plan(context: BindContext, table: Table, now: Table) -> QueryPlan
     asked = allowed(context, home, known, "SELECT", subqueries)
     if asked is None:
         return None
+    if any(isinstance(part, TableSource) and part.past is not None for part in everything(asked)):
+        raise unsupported("the history or the changes of a table whose row policy uses FOR SYSTEM_TIME")
     answer = OutputColumn("seen", "k1", is_test(asked, "TRUE", False))
     query = BoundSelect((answer,), DerivedSource(BoundSelect(tuple(outputs)), alias, materialized=True))
     assert answer.expr.type is BOOL_TYPE

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from fauna.errors import unsupported
 from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, all_of
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
@@ -29,6 +30,8 @@ def in_stages(
         return None
     own, depth = scope.aliases() | {state.anchor} - {""}, 0
     if rownum:
+        if any((p.source, p.physical) == (rownum, OF_RESULT) for p in everything(select.group_by) if isinstance(p, ColumnRef)):
+            raise unsupported("GROUP BY a result column with ROWNUM(); group by ROWNUM() itself")
         parts = everything((select, tuple(groups.outputs) if groups is not None else ()))
         if not is_grouped or any(isinstance(p, ColumnRef) and (p.source, p.physical) == (rownum, OF_ROW) for p in parts):
             stage = Stage(context.new_alias())

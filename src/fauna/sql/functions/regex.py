@@ -17,6 +17,7 @@ from typing import Any, Final, TypeVar
 
 from fauna.errors import error
 from fauna.plan.context import current
+from fauna.plan.hidden_values import IN_POLICY
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.collate import is_case_insensitive
 from fauna.sql.functions.limits import Deferred, fits, size_of
@@ -133,6 +134,8 @@ def _reported(found: Outcome) -> Any:
     result, code, message = found
     if code == _OUT_OF_HEAP:  # MariaDB has no such limit and may find a match, so "no match" would be a wrong answer
         raise error("REGEXP", f"{message}; repeat a character class instead of a group, or use a possessive quantifier")
+    if code and IN_POLICY in current().scratch:  # "no match" would let a negated pattern admit the row
+        raise error("REGEXP", f"{message} in a row policy")
     if code:
         report("REGEXP", message)
     return result

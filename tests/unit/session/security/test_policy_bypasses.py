@@ -140,3 +140,63 @@ def test_an_update_needs_select_on_a_view_that_it_only_reads(story: Story) -> No
         w: UPDATE d.x, d.plain SET x.a = 1 => 1142
         w: UPDATE d.x, d.plain SET plain.b = 1
     """)
+
+
+def test_a_trigger_needs_select_on_a_column_that_it_also_assigns(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE a (id INT PRIMARY KEY, s VARCHAR(20))
+        INSERT INTO a VALUES (1, 'HID')
+        CREATE PROCEDURE logged(IN x TEXT) SET @l = x
+        CREATE PROCEDURE filled(INOUT x TEXT) SET x = 'filled'
+        GRANT EXECUTE ON d.* TO w, u
+        GRANT TRIGGER, UPDATE ON d.a TO w
+        GRANT TRIGGER, SELECT ON d.a TO u
+    """)
+    for definer, body, outcome in [
+        ("w", "SET @leak = OLD.s, NEW.s = NEW.s", " => 1143"),
+        ("w", "BEGIN SET @leak = NEW.s; IF 0 THEN SET NEW.s = ''; END IF; END", " => 1143"),
+        ("w", "CALL logged(NEW.s)", " => 1143"),
+        ("w", "CALL filled(NEW.s)", " => 1143"),
+        ("w", "BEGIN SET NEW.s = 'a'; SET NEW.s = 'b'; END", ""),
+        ("u", "CALL logged(NEW.s)", ""),
+        ("u", "CALL filled(NEW.s)", " => 1143"),
+    ]:
+        story.tell(f"CREATE OR REPLACE DEFINER = {definer} TRIGGER g BEFORE UPDATE ON a FOR EACH ROW {body}")
+        story.tell(f"UPDATE a SET id = 1{outcome}")
+
+
+def test_a_policy_can_search_the_text_of_a_new_row(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, tx TEXT, FULLTEXT (tx))
+        INSERT INTO t VALUES (1, 'hello'), (5, 'other')
+        CREATE POLICY p ON t USING (MATCH (tx) AGAINST ('hello'))
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: INSERT INTO t VALUES (2, 'hello again')
+        ann: INSERT INTO t VALUES (3, 'goodbye') => 1369
+        ann: SELECT id FROM t ORDER BY id => [(1,), (2,)]
+        ann: CALL fauna.history('d.t', 5) => 1032
+        CREATE TABLE acl (n INT)
+        CREATE OR REPLACE POLICY p ON t USING (id IN (SELECT n FROM acl FOR SYSTEM_TIME AS OF NOW(6)))
+        ann: CALL fauna.history('d.t', 1) => 1235
+    """)
+
+
+def test_a_policy_fails_if_its_regular_expression_gives_up(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, note TEXT)
+        INSERT INTO t VALUES (1, CONCAT(REPEAT('a', 40), '! SECRET'))
+        CREATE POLICY p ON t USING (note NOT REGEXP '(a+)+$|SEC.ET')
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM t => 1139
+    """)
+
+
+def test_an_unused_window_is_authorized(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, s TEXT)
+        GRANT SELECT (id) ON d.t TO u
+        u: SELECT id FROM d.t WINDOW w AS (ORDER BY id) => []
+        u: SELECT id FROM d.t WINDOW w AS (ORDER BY s) => 1143
+        u: SELECT id FROM d.t WINDOW w AS (ORDER BY (SELECT s FROM d.t)) => 1235
+        u: SELECT RANK() OVER x FROM d.t WINDOW w AS (PARTITION BY (SELECT 1)), x AS (w ORDER BY id) => []
+    """)
