@@ -241,3 +241,14 @@ def test_a_statement_that_cannot_be_prepared_is_recorded(session: Session) -> No
     with pytest.raises(SqlError):
         session.prepare("DELETE FROM fauna.audit WHERE id = ?")
     assert [outcome[:5] for _, outcome in told(session, "DELETE FROM fauna.audit%")] == ["ERROR"]
+
+
+def test_a_large_write_is_undone_if_it_is_stopped_at_its_record(session: Session, monkeypatch: pytest.MonkeyPatch) -> None:
+    run_on(session, "INSERT INTO t VALUES " + ", ".join(f"({i}, 'old')" for i in range(8000)))
+    session.instance.audit.close()  # so that no background thread runs the endless INSERT
+    insertion, endless = table.insertion, "(WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT 1 FROM r) SELECT min(i) + ? FROM r)"
+    with monkeypatch.context() as patch, pytest.raises(SqlError) as stopped:
+        patch.setattr(table, "insertion", lambda found: insertion(found).replace("?", endless, 1))
+        run_on(session, "SET STATEMENT max_statement_time = 2 FOR UPDATE t SET b = 'new'")
+    assert stopped.value.errno == 1969
+    assert rows(session, "SELECT COUNT(*) FROM t WHERE b = 'old'") == [(8000,)]
