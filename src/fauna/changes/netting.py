@@ -20,7 +20,8 @@ _CREATE: Final = (
 _FIND: Final = "SELECT id, before, after FROM net WHERE name = ?1 AND key = ?2 AND part = ?3"
 _ADD: Final = "INSERT INTO net (name, key, part, before, after) VALUES (?1, ?2, ?3, ?4, ?5)"
 _PUT: Final = "UPDATE net SET before = ?2, after = ?3 WHERE id = ?1"
-# Only the changes of one part are in order.  Before the transaction one part at most had a key, and so has one after it.
+# Changes are ordered only within a part, so each part is netted separately.  A key is on at most one shard before the
+# transaction and on at most one after it, so max() picks the only value that is not NULL.
 # Removals come before insertions, so that a consumer with other rules of key equality never sees a duplicate key.
 _ALL: Final = (
     "SELECT name, max(part), max(before) AS first, max(after) AS last FROM net GROUP BY name, key "

@@ -173,8 +173,12 @@ class TransactionEvents:
                 yield change, shape.table, shape
 
     def _told(self, header: Header, change: Change, table: Table, shape: RowShape) -> Told:
-        op = events.READ if change.kind == INSERT and table.physical in self._rebuilt else _OPS[change.kind]
+        op = self._reported_op(_OPS[change.kind], table.physical)
         return Told(op, table, header, shape=shape, row_id=change.key, before=change.before, after=change.after)
+
+    def _reported_op(self, op: str, table: str) -> str:
+        """Return the op of an event.  A row that a rebuild has inserted is reported as read."""
+        return events.READ if op == events.CREATE and table in self._rebuilt else op
 
     def _shape(self, shard: int, name: str) -> RowShape | None:
         """Return a table's row decoder; None if the table is internal, is dropped by the end, or is reported by another shard."""
@@ -217,7 +221,7 @@ class TransactionEvents:
             shape = self._shape(header.shard, net.table)
             assert shape is not None
             op = events.DELETE if net.after is None else events.CREATE if net.before is None else events.UPDATE
-            op = events.READ if op == events.CREATE and net.table in self._rebuilt else op
+            op = self._reported_op(op, net.table)
             row_id = shape.row_id(net.after or net.before or b"")
             yield Told(op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b"")
 

@@ -43,7 +43,7 @@ class _Pool:
     left      the number of values left before the file must be updated
     uncached  the first value after those that CACHE holds, as a SELECT from the sequence shows it
     cycles    the number of times that the sequence has wrapped around
-    returned  the number of values that a transaction has given back; they count once the file is seen to record them
+    returned  the number of values that a transaction has given back; `ready` moves them to `left` if the file reserves them
     """
 
     next: int
@@ -154,6 +154,7 @@ class Sequences:
             shared, end = self._pools[number], self._after(number, pool.next, pool.left)
             pool.left = max(pool.left + (pool.next - following) // step, 0)
             pool.next = pool.uncached = following
+            # The shared pool continues after the private one, unless another SETVAL has moved it further.
             if pool is not shared and (shared.next == end and not shared.left or (following - shared.next) * step > 0):
                 shared.next = shared.uncached = self._after(number, following, pool.left)
                 shared.left = 0
@@ -260,6 +261,7 @@ class SessionSequences:
         return moved
 
     def ready(self, number: int) -> bool:
+        """Tell whether a statement can skip `reserve`.  A private pool cannot, because a rollback may have undone its record."""
         return self.remote is not None or number not in self._private and self._shared.ready(number)
 
     def reserve(self, number: int, transaction: Transaction | None, wanted: int = 0) -> None:

@@ -176,7 +176,7 @@ class Call(Expr):
 
 
 def call_name(written: str) -> str:
-    """Return the `name` of a call.  Beyond ASCII it is in lower case, as in the catalog: upper case would turn ß into SS."""
+    """Return the `name` of a call: upper case if it is ASCII, otherwise lower case, because upper case turns ß into SS."""
     return written.upper() if written.isascii() else written.lower()
 
 

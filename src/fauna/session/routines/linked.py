@@ -13,13 +13,13 @@ from fauna.parser import ast
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.sql.bind.assignment import is_stored_as_shown
-from fauna.sql.bind.coerce import HEX_NUMBER, all_bytes_number, is_hex_type
+from fauna.sql.bind.coerce import HEX_NUMBER, all_bytes_number, holds_numbers, is_hex_type
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import as_local_time, store_timestamp
 from fauna.sql.routines.code import Code, Expression
 from fauna.sql.runtime.declared import checked, word_of_variable
-from fauna.sqltypes import BYTES, CHARS, NUMERIC, Kind, SqlType, Stored, varchar
+from fauna.sqltypes import BYTES, CHARS, Kind, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -103,7 +103,7 @@ class Linked:
             return checked(word, StoreLabel("", "", name))(value if source.kind in _AS_IT_IS else text_of(source)(value))
         if is_stored_as_shown(source, target):
             source, value = _BITS if source.kind is Kind.BIT else _SHOWN, text_of(source)(value)
-        elif is_hex_type(source) and target.kind in NUMERIC and target.kind is not Kind.BIT:
+        elif is_hex_type(source) and holds_numbers(target):
             source, value = HEX_NUMBER, all_bytes_number(value)
         key = source, target, name
         cached = self._conversions.get(key)

@@ -495,7 +495,7 @@ class SqliteBranch:
         work = self.work
         if work.writer.in_transaction:
             return
-        if (self.pausable and not self.rows.keeps_lock or work.view is not None) and work.knows_earlier_writes():
+        if (self.pausable and not self.rows.keeps_lock or work.view is not None) and work.can_replay_earlier_writes():
             work.undo_statement()  # earlier statements are replayed
         elif work.savepoints.wrote:
             _let_go(self)

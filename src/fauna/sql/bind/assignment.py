@@ -12,7 +12,7 @@ from fauna.errors import SqlError, error
 from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
 from fauna.ir.operations import SAME, CallbackFunction, Converted, Native, NeverNull
 from fauna.plan.context import current
-from fauna.sql.bind.coerce import hex_to_store, is_hex, is_utf8, mapped, retyped, to_bytes, to_text, unrounded
+from fauna.sql.bind.coerce import hex_to_store, holds_numbers, is_hex, is_utf8, mapped, retyped, to_bytes, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.extracted import scalar_to_store
@@ -52,7 +52,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if target.kind is Kind.TIMESTAMP and (instant := instant_to_store(context, node)) is not None:
         given = node = instant
         zone = "UTC"
-    if is_hex(node) and holds_numbers(column):
+    if is_hex(node) and holds_numbers(column.sql_type):
         node = hex_to_store(node)
     if target.kind in NUMERIC | TEMPORAL:
         node = scalar_to_store(node)
@@ -186,11 +186,6 @@ def _not_null(column: Column) -> Any:
         return fallback
 
     return check
-
-
-def holds_numbers(column: Column) -> bool:
-    """Return whether the column holds numbers; a BIT column takes bytes unchanged."""
-    return column.sql_type.kind in NUMERIC and column.sql_type.kind is not Kind.BIT
 
 
 def with_on_update(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:

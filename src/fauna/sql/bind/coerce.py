@@ -353,6 +353,11 @@ def is_hex_type(sql_type: SqlType) -> bool:
     return sql_type.kind is Kind.VARBINARY and sql_type.unsigned
 
 
+def holds_numbers(sql_type: SqlType) -> bool:
+    """Return whether a column or variable of this type stores 0x31 as a number; BIT takes the bytes unchanged."""
+    return sql_type.kind in NUMERIC and sql_type.kind is not Kind.BIT
+
+
 def without_hex(sql_type: SqlType) -> SqlType:
     """Return the type of a value that is passed on: a literal such as 0x31 becomes a plain byte string."""
     return sql_type.with_(unsigned=False) if is_hex_type(sql_type) else sql_type

@@ -49,11 +49,12 @@ def match(binder: Binder, node: ast.Match) -> Typed:
     against = _against(binder, node, Rules.load(index.words))
     if mode == "EXPANSION":
         mode, against = "NATURAL", _expanded(binder, node, table, index, against)
-    is_given = columns[0].unwritten  # a policy tests a new or an earlier row, which the index does not have
-    physical = "" if binder.context.remote or is_given else index.physical
+    is_unwritten = columns[0].unwritten  # a policy tests a new or an earlier row, which the index does not have
+    physical = "" if binder.context.remote or is_unwritten else index.physical
     alone = binder.context.catalog.slots.shards > 1 or not physical
-    rowid: Typed = ColumnRef(BIGINT_TYPE, True, columns[0].source, number, number, outer=columns[0].outer)
-    rowid = Const(BIGINT_TYPE, True, None) if is_given else rowid
+    rowid: Typed = Const(BIGINT_TYPE, True, None)
+    if not is_unwritten:
+        rowid = ColumnRef(BIGINT_TYPE, True, columns[0].source, number, number, outer=columns[0].outer)
     by_name = {origin.name.lower(): column for origin, column in zip(origins, columns, strict=True)}
     texts = [by_name[part.column.lower()] for part in index.parts]
     return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, *texts), FullTextRelevance(physical, index.words, mode, alone))

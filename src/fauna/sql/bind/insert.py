@@ -38,11 +38,11 @@ from fauna.plan.placement import CrossShardKey
 from fauna.plan.query import accesses
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, SelectedRows, TargetUpdate, Upsert, UpsertByRow
 from fauna.sql.bind.access import access_rules
-from fauna.sql.bind.assignment import as_selected, assigned, holds_numbers, stored, with_on_update
+from fauna.sql.bind.assignment import as_selected, assigned, stored, with_on_update
 from fauna.sql.bind.bound_trees import everything, reads_table, rewritten
 from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.calls_per_row import split_calls
-from fauna.sql.bind.coerce import hex_to_store, is_hex
+from fauna.sql.bind.coerce import hex_to_store, holds_numbers, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder, reads_row
 from fauna.sql.bind.forms import HASH, HASHED, column_value, exact_form, in_form, output_form, read_as_column
@@ -622,7 +622,7 @@ def _hex_as_numbers(query: BoundQuery, columns: list[Column]) -> BoundQuery:
     if not isinstance(query, BoundSelect) or not any(is_hex(output.expr) for output in query.outputs):
         return query
     outputs = [
-        replace(output, expr=hex_to_store(output.expr)) if is_hex(output.expr) and holds_numbers(column) else output
+        replace(output, expr=hex_to_store(output.expr)) if is_hex(output.expr) and holds_numbers(column.sql_type) else output
         for column, output in zip(columns, query.outputs, strict=False)
     ]
     return replace(query, outputs=(*outputs, *query.outputs[len(outputs) :]))

@@ -15,14 +15,14 @@ from fauna.ir.operations import CallbackFunction, LibraryAggregate
 from fauna.parser import ast
 from fauna.plan.program_functions import ProgramFunction
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.coerce import exact_number, hex_to_store, is_hex, shown, to_text, unrounded
+from fauna.sql.bind.coerce import exact_number, hex_to_store, holds_numbers, is_hex, shown, to_text, unrounded
 from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
 from fauna.sql.bind.variables import type_key
 from fauna.sql.routines.code import Target
-from fauna.sql.routines.stored import is_aggregate, sets_user_variables, varies
+from fauna.sql.routines.stored import is_aggregate, is_varying, sets_user_variables
 from fauna.sql.runtime.declared import IN_VARIABLES
-from fauna.sqltypes import BYTES_MAX, NUMERIC, Kind, SqlType
+from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 
 _GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
 
@@ -48,7 +48,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
     called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
-    return in_session_zone(context, replace(called, name=VARYING_CALL) if varies(context.catalog, function) else called)
+    return in_session_zone(context, replace(called, name=VARYING_CALL) if is_varying(context.catalog, function) else called)
 
 
 def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:
@@ -123,7 +123,7 @@ def _called(
 def _argument(arg: Typed, parameter: Parameter | None) -> Typed:
     """Convert an ENUM, SET or hex literal to the number or text that the parameter takes; their own types are ambiguous."""
     arg = shown(unrounded(arg))
-    takes_number = parameter is not None and parameter.sql_type.kind in NUMERIC - {Kind.BIT}
+    takes_number = parameter is not None and holds_numbers(parameter.sql_type)
     if arg.type.kind in (Kind.ENUM, Kind.SET):
         return exact_number(arg) if takes_number else to_text(arg, arg.type.collation)
     return hex_to_store(arg) if takes_number and is_hex(arg) else arg

@@ -40,7 +40,7 @@ def has_effects(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _EFFECTS)
 
 
-def varies(catalog: Catalog, function: Procedure) -> bool:
+def is_varying(catalog: Catalog, function: Procedure) -> bool:
     """Tell whether two calls with equal arguments may differ within a statement, through side effects or random values."""
     return not function.deterministic and _has_any(catalog, function, _EFFECTS, RANDOM_FUNCTIONS)
 

@@ -175,22 +175,25 @@ class Emitter:
         return text
 
     def condition(self, node: Typed, rows: Source | None = None) -> str:
-        """Write a WHERE or ON condition.  rows: what it is evaluated for.
+        """Write a WHERE or ON condition.  rows: the source whose rows it filters.
 
         Given the term `column = constant`, SQLite puts the constant in place of the column in all other terms, and may test
         those first.  That would open a barrier, and would pass functions a value of another type.  COLLATE hides a term from
         this rewrite, but not from the choice of indexes."""
         terms = [(term, self.has_barrier or _equates_other_type(term)) for term in conjuncts(node)]
-        columns = (
-            self._columns_of(rows) if rows is not None and not isinstance(rows, TableSource) and has_varying_call(node) else []
-        )
+        columns: list[str] = []
+        if rows is not None and not isinstance(rows, TableSource) and has_varying_call(node):
+            columns = self._columns_of(rows)
         if not columns and not any(hidden for _, hidden in terms):
             return self.expr(node)
         texts = [(self._for_each_row(term, columns), hidden) for term, hidden in terms]
         return logic(AND, [f"({text}) COLLATE BINARY" if hidden else text for text, hidden in texts])
 
     def _for_each_row(self, term: Typed, columns: list[str]) -> str:
-        """Write a term.  One such as RAND() < 0.5 also names `columns`, or SQLite would test it once for each outer row."""
+        """Write a term of a condition.
+
+        SQLite tests a term in the outermost loop that has its columns.  A varying term such as RAND() < 0.5 must be tested for
+        each joined row, so it also names `columns`, in branches that are never evaluated."""
         text = self.expr(term)
         if not columns or not has_varying_call(term):
             return text

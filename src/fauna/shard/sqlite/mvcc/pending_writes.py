@@ -266,8 +266,10 @@ class PendingWrites:
         self._displaced = True
         self.offered = False
 
-    def knows_earlier_writes(self) -> bool:
-        """Tell whether the writes before the current one can be replayed.  A large statement's rows precede its audit record."""
+    def can_replay_earlier_writes(self) -> bool:
+        """Tell whether the new values of all writes before the current one were kept.
+
+        They may be missing if the current write is the audit record of a statement that changed many rows."""
         earlier = self.writer.change_capture.changes[: self.base]
         return all(sql is not None or new is not None or op == "DELETE" for _, op, _, _, sql, new in earlier)
 
