@@ -34,6 +34,21 @@ def test_nothing_is_none(server: Server, text: str) -> None:
             assert caught.value.errno == 1065
 
 
+@pytest.mark.parametrize("padding", [0, 2_000_000])
+def test_sql_mode_applies_to_the_rest_of_a_script(server: Server, padding: int) -> None:
+    more = " " * padding
+    text = (
+        rf"SELECT 'é;\''; SET sql_mode = 'NO_BACKSLASH_ESCAPES'; SELECT TRIM('{more}a\n\'); SELECT ';'; "
+        rf"SET sql_mode = ''; SELECT TRIM('{more}b\'; c'); SELECT 'd'"
+    )
+    with server.connect(client_flag=CLIENT.MULTI_STATEMENTS) as connection, connection.cursor() as cursor:
+        cursor.execute(text)
+        found = [*cursor.fetchall()]
+        while cursor.nextset():
+            found += cursor.fetchall()
+    assert found == [("é;'",), ("a\\n\\",), (";",), ("b'; c",), ("d",)]
+
+
 def test_a_script_that_ends_in_a_comment(server: Server) -> None:
     with server.connect(client_flag=CLIENT.MULTI_STATEMENTS) as connection, connection.cursor() as cursor:
         cursor.execute("SELECT 1; SELECT 2;\n-- the end\n")

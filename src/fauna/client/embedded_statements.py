@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -15,6 +14,7 @@ from fauna.link.exceptions import error_of, from_sql_error
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind, decoder
+from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.fastpath.autocommit_insert import cached_insert, insert_again
@@ -72,11 +72,11 @@ class EmbeddedStatements:
         guard = self._guard
         guard.enter()
         try:
-            texts: deque[str] | None = None
+            texts: Script | None = None
             if params is None:
                 if self._multi_statements and ";" in sql:
-                    texts = deque(session.split(sql))
-                    sql = texts.popleft() if texts else sql
+                    texts = Script(sql, session.lexer_flags())
+                    sql = texts.take(session.lexer_flags()) if texts else sql
                 result = self.execute(sql)
             else:
                 kept = self._selects.get(sql) if not stream and not as_text else None
@@ -94,7 +94,7 @@ class EmbeddedStatements:
             if result.then is None and not texts:
                 return self._text_answer(result, stream, None) if as_text else self._answer(result, stream, None)
             read = self._text_answer if as_text else self._answer
-            following = self._following(result, texts or deque(), read)
+            following = self._following(result, texts, read)
             answer = read(result, stream, following)
             return answer if stream and answer.shape is not None else answer.followed_by(following)
         except SqlError as problem:
@@ -145,14 +145,14 @@ class EmbeddedStatements:
             result.durable = None
         return result
 
-    def _following(self, result: Result, texts: deque[str], read: _Read) -> Iterator[Answer]:
+    def _following(self, result: Result, texts: Script | None, read: _Read) -> Iterator[Answer]:
         """Run what follows `result`: the rest of its procedure, then the other statements of the text."""
         try:
             while True:
                 if result.then is not None:
                     result = self._result(partial(result.then, inline=False))
                 elif texts:
-                    result = self.execute(texts.popleft())
+                    result = self.execute(texts.take(self._session.lexer_flags()))
                 else:
                     return
                 yield read(result, False, None)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
+from itertools import islice
 from typing import Final
 
 from fauna.errors import SqlError
@@ -83,11 +85,57 @@ def split_statements(text: str, flags: int = 0) -> list[str]:
         return [text]
     if type(text) is LongText:
         return [LongText.of(statement, text.values) for statement in split_statements(str(text), flags)]
+    statements: list[str] = []
+    start = 0
+    for end in _ends(text, flags):
+        statements.append(text[start : end - 1].strip())
+        start = end
+    rest = text[start:].strip(" \t\r\n\0")
+    if rest:
+        statements.append(rest)
+    while len(statements) > 1 and not statements[-1]:
+        statements.pop()
+    return statements
+
+
+class Script:
+    """The statements of a text that have not run yet.  It is true while there are any."""
+
+    def __init__(self, text: str, flags: int) -> None:
+        self._split(text, flags)
+
+    def _split(self, text: str, flags: int) -> None:
+        self._text, self._flags = text, flags
+        self._statements = split_statements(text, flags)
+        self._taken = 0
+
+    def __bool__(self) -> bool:
+        return self._taken < len(self._statements)
+
+    def take(self, flags: int) -> str:
+        """Return the next statement as it is read under `flags`, which the earlier statements may have changed."""
+        if must_split_again(self._statements[self._taken], self._flags, flags):
+            self._split(self._text[offset_after(self._text, self._taken, self._flags) :], flags)
+        self._taken += 1
+        return self._statements[self._taken - 1]
+
+
+def must_split_again(statement: str, split_flags: int, flags: int) -> bool:
+    """Tell whether a statement that was split off under `split_flags` may end elsewhere, or have other values, under `flags`."""
+    return bool((split_flags ^ flags) & _SCAN_FLAGS) and (type(statement) is LongText or "\\" in statement)
+
+
+def offset_after(text: str, count: int, flags: int) -> int:
+    """Return the offset of what follows the first `count` statements, each of which ends with a semicolon."""
+    return next(islice(_ends(text, flags), count - 1, None)) if count else 0
+
+
+def _ends(text: str, flags: int) -> Iterator[int]:
+    """Yield the offset after each semicolon that ends a statement."""
     flags &= _SCAN_FLAGS
     pattern = _STATEMENT_PATTERNS.get(flags)
     if pattern is None:
         pattern = _STATEMENT_PATTERNS[flags] = _statement_pattern(flags)
-    statements: list[str] = []
     start = piece = depth = 0
     for found in pattern.finditer(text):
         if found[0] != ";":
@@ -97,12 +145,6 @@ def split_statements(text: str, flags: int = 0) -> list[str]:
             piece = found.end()
             if depth > 0:
                 continue
-        statements.append(text[start : found.start()].strip())
         start = piece = found.end()
         depth = 0
-    rest = text[start:].strip(" \t\r\n\0")
-    if rest:
-        statements.append(rest)
-    while len(statements) > 1 and not statements[-1]:
-        statements.pop()
-    return statements
+        yield start

@@ -106,6 +106,9 @@ class Session(State):
 
     # ── the text protocol ──
 
+    def lexer_flags(self) -> int:
+        return self.current_scope().flags
+
     def read(self, data: bytes, start: int, charset: Charset) -> str:
         """Decode a long statement from `data[start:]`, for `split` and `execute`."""
         return extract_long_literals(data, start, self.current_scope().flags, charset)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from functools import partial
 
 from fauna.errors import unsupported
+from fauna.parser.long_literals import extract_long_literals
+from fauna.parser.multi_statements import must_split_again, offset_after, split_statements
 from fauna.result import Result
 from fauna.session.charset import LONG_BYTES
 from fauna.session.status.global_counters import Counters
@@ -94,26 +96,36 @@ class TextStatements:
 
     def _run_texts(self, payload: bytes, texts: list[str]) -> None:
         """Run the first statement now, and each of the others after the previous result."""
-        decoded = {self._charsets.client.name: texts}
-        self._reply.following = [partial(self._run_later, payload, decoded, at) for at in range(len(texts) - 1, 0, -1)]
+        later = partial(self._run_later, payload, {self._charsets.client.name: texts}, self._session.lexer_flags())
+        self._reply.following = [partial(later, at) for at in range(len(texts) - 1, 0, -1)]
         self.run(texts[0])
 
-    def _run_later(self, payload: bytes, decoded: dict[str, list[str]], at: int) -> None:
-        """Run a further statement, decoded in the character set that the earlier ones have chosen.
+    def _run_later(self, payload: bytes, decoded: dict[str, list[str]], flags: int, at: int) -> None:
+        """Run a further statement, read in the character set and the sql_mode that the earlier ones have chosen.
 
-        decoded: the payload's statements, by character set."""
-        name = self._charsets.client.name
+        decoded: the payload's statements, by character set.  flags: the lexer flags under which they were split."""
+        charset = self._charsets.client
+
+        def read() -> list[str]:
+            return split_statements(extract_long_literals(payload, 1, flags, charset), flags)
 
         def keep(texts: list[str]) -> None:
             if len(texts) != len(next(iter(decoded.values()))):
                 raise unsupported("a multi-statement text that splits differently after its SET; send the SET on its own")
-            decoded[name] = texts
-            self.run(texts[at])
+            decoded[charset.name] = texts
+            self._run_later(payload, decoded, flags, at)
 
-        if name in decoded:
-            self.run(decoded[name][at])
+        def read_rest() -> tuple[bytes, list[str]]:
+            text = charset.decode(payload[1:])
+            rest = payload[:1] + payload.split(b";", text.count(";", 0, offset_after(text, at, flags)))[-1]
+            return rest, self._read_long(rest)
+
+        if charset.name not in decoded:
+            self._reply.work(read, keep)
+        elif must_split_again(decoded[charset.name][at], flags, self._session.lexer_flags()):
+            self._reply.work(read_rest, lambda found: self._run_texts(*found))
         else:
-            self._reply.work(partial(self._read_long, payload), keep)
+            self.run(decoded[charset.name][at])
 
     def run(self, text: str) -> None:
         execution = self._execution

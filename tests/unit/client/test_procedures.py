@@ -230,6 +230,9 @@ def test_several_statements_in_a_text(numbers: database.Database, connect_args: 
         while cursor.nextset():
             found.append(cursor.fetchall() if cursor.description else cursor.rowcount)
         assert found[:2] == [1, [(";",)]] and found[-1] == [(8,)]
+        cursor.execute(r"SET sql_mode = 'NO_BACKSLASH_ESCAPES'; SELECT 'a\'; SET sql_mode = DEFAULT; SELECT 'b\';'")
+        assert cursor.nextset() and cursor.fetchall() == [("a\\",)]
+        assert cursor.nextset() and cursor.nextset() and cursor.fetchall() == [("b';",)]
         cursor.execute("SELECT 1; INSERT INTO t VALUES (1); INSERT INTO t VALUES (9)")
         with pytest.raises(fauna.IntegrityError):
             cursor.nextset()

@@ -149,6 +149,9 @@ class MemorySession:
         self.busy = threading.Lock()  # a session must never be used by two threads at once
         self.multi = client.multi_statements
 
+    def lexer_flags(self) -> int:
+        return 0
+
     def read(self, data: bytes, start: int, charset: Charset) -> str:
         return charset.decode(data[start:])
 
