@@ -87,6 +87,7 @@ class SessionCalls:
     may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error
     named_locks  the locks of GET_LOCK on a cluster; None for those of this process
     may_mask_hash  like `may_mask`, for a HASHED column, whose mask never decides a condition
+    in_policy_call  whether the statement belongs to a stored function that a row policy has called
     """
 
     now: Callable[[], str] = lambda: ""
@@ -100,6 +101,7 @@ class SessionCalls:
     may_mask: Callable[[], bool] = lambda: True
     named_locks: NamedLocks | None = None
     may_mask_hash: Callable[[], bool] = lambda: True
+    in_policy_call: Callable[[], bool] = lambda: False
 
 
 ROW_VALUE: Final = "#row:"

@@ -353,6 +353,7 @@ class State:
                 self._may_mask,
                 self.remote.named_locks if self.remote is not None else None,
                 self._wants_masks,
+                lambda: self.security.policy_for is not None,
             ),  # fmt: skip
         )
         if keeps_warnings and self.bodies.frame is None:  # a routine's interpreter applies this rule itself

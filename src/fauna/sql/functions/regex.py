@@ -134,7 +134,8 @@ def _reported(found: Outcome) -> Any:
     result, code, message = found
     if code == _OUT_OF_HEAP:  # MariaDB has no such limit and may find a match, so "no match" would be a wrong answer
         raise error("REGEXP", f"{message}; repeat a character class instead of a group, or use a possessive quantifier")
-    if code and IN_POLICY in current().scratch:  # "no match" would let a negated pattern admit the row
+    # "No match" would let a negated pattern admit the row.
+    if code and (IN_POLICY in current().scratch or current().session.in_policy_call()):
         raise error("REGEXP", f"{message} in a row policy")
     if code:
         report("REGEXP", message)

@@ -188,6 +188,10 @@ def test_a_policy_fails_if_its_regular_expression_gives_up(story: Story) -> None
         CREATE POLICY p ON t USING (note NOT REGEXP '(a+)+$|SEC.ET')
         ALTER TABLE t ENABLE ROW LEVEL SECURITY
         ann: SELECT id FROM t => 1139
+        CREATE FUNCTION is_public(note TEXT) RETURNS INT RETURN note NOT REGEXP '(a+)+$|SEC.ET'
+        DROP POLICY p ON t
+        CREATE POLICY p ON t USING (is_public(note))
+        ann: SELECT id FROM t => 1139
     """)
 
 
