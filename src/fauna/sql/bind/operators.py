@@ -643,7 +643,7 @@ def like(b: BindContext, operand: Typed, pattern: Typed, escape: Typed | None, n
     """Bind LIKE under the operands' collation; byte strings compare byte by byte."""
     must_not_have("LIKE", [operand, pattern])
     operand, pattern = coercible_as_text([operand, pattern])
-    if operand.type.kind in BYTES or pattern.type.kind in BYTES:
+    if {operand.type.kind, pattern.type.kind} & (BYTES | {Kind.BIT}):
         collation, args = "binary", [to_bytes(operand), to_bytes(pattern)]
     else:
         collation = aggregate_collation([operand, pattern], "like", b.scope.collation)

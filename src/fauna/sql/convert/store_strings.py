@@ -230,7 +230,10 @@ def fitting_double(value: float, width: int) -> tuple[str, bool]:
             kept = len(text.replace(".", "").lstrip("-0"))
             text = text.rstrip("0").rstrip(".") if "." in text else text
             if kept >= best_digits or best_digits and float(text) == float(best):
-                best, mangled = ("0" if text == "-0" else text), False
+                # MariaDB lets a value round to zero only in a column that has room for its leading zeros.
+                room = width - (value < 0)
+                is_lost = not kept and (room <= 1 or abs(value) < 10.0 ** -max(room, 3))
+                best, mangled = ("0" if text == "-0" else text), is_lost
             break
     return best, mangled
 
