@@ -41,6 +41,13 @@ def test_logging_in(group: Cluster, client: pymysql.Connection, ann: pymysql.Con
         group.server.query("INSERT INTO relay.users (password) VALUES ('plain')")
 
 
+def test_a_trigger_on_the_column_is_not_left_to_mariadb(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+    for body in ("SET NEW.username = OLD.password = 'a'", "SET NEW.password = 'plain'"):
+        with pytest.raises(pymysql.MySQLError) as refused:
+            run(client, f"CREATE TRIGGER b BEFORE UPDATE ON users FOR EACH ROW {body}")
+        assert refused.value.args[0] == 1235, body
+
+
 def test_by_prepared_statements(group: Cluster, ann: pymysql.Connection) -> None:
     with database.connect(host="127.0.0.1", port=group.node.port, user="ann", password="pw", database="relay") as db:
         for name, password in (("carl", "ünsafe ' \\"), ("dora", "x" * 100)):

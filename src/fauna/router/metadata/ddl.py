@@ -167,7 +167,7 @@ class ClusterDdl:
                 raise refusal
             planned = DdlPlan(draft, temporaries=change.temporaries, database=change.database)
             return _Work(Loaded(), planned, Intent(found.script, (), draft.next_id, (found.name,)), refusal)
-        if native_ddl.would_see_ciphertext(statement, change):
+        if native_ddl.would_see_secrets(statement, change):
             raise refusal
         if isinstance(statement, ast.CreateView):
             planned = native_ddl.plan_view(statement, change, plan)

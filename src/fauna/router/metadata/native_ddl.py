@@ -62,10 +62,16 @@ def needs_client_session(statement: ast.Statement) -> bool:
     )  # fmt: skip
 
 
-def would_see_ciphertext(statement: ast.Statement, change: Change) -> bool:
-    """Tell whether a view, routine or trigger names a table with ENCRYPTED columns, which MariaDB cannot read or write."""
-    named = [change.before.relation(*change.resolve(node)) for node in walk(statement) if isinstance(node, ast.TableName)]
-    return any(column.is_encrypted for table in named if isinstance(table, Table) for column in table.columns)
+def would_see_secrets(statement: ast.Statement, change: Change) -> bool:
+    """Tell whether a view, routine or trigger names a HASHED column, or a table with ENCRYPTED columns.
+
+    MariaDB would take the hash or the ciphertext for the value."""
+    nodes = list(walk(statement))
+    tables = [change.before.relation(*change.resolve(node)) for node in nodes if isinstance(node, ast.TableName)]
+    names = {node.parts[-1].lower() for node in nodes if isinstance(node, ast.Name)}
+    names |= {node.name.lower().removeprefix("new.") for node in nodes if isinstance(node, ast.SetSystemVariable)}
+    columns = [column for table in tables if isinstance(table, Table) for column in table.columns]
+    return any(column.is_encrypted or column.is_hashed and column.name.lower() in names for column in columns)
 
 
 def plan_program(statement: ast.CreateProcedure | CreateTrigger, catalog: Catalog, plan: Planner) -> DdlPlan:

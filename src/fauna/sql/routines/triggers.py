@@ -107,7 +107,7 @@ def check_columns(table: Table, body: Body) -> None:
         if column is None:
             raise error("BAD_FIELD", body.code.names[slot], row)
         if column.secret:
-            raise unsupported(f"a {column.secret} column in a trigger")
+            raise unsupported(f"the {column.secret} column {column.name} in a trigger")
 
 
 def assigned_columns(catalog: Catalog, table: Table) -> frozenset[str]:
