@@ -100,11 +100,12 @@ def changes(session: State, args: Args) -> Result:
     if not 3 <= len(args) <= 4:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 or 4", len(args))
     begin = args[0][1]
-    begin = None if begin is None else str(begin)
+    begin = None if begin is None else text_argument(begin)
     limit = _number("limit", args[1][1], 1, LIMIT_MAX)
     wait_ms = _number("wait_ms", args[2][1], 0, WAIT_MS_MAX)
     tables = _tables(args[3][1] if len(args) == 4 else None)
     must_hold(session, required_for_stream(tables))
+    session.transactions.must_open_tables()  # otherwise only the check of a row would fail, and reveal a hidden one
     stream = session.calls.stream
     if not isinstance(stream, OpenStream) or not stream.serves(begin, tables):
         close(session)
@@ -141,7 +142,7 @@ def _number(name: str, value: Stored, least: int, most: int) -> int:
 def _tables(value: Stored) -> tuple[str, ...]:
     if value is None:
         return ()
-    names = tuple(dict.fromkeys(listed_names(str(value))))
+    names = tuple(dict.fromkeys(listed_names(text_argument(value))))
     if len(names) > TABLES_MAX:
         raise error("UNKNOWN_ERROR", f"fauna.changes takes at most {TABLES_MAX} tables, got {len(names)}")
     return names
@@ -220,12 +221,17 @@ def _local(value: Stored, sql_type: SqlType, zone: str) -> Stored:
     return value
 
 
+def text_argument(value: Stored) -> str:
+    """Return a procedure's argument as text.  After SET NAMES binary, a string arrives as bytes."""
+    return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
+
+
 def table_argument(session: State, value: Stored) -> tuple[str, str]:
     """Return the database and name of the table that a procedure's argument names."""
-    schema, name = name_parts(str(value))
+    schema, name = name_parts(text_argument(value))
     schema = session.database if schema is None else schema
     if not schema:
         raise error("NO_DB")
     if not name:
-        raise error("WRONG_TABLE_NAME", str(value))
+        raise error("WRONG_TABLE_NAME", text_argument(value))
     return schema, name

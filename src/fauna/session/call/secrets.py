@@ -54,7 +54,7 @@ def shred(session: State, args: Args) -> Result:
     session.transactions.must_be_ordinary()
     if len(args) < 2:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.shred", "2 or more", len(args))
-    table = _table(session, str(args[0][1]))
+    table = _table(session, args[0][1])
     columns = [column for column in table.columns if column.is_encrypted]
     if not columns:
         raise error("UNKNOWN_ERROR", f"{table.schema}.{table.name} has no ENCRYPTED column: there is no key to destroy")
@@ -115,8 +115,8 @@ def row_keys(session: State, after: int, shredded: int) -> Result:
     return Result(_KEYS_COLUMNS, rows, status=session.status)
 
 
-def _table(session: State, text: str) -> Table:
-    schema, name = table_argument(session, text)
+def _table(session: State, argument: Stored) -> Table:
+    schema, name = table_argument(session, argument)
     must_hold(session, [RequiredPrivilege(privilege, schema, name) for privilege in ("DELETE", "DELETE HISTORY")])
     relation = session.catalog.relation(schema, name)
     if not isinstance(relation, Table):

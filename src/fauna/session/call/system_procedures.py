@@ -157,8 +157,8 @@ def _verify(session: State, table: str | None) -> Result:
 
 
 def _argument(name: str, value: Stored, wanted: type) -> Any:
-    if isinstance(value, bytes):  # a string after SET NAMES binary
-        value = value.decode("utf-8", "replace")
+    if isinstance(value, bytes):
+        value = change_streams.text_argument(value)
     if wanted is int and isinstance(value, str) and value.strip().isdigit():
         return int(value)
     if wanted is str and isinstance(value, int):
