@@ -232,16 +232,20 @@ class InsertBinder:
         scope.add(source)
         values: dict[str, Typed] = {}
         shared = AssignedValues(self.context)
-        for column, expr in zip(named, row, strict=True):
+        for place, (column, expr) in enumerate(zip(named, row, strict=True), 1):
             if column.generated:
                 must_be_default(self.context, self.table, column, expr, ignore=self.statement.ignore)
                 continue
             if isinstance(expr, ast.DefaultValue) and expr.column is None:
-                value = self._default(column, asked=True)
+                is_read = bool(column.default_expr) and self._is_named(column, row[place:])
+                so_far = shared.references(self.table, self._so_far(values)) if is_read else None
+                value = self._default(column, asked=True, row=so_far)
             else:
                 self._note_named(expr)
                 binder = ExpressionBinder(self.context, scope, self.queries.subquery)
-                binder.default_of = lambda name: self._default_of(name, shared.references(self.table, self._so_far(values)))
+                binder.default_of = lambda name: self._default_of(
+                    name, shared.references(self.table, self._so_far(values)), "INSERT"
+                )
                 value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
             values[column.name] = value
             if column.auto_increment and isinstance(value, Const) and value.value is None:
@@ -261,11 +265,15 @@ class InsertBinder:
     def _so_far(self, values: dict[str, Typed]) -> Given:
         return [(c, values.get(c.name) or self._placeholder(c)) for c in self.table.columns if not c.generated]
 
-    def _default_of(self, name: str, row: Given) -> Typed:
-        """Bind DEFAULT(name)."""
+    def _is_named(self, column: Column, values: tuple[ast.Expr, ...]) -> bool:
+        return any(self.target.column(name.parts[-1]) is column for name in _names_in(values))
+
+    def _default_of(self, name: str, row: Given, privilege: str) -> Typed:
+        """Bind DEFAULT(name), which needs `privilege` on the column."""
         column = self.target.column(name)
         if column is None:
             raise error("BAD_FIELD", name, "VALUES")
+        self.target.written.require(privilege, column)
         return Const(column.sql_type, False, 0) if column.auto_increment else self._default(column, asked=True, row=row)
 
     def _placeholder(self, column: Column) -> Typed:
@@ -277,6 +285,9 @@ class InsertBinder:
     def _default(self, column: Column, asked: bool = False, row: Given | None = None) -> Typed:
         """Return the default of a column.  Without `row`, one that names other columns is left to `_checked`."""
         if column.auto_increment:
+            # `undefaulted` holds for all rows, so DEFAULT in one of them is written as the 0 that a trigger must see.
+            if asked and self._triggered and "NO_AUTO_VALUE_ON_ZERO" not in self.context.scope.sql_mode:
+                return Const(column.sql_type, False, 0)
             self._undefaulted.add(column.name.lower())
         if row is None and reads_row(self.context, column):
             self._pending.append(column)
@@ -581,7 +592,7 @@ class InsertBinder:
             return self._placeholder(column) if column.auto_increment else self._default(column, asked=True, row=row)
         binder = ExpressionBinder(self.context, scope, self.queries.subquery)
         binder.inserted = scope.inserted = inserted
-        binder.default_of = lambda name: self._default_of(name, row)
+        binder.default_of = lambda name: self._default_of(name, row, "SELECT")
         if column.is_hashed:
             return stored(self.context, binder.scalar(expr), self.table, column, insert=True)
         value = binder.scalar(expr)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import combinations
 
-from fauna.catalog.schema import Column
+from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import implicit_default
 from fauna.errors import error
 from fauna.ir.expressions import (
@@ -38,7 +38,7 @@ from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
-from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.expressions import ExpressionBinder, reads_row
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
@@ -72,7 +72,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     if isinstance(statement.source, ast.NamedTable):
         reject_system_table(context, statement.source.table, "UPDATE")
         reject_virtual_table(context, statement.source.table)
-    several, reads = not isinstance(statement.source, ast.NamedTable), reads_rows(statement)
+    several = not isinstance(statement.source, ast.NamedTable)
+    reads = reads_rows(statement) or _assigns_row_default(context, statement)
     scope = Scope(clause="SET", commands=("SELECT",) if several else ("UPDATE", "SELECT") if reads else ("UPDATE",))
     source = queries.source(statement.source, scope, *(("SELECT", "UPDATE") if several else ("UPDATE",)))
     binder = ExpressionBinder(context, scope, queries.subquery)
@@ -280,6 +281,16 @@ def _note_reads(target: WrittenTable, value: ast.Expr, assigned: list[Column]) -
     for column in assigned:
         if (column.name if target.view is None else target.view.name_of(target.source, column)).lower() in names:
             target.require("SELECT", column)
+
+
+def _assigns_row_default(context: BindContext, statement: ast.Update) -> bool:
+    """Tell whether an UPDATE of one table sets a column to a default that names other columns."""
+    if not isinstance(statement.source, ast.NamedTable):
+        return False
+    name = statement.source.table
+    table = context.catalog.relation(name.schema or context.scope.database or "", name.name)
+    names = [each.column.parts[-1] for each in statement.assignments if isinstance(each.value, ast.DefaultValue)]
+    return isinstance(table, Table) and any(column and reads_row(context, column) for column in map(table.column, names))
 
 
 def _default(context: BindContext, source: TableSource, column: Column, earlier: Given, *, ignore: bool) -> Typed:

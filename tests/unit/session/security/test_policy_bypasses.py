@@ -204,3 +204,48 @@ def test_an_unused_window_is_authorized(story: Story) -> None:
         u: SELECT id FROM d.t WINDOW w AS (ORDER BY (SELECT s FROM d.t)) => 1235
         u: SELECT RANK() OVER x FROM d.t WINDOW w AS (PARTITION BY (SELECT 1)), x AS (w ORDER BY id) => []
     """)
+
+
+def test_a_default_that_names_a_column_reads_only_visible_rows(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(20), n INT DEFAULT (s))
+        INSERT INTO t VALUES (1, '1', 0), (2, 'SECRET', 0), (3, '777', 0)
+        CREATE POLICY s ON t FOR SELECT USING (id = 1)
+        CREATE POLICY u ON t FOR UPDATE USING (TRUE)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: UPDATE t SET n = DEFAULT
+        SELECT n FROM t ORDER BY id => [(1,), (0,), (0,)]
+    """)
+
+
+def test_the_default_of_a_column_needs_a_privilege_on_it(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT DEFAULT 4242)
+        GRANT SELECT (id, a), INSERT (id, a), UPDATE (id, a) ON d.t TO u
+        u: INSERT INTO d.t (id, a) VALUES (1, DEFAULT(b)) => 1143
+        u: INSERT INTO d.t (id, a) VALUES (1, 1) ON DUPLICATE KEY UPDATE a = DEFAULT(b) => 1143
+        u: INSERT INTO d.t (id, a) VALUES (1, DEFAULT(a)) ON DUPLICATE KEY UPDATE a = DEFAULT(a)
+    """)
+
+
+def test_an_idle_xa_transaction_does_not_reveal_hidden_changes(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        CREATE POLICY p ON t USING (id = 1)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: XA START 'x'
+        ann: XA END 'x'
+        ann: CALL fauna.changes('start', 10, 0, 'd.t') => 1399
+        ann: XA ROLLBACK 'x'
+    """)
+
+
+def test_procedures_take_names_as_byte_strings(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, e TEXT ENCRYPTED)
+        INSERT INTO t VALUES (1, 'a')
+        CALL fauna.history(_binary 'd.t', 1)
+        CALL fauna.changes(_binary 'start', 10, 0, _binary 'd.t')
+        CALL fauna.shred(_binary 'd.t', 1)
+        CALL fauna.history(_binary 'd.missing', 1) => 1146
+    """)
