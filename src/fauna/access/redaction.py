@@ -7,12 +7,27 @@ from __future__ import annotations
 
 import re
 from collections.abc import Set
+from itertools import pairwise
 from typing import Final, Literal
 
 from fauna.catalog.schema import MASK
 from fauna.catalog.secret_names import WORD
 from fauna.errors import SqlError
-from fauna.parser.lexer import DECIMAL, ERROR, FLOAT, INTEGER, LITERALS, OP, QUOTED, STRING, VARIABLE, Token, tokenize
+from fauna.parser.lexer import (
+    ANSI_QUOTES,
+    DECIMAL,
+    END,
+    ERROR,
+    FLOAT,
+    INTEGER,
+    LITERALS,
+    OP,
+    QUOTED,
+    STRING,
+    VARIABLE,
+    Token,
+    tokenize,
+)
 from fauna.parser.lexer import WORD as WORD_TOKEN
 
 Hidden = Literal["passwords", "strings", "values"]
@@ -50,19 +65,23 @@ def masked(text: str, flags: int, *, hidden: Hidden, characters_max: int) -> str
 def without(hidden: Hidden, text: str, flags: int) -> str:
     """Redact the `hidden` literals.  flags: the lexer flags that the server used, so that a quote in a comment or after a
     backslash is not mistaken for a string boundary.
+
+    The statement may have been parsed under another sql_mode, so a word in double quotes always counts as a string, and
+    everything after a doubtful quote is redacted.
     """
-    text = text[:READ_MAX]
+    is_cut, text = len(text) > READ_MAX, text[:READ_MAX]
     try:
-        tokens = tokenize(text, flags)
+        tokens = tokenize(text, flags & ~ANSI_QUOTES)
     except (SqlError, ValueError):
         return MASK
+    doubtful = _first_doubtful(tokens, is_cut=is_cut)
     parts: list[str] = []
     end = 0
     for at, token in enumerate(tokens):
         if token.start > end:
             parts.append(" ")  # comments are dropped, because they may contain anything
         end = token.end
-        if token.kind == ERROR:  # such as a quote that never closes
+        if token.kind == ERROR or at == doubtful:
             parts.append(MASK)
             break
         is_secret = token.kind in _HIDDEN[hidden] and not (hidden == "passwords" and _is_name(tokens, at))
@@ -71,10 +90,25 @@ def without(hidden: Hidden, text: str, flags: int) -> str:
     return "".join(parts).strip()
 
 
+def has_doubtful_quote(text: str, flags: int) -> bool:
+    """Return whether a quote in the text seems to end a string too early or too late, as in `'O'Hara'`."""
+    try:
+        return _first_doubtful(tokenize(text[:READ_MAX], flags & ~ANSI_QUOTES), is_cut=False) is not None
+    except (SqlError, ValueError):
+        return True
+
+
+def _first_doubtful(tokens: list[Token], *, is_cut: bool) -> int | None:
+    """Return the place of the first string after which strings and the SQL between them may have changed places."""
+    is_unclosed = not is_cut and any(token.kind == ERROR for token in tokens)
+    for at, (token, after) in enumerate(pairwise(tokens)):
+        if token.kind == STRING and (is_unclosed or token.end == after.start and after.kind not in (OP, VARIABLE, END)):
+            return at
+    return None
+
+
 def _is_misquoted_password(tokens: list[Token], at: int) -> bool:
-    """Return whether a name stands where IDENTIFIED BY needs a string, or is joined to that string."""
-    if at > 2 and tokens[at - 1].kind == STRING and tokens[at - 1].end == tokens[at].start:
-        at -= 1
+    """Return whether a name stands where IDENTIFIED BY needs a string."""
     return [token.key for token in tokens[max(at - 2, 0) : at]] == ["IDENTIFIED", "BY"] and tokens[at].key != "PASSWORD"
 
 

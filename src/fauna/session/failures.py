@@ -7,8 +7,9 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.redaction import secrets_in, without
+from fauna.access.redaction import has_doubtful_quote, secrets_in, without
 from fauna.access.visibility import sees_table
+from fauna.catalog.schema import MASK
 from fauna.catalog.secret_names import secret_names
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import STOPPED, SqlError, error, without_names
@@ -103,7 +104,9 @@ def without_secrets_in_error(session: State, text: str, problem: SqlError) -> Sq
     hidden = secrets_in(text, names) if names else None
     if hidden is None:
         return problem
-    message = _NEAR.sub(lambda found: without(hidden, found[0], session.scope.flags), problem.message)
+    flags = session.scope.flags
+    is_doubtful = has_doubtful_quote(text, flags)  # the quoted part may then begin inside a string
+    message = _NEAR.sub(lambda found: MASK if is_doubtful else without(hidden, found[0], flags), problem.message)
     return SqlError(problem.errno, problem.sqlstate, message)
 
 

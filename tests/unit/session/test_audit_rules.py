@@ -6,7 +6,7 @@ import pytest
 
 from fauna.access.redaction import Hidden, masked, secrets_in, without_secrets
 from fauna.errors import SqlError
-from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
+from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.session.audit.journal import COUNTED_MAX, WAITING_MAX, Journal
 from fauna.session.audit.rate_limit import MINUTE_S, OWN_MAX, RateLimiter
 from fauna.session.audit.record import FAILED_CONNECT, Record
@@ -57,12 +57,20 @@ def test_what_cannot_be_a_rule() -> None:
         ("INSERT INTO u VALUES (1, 'it''s', 0xAB, N'x')", "values",
          "INSERT INTO u VALUES ('<secret>', '<secret>', '<secret>', '<secret>')"),
         ("ALTER TABLE u ADD c VARCHAR(9) DEFAULT 'geheim'", "strings", "ALTER TABLE u ADD c VARCHAR(9) DEFAULT '<secret>'"),
-        ("INSERT INTO u VALUES ('a', 'geheim", "values", "INSERT INTO u VALUES ('<secret>', <secret>"),
+        ("INSERT INTO u VALUES ('a', 'geheim", "values", "INSERT INTO u VALUES (<secret>"),
+        ("INSERT INTO u VALUES ('O'Hara', 'geheim', 'D'Arcy')", "values", "INSERT INTO u VALUES (<secret>"),
+        ("INSERT INTO u VALUES ('l' ', 'geheim')", "values", "INSERT INTO u VALUES (<secret>"),
         ("SELECT /*! 'geheim', */ `a'b`", "values", "SELECT '<secret>', `a'b`"),
     ],
 )  # fmt: skip
 def test_secrets_in_texts(text: str, hidden: Hidden, shown: str) -> None:
     assert masked(text, 0, hidden=hidden, characters_max=1024) == shown
+
+
+@pytest.mark.parametrize("flags", [0, ANSI_QUOTES, NO_BACKSLASH_ESCAPES, ANSI_QUOTES | NO_BACKSLASH_ESCAPES])
+@pytest.mark.parametrize("values", ['"geheim"', r"'O\'Hara', 'geheim'", r"'a\', 'geheim'", r'"a\" geheim"'])
+def test_secrets_are_hidden_whichever_sql_mode_parsed_the_text(values: str, flags: int) -> None:
+    assert "geheim" not in masked(f"INSERT INTO u VALUES ({values})", flags, hidden="values", characters_max=1024)
 
 
 def test_a_text_is_read_as_the_server_read_it() -> None:
