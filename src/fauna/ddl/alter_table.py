@@ -40,7 +40,6 @@ class Alteration:
         old_keys = [keys.of_index(index) for index in table.indexes]
         self.draft = Draft(table, list(table.columns), old_keys, list(table.foreign_keys))
         self.kept_checks = list(table.checks)
-        self.renames: dict[str, str] = {}  # lower-case old name -> new name
         self.redefined: set[int] = set()  # numbers of columns whose expressions are in new names already
         self.auto_increment: int | None = None
         self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds unconditionally
@@ -50,6 +49,13 @@ class Alteration:
         self.placement: ast.TableOptions | None = None
         self.partitions: list[ast.PartitionAction] = []
         self.rebuilds = False
+
+    @property
+    def renames(self) -> dict[str, str]:
+        """The new names of the renamed columns, by their old names in lower case."""
+        before = {column.number: column.name for column in self.old.columns}
+        pairs = [(before[column.number], column.name) for column in self.draft.columns if column.number in before]
+        return {old.lower(): new for old, new in pairs if old != new}
 
     def position(self, name: str) -> int | None:
         """Return the current position of the column that had this name before the statement, or that the statement added."""
@@ -167,8 +173,6 @@ def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     moved = action.first or action.after is not None
     alteration.draft.columns.insert(alteration.place(first=action.first, after=action.after) if moved else at, column)
     alteration.redefined.add(old.number)
-    if column.name != old.name:
-        alteration.renames[old.name.lower()] = column.name
     add_attributes(work, alteration.draft, action.column)
 
 
@@ -187,7 +191,6 @@ def _rename_column(alteration: Alteration, action: ast.RenameColumn) -> None:
     check_column_name(action.new_name)
     column = alteration.draft.columns[at]
     alteration.draft.columns[at] = replace(column, name=action.new_name)
-    alteration.renames[column.name.lower()] = action.new_name
 
 
 def _add_column(alteration: Alteration, action: ast.AddColumn) -> None:

@@ -578,8 +578,7 @@ class QueryBinder:
             return self._add_columns(scope, ref.alias or name, schema, nothing.outputs, partial(DerivedSource, nothing))
         relation = find_relation(catalog, schema, name)
         if isinstance(relation, View):
-            view = relation if period is None else past_of_view(self.context, relation, period)
-            return self._view(view, ref, scope, period)
+            return self._view(relation, ref, scope, period)
         if isinstance(relation, Sequence):
             if ref.system_time is not None:
                 raise error("VERS_NOT_VERSIONED", name)
@@ -637,7 +636,8 @@ class QueryBinder:
         context = self.context
         if context.view_depth >= VIEW_DEPTH_MAX:
             raise error("VIEW_INVALID", view.schema, view.name)
-        inner = in_view(context, view, period, locked=scope.commands == LOCKING_READ)
+        reader, view = (context, view) if period is None else past_of_view(context, view, period)
+        inner = in_view(reader, view, period, locked=scope.commands == LOCKING_READ)
         times = inner.times
         try:
             query = with_instants(context, kept(QueryBinder(inner).bind(context.parse_view(view.text))))

@@ -32,7 +32,7 @@ from fauna.ir.operations import Among, Between, CallbackFunction, Comparison, Co
 from fauna.parser.privilege_words import DECRYPT
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.locked_tables import sources_of
+from fauna.sql.bind.secrets.orders import deciding_orders
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
 Found = Mapping[tuple[str, str, str], Table]
@@ -48,6 +48,7 @@ class _Rows:
     def __init__(self, around: _Rows | None, is_secret: Callable[[Column], bool]) -> None:
         self.is_secret = is_secret
         self.tested: list[Found] | None = None if around is None else around.tested  # see `check_conditions`
+        self.deciding: set[int] = set() if around is None else around.deciding  # see `deciding_orders`
         self.assigned: list[Found] = [] if around is None else around.assigned  # origins of the values assigned by `:=`
         self.columns: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.columns)
         self.ctes: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.ctes)
@@ -83,7 +84,7 @@ def check_conditions(context: BindContext, rows: BoundQuery, target: Table | Non
 def _tested_in(query: BoundQuery) -> Found:
     """Return the ENCRYPTED columns whose masks would decide the query's rows, or the result of a test in it."""
     rows = _Rows(None, lambda each: each.is_encrypted)
-    rows.tested = []
+    rows.tested, rows.deciding = [], deciding_orders(query)
     _origins(query, rows)
     return _all(rows.tested)
 
@@ -124,31 +125,25 @@ def _origins(query: BoundQuery, around: _Rows) -> list[Found]:
         while before != rows.ctes[cte.name]:  # one that reads itself may pass a value on from column to column
             before = rows.ctes[cte.name]
             rows.ctes[cte.name] = dict(zip(cte.columns, _origins(cte.query, rows), strict=False))
+    is_ordered = bool(query.order_by) and id(query) in rows.deciding
+    if isinstance(query, BoundSelect):
+        if query.source is not None:
+            _add(query.source, rows)
+        _test([query.where, query.having, *_deciding_keys(query, is_ordered=is_ordered)], rows)
+        return [_of(output.expr, rows) for output in query.outputs]
     if isinstance(query, BoundSetOperation):
-        sides = _origins(query.left, rows), _origins(query.right, rows)
-        if rows.tested is not None and not query.op.endswith("UNION ALL"):
-            rows.tested += [*sides[0], *sides[1]]
-        return [_all(each) for each in zip(*sides, strict=True)]
-    if not isinstance(query, BoundSelect):
-        return [_all([_of(node, rows) for node in column]) for column in zip(*query.rows, strict=True)]
-    if query.source is not None:
-        _add(query.source, rows)
-    if rows.tested is not None:
-        _test([query.where, query.having, *_deciding_keys(query)], rows)
-        for inner in _passing_order(query) if query.limit is not None else ():
-            _origins(replace(inner, limit=query.limit), rows)
-    return [_of(output.expr, rows) for output in query.outputs]
+        found = [_all(each) for each in zip(_origins(query.left, rows), _origins(query.right, rows), strict=True)]
+        is_compared = is_ordered or not query.op.endswith("UNION ALL")
+    else:
+        found, is_compared = [_all([_of(node, rows) for node in column]) for column in zip(*query.rows, strict=True)], is_ordered
+    if rows.tested is not None and is_compared:
+        rows.tested += found
+    return found
 
 
-def _passing_order(query: BoundSelect) -> list[BoundSelect]:
-    """Return the views and derived tables whose order a query without ORDER BY may keep."""
-    sources = [] if query.order_by else sources_of(query.source)
-    return [each.query for each in sources if isinstance(each, DerivedSource) and isinstance(each.query, BoundSelect)]
-
-
-def _deciding_keys(query: BoundSelect) -> list[Typed | None]:
-    """Return the expressions by which a query merges rows or selects its first ones."""
-    keys = query.group_by if query.limit is None else (*query.group_by, *query.order_by)
+def _deciding_keys(query: BoundSelect, *, is_ordered: bool) -> list[Typed | None]:
+    """Return the expressions by which a query merges rows, and its sort keys if their order decides anything."""
+    keys = (*query.group_by, *query.order_by) if is_ordered else query.group_by
     found = [key.expr or query.outputs[key.position - 1].expr for key in keys]
     return [*found, *[output.expr for output in query.outputs if query.distinct]]
 

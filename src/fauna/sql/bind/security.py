@@ -77,15 +77,20 @@ def past_of_table(context: BindContext, then: Table, alias: str, period: Period)
     return fate
 
 
-def past_of_view(context: BindContext, then: View, period: Period) -> View:
-    """Return a view of the past as it is read.  Neither today's grants on its name nor its definer stand for a former text."""
+def past_of_view(context: BindContext, then: View, period: Period) -> tuple[BindContext, View]:
+    """Return the context of a past view's reader, and the view as it is read.
+
+    A former text runs with the rights of the account that chose the time.  Neither today's grants on its name, nor its definer,
+    nor that of a view around it stand for it."""
     past, now = context.times.past, context.catalog.relation(then.schema, then.name)
-    if past is None or isinstance(now, View) and _meaning(now) == _meaning(then):
-        # A range combines versions that never existed together, such as a revoked membership and a later row.
-        return replace(then, security="INVOKER") if period.kind != "AS OF" and _combines_tables(context, then, period) else then
-    level = "SERVER" if past.was_database_dropped(then.schema, period.until) else "DATABASE"
-    period.asker.tables[RequiredPrivilege("SELECT", then.schema, then.name, level=level)] = None
-    return replace(then, security="INVOKER")
+    if past is not None and not (isinstance(now, View) and _meaning(now) == _meaning(then)):
+        level = "SERVER" if past.was_database_dropped(then.schema, period.until) else "DATABASE"
+        period.asker.tables[RequiredPrivilege("SELECT", then.schema, then.name, level=level)] = None
+    elif period.kind == "AS OF" or not _combines_tables(context, then, period):
+        # A range would combine versions that never existed together, such as a revoked membership and a later row.
+        return context, then
+    asker = replace(context, needed=period.asker, policies=replace(context.policies, subject=period.subject))
+    return asker, replace(then, security="INVOKER")
 
 
 def _combines_tables(context: BindContext, view: View, period: Period, depth: int = 0) -> bool:

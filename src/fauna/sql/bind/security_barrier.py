@@ -28,6 +28,7 @@ from fauna.ir.expressions import (
     Source,
     Typed,
     ValueList,
+    WindowOp,
     all_of,
     conjuncts,
     has_query,
@@ -35,10 +36,13 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import (
     Among,
+    Arithmetic,
     Between,
+    CallbackFunction,
     Case,
     Collated,
     Comparison,
+    Converted,
     Is,
     Like,
     Logic,
@@ -46,11 +50,13 @@ from fauna.ir.operations import (
     Native,
     NotZero,
     OnlyValue,
+    Quotient,
     Same,
 )
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.operators import any_of, is_test
@@ -58,6 +64,7 @@ from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, TEMPORAL, SqlType
 
 _LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
+_MAY_WARN: Final = (Arithmetic, CallbackFunction, Converted, Quotient)
 
 
 def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
@@ -93,7 +100,21 @@ def quietly(policy: Typed) -> Typed:
     terms = conjuncts(policy)
     if not any(map(_may_quote, terms)):
         return policy
-    return all_of([without_warnings(term) if _may_quote(term) else term for term in terms])
+    return all_of([without_warnings(rewritten(term, _quiet_subquery)) if _may_quote(term) else term for term in terms])
+
+
+def _quiet_subquery(node: object) -> Typed | None:
+    """Silence the computations of a subquery one by one, because a shard may run parts of it apart from the policy."""
+    if not isinstance(node, QueryOp):
+        return None
+    return replace(node, args=rewritten(node.args, _quiet_subquery), query=rewritten(node.query, _quiet_call))
+
+
+def _quiet_call(node: object) -> Typed | None:
+    if not isinstance(node, Op) or not isinstance(node.operation, _MAY_WARN) or not _may_quote(node):
+        return None
+    is_whole = not any(isinstance(part, (QueryOp, AggregateOp, WindowOp)) for part in _nodes(node))
+    return without_warnings(node if is_whole else replace(node, args=rewritten(node.args, _quiet_call)))
 
 
 def without_warnings(node: Typed) -> Typed:

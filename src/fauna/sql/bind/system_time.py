@@ -49,14 +49,14 @@ def bind_period(context: BindContext, clause: ast.SystemTime, bind_query: BindQu
         raise unsupported("FOR SYSTEM_TIME")
     if clause.kind == "ALL":
         _, until, catalog = _taken(context, past, Moment("NOW", context.scope.time_zone))
-        return Period("ALL", (), until, catalog, context.needed)
+        return Period("ALL", (), until, catalog, context.needed, context.policies.subject)
     assert clause.start is not None
     if clause.kind == "AS OF":
         return _as_of(context, past, _moment(context, clause.start, "POINT", bind_query))
     assert clause.end is not None
     first = _start(context, past, _moment(context, clause.start, "START", bind_query))
     last, until, catalog = _taken(context, past, _moment(context, clause.end, "END", bind_query))
-    return Period(clause.kind, (first, last), until, catalog, context.needed)
+    return Period(clause.kind, (first, last), until, catalog, context.needed, context.policies.subject)
 
 
 def session_period(context: BindContext) -> Period:
@@ -70,7 +70,7 @@ def session_period(context: BindContext) -> Period:
 
 def _as_of(context: BindContext, past: PastReader, moment: Moment) -> Period:
     time, until, catalog = _taken(context, past, moment)
-    return Period("AS OF", (time,), until, catalog, context.needed)
+    return Period("AS OF", (time,), until, catalog, context.needed, context.policies.subject)
 
 
 def _start(context: BindContext, past: PastReader, moment: Moment) -> SessionValue:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
+from fauna.access.subjects import Subject
 from fauna.catalog.lineage import Fate
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import Layout
@@ -48,6 +49,7 @@ class Period:
     until    its end in the current run; plans are shared among runs with the same `catalog`
     catalog  the catalog at the end
     asker    collects the privileges required of the account that chose the time, which may be the reader of a view
+    subject  that account for row policies; None sees all rows
     """
 
     kind: Literal["AS OF", "BETWEEN", "FROM", "ALL"]
@@ -55,6 +57,7 @@ class Period:
     until: int
     catalog: Catalog
     asker: PrivilegeCollector
+    subject: Subject | None
 
 
 @dataclass(slots=True)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import pytest
+
+from fauna.errors import SqlError
 from tests.unit.session.security.stories import OWNED, Story
 
 
@@ -249,3 +252,85 @@ def test_procedures_take_names_as_byte_strings(story: Story) -> None:
         CALL fauna.shred(_binary 'd.t', 1)
         CALL fauna.history(_binary 'd.missing', 1) => 1146
     """)
+
+
+def test_a_former_view_inside_another_has_the_readers_rights(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        INSERT INTO t VALUES (1), (2)
+        CREATE POLICY p ON t USING (id = 1)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        CREATE DATABASE e
+        CREATE TABLE e.t AS SELECT 7 AS id
+        CREATE DEFINER = ann VIEW v1 AS SELECT * FROM t
+        CREATE VIEW v2 AS SELECT * FROM v1
+        CREATE VIEW w1 AS SELECT * FROM e.t
+        CREATE VIEW w2 AS SELECT * FROM w1
+        ann: SET @t = NOW(6)
+        ann: SELECT * FROM w2 FOR SYSTEM_TIME AS OF @t => [(7,)]
+        ALTER DEFINER = ann VIEW v1 AS SELECT * FROM t WHERE id > 0
+        ALTER VIEW w1 AS SELECT 0 AS id
+        ann: SELECT * FROM v2 FOR SYSTEM_TIME AS OF @t => [(1,)]
+        ann: SELECT * FROM w2 FOR SYSTEM_TIME AS OF @t => 1356
+    """)
+
+
+def test_a_subquery_of_a_policy_ignores_the_readers_modes_and_does_not_warn(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        CREATE TABLE m (k INT PRIMARY KEY, x VARCHAR(10))
+        INSERT INTO t VALUES (1), (2)
+        INSERT INTO m VALUES (1, '2099-01-01'), (2, '2099-02-31'), (3, 'SECRET')
+        CREATE POLICY p ON t USING (id IN (SELECT k FROM m WHERE DATE(x) IS NOT NULL OR x = 7))
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SET sql_mode = 'STRICT_ALL_TABLES,ALLOW_INVALID_DATES'
+        ann: SELECT id FROM t => [(1,)]
+        ann: SHOW WARNINGS => []
+        ann: BEGIN
+        ann: SELECT id FROM t FOR SYSTEM_TIME AS OF NOW(6) => [(1,)]
+        ann: SHOW WARNINGS => []
+        ann: COMMIT
+        ann: DELETE FROM t WHERE id > 0
+        SELECT id FROM t => [(2,)]
+    """)
+
+
+def test_a_policy_follows_a_column_that_one_alter_names_twice(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, o INT, z INT)
+        INSERT INTO t VALUES (1, 1, 2), (2, 2, 1)
+        CREATE POLICY p ON t USING (o = 1)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ALTER TABLE t RENAME COLUMN o TO z, MODIFY o BIGINT
+        ann: SELECT id FROM t => [(1,)]
+        ALTER TABLE t RENAME COLUMN o TO n, RENAME COLUMN n TO y
+        ann: SELECT id FROM t => [(1,)]
+    """)
+
+
+def test_masks_decide_no_order_that_chooses_rows(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE e (id INT PRIMARY KEY, n INT ENCRYPTED)
+        CREATE TABLE x (id INT PRIMARY KEY, s TEXT)
+        INSERT INTO e VALUES (1, 10), (2, 30)
+        INSERT INTO x (id) VALUES (1), (2), (3)
+        CREATE VIEW sorted AS SELECT id FROM e ORDER BY n DESC
+        CREATE VIEW top AS SELECT id FROM sorted LIMIT 1
+        GRANT SELECT, UPDATE, DELETE ON d.* TO u
+        u: USE d
+        u: DELETE FROM x WHERE id = (SELECT id FROM (SELECT id, n FROM e UNION ALL SELECT 3, 0 ORDER BY n LIMIT 1) z) => 1143
+        u: DELETE FROM x WHERE id = (WITH c AS (SELECT id FROM e ORDER BY n DESC) SELECT id FROM c LIMIT 1) => 1143
+        u: UPDATE x SET s = (SELECT GROUP_CONCAT(id) FROM sorted) => 1143
+        u: UPDATE x SET s = (SELECT COUNT(*) FROM sorted)
+        u: SELECT id FROM top => [(2,)]
+        CREATE POLICY p ON x USING (id = (SELECT id FROM sorted LIMIT 1))
+        ALTER TABLE x ENABLE ROW LEVEL SECURITY
+        u: SELECT id FROM x => [(2,)]
+    """)
+
+
+def test_a_misplaced_quote_does_not_put_a_password_into_the_error(story: Story) -> None:
+    story.tell("CREATE TABLE h (name TEXT, pw VARCHAR(50) HASHED)")
+    with pytest.raises(SqlError) as refused:
+        story.rows("root", "INSERT INTO h VALUES ('O'Hara', 'hunter2')")
+    assert refused.value.errno == 1064 and "hunter2" not in refused.value.message

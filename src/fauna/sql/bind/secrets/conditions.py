@@ -35,6 +35,7 @@ from fauna.ir.expressions import (
 from fauna.ir.operations import Among, Between, CallbackFunction, Case, Collated, Comparison, Is, Like, Same
 from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.secrets.orders import deciding_orders
 from fauna.sql.functions.registry import FUNCTIONS, Arg
 from fauna.sqltypes import CHARS, NUMERIC, STRINGS, TEMPORAL
 
@@ -84,6 +85,7 @@ class _Unmasking:
         parts = list(everything(tree))
         self._ctes = {cte.name: cte for part in parts if isinstance(part, BoundQuery) for cte in part.ctes}
         self._sources = {part.alias: part for part in parts if isinstance(part, (TableSource, DerivedSource, CteSource))}
+        self._deciding = deciding_orders(tree)
         self._masked: set[tuple[str, str]] = set()  # by source alias and physical name: what depends on a mask
         while found := {each for source in self._sources.values() for each in self._masked_in(source)} - self._masked:
             self._masked |= found
@@ -182,10 +184,12 @@ class _Unmasking:
         if isinstance(query, BoundSelect):
             query = self._select(query, _with_all_outputs(query, wanted) if query.distinct else wanted)
         elif isinstance(query, BoundSetOperation):
-            if not query.op.endswith("UNION ALL") or query.order_by and query.limit is not None:
+            if not query.op.endswith("UNION ALL") or query.order_by and id(query) in self._deciding:
                 wanted = _with_all_outputs(query, wanted)
             query = replace(query, left=self.query(query.left, wanted), right=self.query(query.right, wanted))
         else:
+            if query.order_by and id(query) in self._deciding:
+                wanted = _with_all_outputs(query, wanted)
             query = replace(query, rows=tuple([self._row(row, wanted) for row in query.rows]))
         ctes = [replace(cte, query=self._cte(cte.name, cte.query)) for cte in reversed(query.ctes)]
         return replace(query, ctes=tuple(reversed(ctes)))
@@ -220,7 +224,7 @@ class _Unmasking:
             where=self.unmasked(select.where, self._authority),
             group_by=self.unmasked(select.group_by, authority),
             having=self.unmasked(select.having, authority),
-            order_by=select.order_by if select.limit is None else self.unmasked(select.order_by, authority),
+            order_by=self.unmasked(select.order_by, authority) if id(select) in self._deciding else select.order_by,
         )
         return select if select.source is None else replace(select, source=self._source(select.source))
 
