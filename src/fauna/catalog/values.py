@@ -75,6 +75,13 @@ def format_double(value: float) -> str:
     return _general(text)
 
 
+def format_fixed(value: float, scale: int) -> str:
+    """A DOUBLE with `scale` decimal places.  Digits beyond the shortest ones that give the value back are zeros."""
+    if abs(value) >= 10.0 ** (DOUBLE_POINT_MAX - scale) and math.isfinite(value):
+        return f"{Decimal(repr(value)):.{scale}f}"
+    return f"{value or 0:.{scale}f}"  # MariaDB prints no negative zero
+
+
 def format_float(value: float) -> str:
     """A FLOAT as MariaDB prints it: six digits."""
     return _general(f"{value:.{FLOAT_DIGITS - 1}e}")
@@ -204,15 +211,7 @@ def _decimal_text(scale: int, wide: bool) -> Text:
 def _float_text(sql_type: SqlType) -> Text:
     scale = sql_type.scale
     if scale < SCALE_NOT_FIXED:
-        # -0.0 is printed without its sign, as rounding leaves it.
-        exact_below = 10.0 ** (DOUBLE_POINT_MAX - scale)
-
-        def text(value: float) -> str:
-            if abs(value) >= exact_below and math.isfinite(value):  # digits beyond those of a double are zeros
-                return f"{Decimal(repr(value)):.{scale}f}"
-            return f"{value or 0:.{scale}f}"
-
-        return text
+        return lambda value: format_fixed(value, scale)
     return format_float if sql_type.kind is Kind.FLOAT else format_double
 
 

@@ -17,6 +17,7 @@ from functools import lru_cache, partial
 from struct import Struct
 from typing import Any, Final
 
+from fauna.catalog.values import format_fixed
 from fauna.catalog.values import text_of as shown_text_of
 from fauna.session.charset import COLLATION_NAMES, Charset
 from fauna.sqltypes import (
@@ -79,22 +80,10 @@ _NOT_FIXED: Final = 31  # scale of a FLOAT or DOUBLE without (M,D)
 # --- values as text --------------------------------------------------------------------------------------------------
 
 
-def _fixed(value: float, scale: int) -> str:
-    """Format with `scale` digits after the point, padding a large number's shortest representation with zeros."""
-    if abs(value) >= 1e11:
-        shortest = repr(value)
-        whole, _, fraction = shortest.partition(".")
-        if "e" in shortest:
-            return f"{decimal.Decimal(shortest):.{scale}f}"
-        if len(fraction) < scale:
-            return f"{whole}.{fraction:0<{scale}}"
-    return f"{value or 0:.{scale}f}"  # MariaDB prints no negative zero
-
-
 def double_text(value: float, scale: int = _NOT_FIXED) -> str:
     """Format a DOUBLE as MariaDB does: the shortest text that round-trips, with an exponent only where MariaDB uses one."""
     if scale < _NOT_FIXED:
-        return _fixed(value, scale)
+        return format_fixed(value, scale)
     if not value:
         return "0"  # also -0.0: MariaDB prints no negative zero
     if not math.isfinite(value):
@@ -105,7 +94,7 @@ def double_text(value: float, scale: int = _NOT_FIXED) -> str:
 def float_text(value: float, scale: int = _NOT_FIXED) -> str:
     """Format a FLOAT as MariaDB does, with at most six significant digits."""
     if scale < _NOT_FIXED:
-        return _fixed(value, scale)
+        return format_fixed(value, scale)
     if not value or not math.isfinite(value):
         return double_text(value)
     return _plain_or_exponent(f"{value:.6g}")

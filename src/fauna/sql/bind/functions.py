@@ -259,6 +259,7 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
         args = [args[0], _interval_amount(args[1], args[2] if len(args) > 2 else None), *args[2:]]
     elif name == "TIMESTAMPADD":
         args = [args[0], _interval_amount(args[1], args[0]), args[2]]
+    were_strings = [a.type.kind in STRINGS for a in args]  # the text of a time or a number does not choose the collation
     args = [_prepared(entry, a, form) for a, form in zip(args, _forms(entry, len(args)), strict=True)]
     if _reads_bytes_as_utf8(context, name, args):
         args = [_json_text(a) if a.type.kind in BYTES else a for a in args]
@@ -269,8 +270,9 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
         args = [to_datetime(a) if form is Arg.DATE and a.type.kind in STRINGS else a for a, form in pairs]
     result = entry.result([info_of(a, n, binder, keeps_type=name in _AS_GIVEN) for a, n in zip(args, nodes, strict=True)])
     strings = [
-        a for a, f in zip(args, _forms(entry, len(args)), strict=True) if f in (Arg.STRING, Arg.ANY) and a.type.kind in STRINGS
-    ]
+        a for a, form, was_string in zip(args, _forms(entry, len(args)), were_strings, strict=True)
+        if a.type.kind in STRINGS and (form is Arg.STRING or form is Arg.ANY and (was_string or not name.startswith("JSON_")))
+    ]  # fmt: skip
     if name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
         strings = []  # all are compared as numbers
     collation = aggregate_collation(strings, name.lower(), context.scope.collation)

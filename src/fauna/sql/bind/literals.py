@@ -188,7 +188,11 @@ def _string_value(node: ast.Literal, sql_type: SqlType, scope: SessionScope) -> 
     if not node.as_sent or string_codec(sql_type.collation) == sent:
         return _same
     charset = charset_of(sql_type.collation)
-    return lambda text: text if text.isascii() and charset.codec not in _WIDE_CODECS else kept(raw(text, sent), charset.codec)
+    return lambda text: (
+        text
+        if text.isascii() and charset.codec not in _WIDE_CODECS
+        else kept(_padded(raw(text, sent), charset.codec), charset.codec)
+    )
 
 
 def _same(text: str) -> str:
@@ -196,9 +200,16 @@ def _same(text: str) -> str:
 
 
 def _introduced(data: bytes, name: str) -> str:
-    """Return the text of a hex or bit literal after an introducer; error 1300 if it is not valid UTF-8 where that is named."""
+    """Return the text of a hex or bit literal after an introducer; error 1300 if it is not valid there."""
     charset = must_charset(name)
-    return str(read_text(data, charset)) if charset.codec == "utf-8" else data.decode(charset.codec, "replace")
+    if charset.maxlen == 1:
+        return data.decode(charset.codec, "replace")
+    return str(read_text(_padded(data, charset.codec), charset))
+
+
+def _padded(data: bytes, codec: str) -> bytes:
+    """Add the leading zeros that a literal of a wide character set may leave out, as in `_utf32 0x1F600`."""
+    return bytes(-len(data) % len("a".encode(codec))) + data
 
 
 def _charset_collation(charset: str, collation: str) -> str:

@@ -217,6 +217,15 @@ def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: i
     return result, run - scale, Quotient(runtime_scale(left), runtime_scale(right), run, wide)
 
 
+def _beside_double(node: Typed) -> Typed:
+    """Return an operand of DIV as a number, or as its digits if a DOUBLE would lose some."""
+    if node.type.kind is Kind.DECIMAL and runtime_scale(node) == node.type.scale:
+        return to_text(node, "utf8mb4_bin")
+    if node.type.kind in INTEGERS:
+        return to_text(node, "utf8mb4_bin") if node.type.is_big_unsigned else node
+    return to_real(node)
+
+
 def _divide_whole(b: BindContext, left: Typed, right: Typed) -> Typed:
     unsigned = left.type.unsigned or right.type.unsigned
     whole = precision_of(left.type) - _scale(left) + _scale(right)
@@ -224,8 +233,7 @@ def _divide_whole(b: BindContext, left: Typed, right: Typed) -> Typed:
         whole = 9 if all(isinstance(n, Const) or isinstance(n, Slot) and n.literal for n in (left, right)) else 20
     result = integer_of(min(whole, 20), unsigned)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
-        left, right = [n if n.type.kind in INTEGERS and not n.type.is_big_unsigned else to_real(n) for n in (left, right)]
-        return Op(result, True, "DIV", (left, right), Arithmetic("DIV", "REAL"))
+        return Op(result, True, "DIV", (_beside_double(left), _beside_double(right)), Arithmetic("DIV", "REAL"))
     # A negative quotient of an unsigned operand is an error, which the unsigned operations raise.
     big = left.type.is_big_unsigned or right.type.is_big_unsigned or unsigned and not all(map(is_never_negative, (left, right)))
     if left.type.kind is Kind.DECIMAL or right.type.kind is Kind.DECIMAL:

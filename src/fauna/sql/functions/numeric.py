@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
-from fauna.catalog.values import format_time
+from fauna.catalog.values import format_double, format_time
 from fauna.errors import error
 from fauna.ir.operations import CallbackFunction, Native, Operation
 from fauna.plan.context import current
@@ -145,6 +145,8 @@ def _conv(value: Any, source: int, target: int, letters: str) -> str | None:
         return None
     if letters[0] == "t":
         value = format_time(value, 0)
+    elif isinstance(value, float):
+        value = format_double(value)
     text = value.decode("latin-1") if isinstance(value, bytes) else str(int(Decimal(value))) if letters[0] == "d" else str(value)
     if not text:
         return None

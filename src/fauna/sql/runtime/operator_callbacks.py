@@ -127,10 +127,10 @@ def _rmod(a: Any, b: Any) -> Any:
 def _rintdiv(a: Any, b: Any, text: str = THE_EXPRESSION) -> Any:
     if a is None or b is None:
         return None
-    if b == 0:
-        return division_by_zero()
     # DIV reads a DOUBLE as the decimal number that it shows, so 0.3e0 DIV 0.1 is 3.
-    (a_top, a_bottom), (b_top, b_bottom) = Decimal(repr(a)).as_integer_ratio(), Decimal(repr(b)).as_integer_ratio()
+    (a_top, a_bottom), (b_top, b_bottom) = Decimal(str(a)).as_integer_ratio(), Decimal(str(b)).as_integer_ratio()
+    if b_top == 0:
+        return division_by_zero()
     result = quotient(a_top * b_bottom, a_bottom * b_top)
     if not INT64_MIN <= result <= INT64_MAX:
         raise error("DATA_OUT_OF_RANGE", "BIGINT", text)

@@ -37,6 +37,7 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.charsets import find_charset, must_charset
+from fauna.catalog.values import text_of
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.long_strings import by_pieces
 from fauna.parser.raw_text import raw
@@ -62,7 +63,7 @@ from fauna.sql.runtime.group_concat import register_group_concat
 from fauna.sql.runtime.group_rows import GroupRows
 from fauna.sql.runtime.quiet import register_quiet
 from fauna.sql.user_variables import kept
-from fauna.sqltypes import Kind, SqlType, scaled_of, to_unsigned
+from fauna.sqltypes import INT64_MAX, INT64_MIN, Kind, SqlType, scaled_of, to_unsigned
 
 
 def _um(changed: Any) -> Any:
@@ -116,9 +117,17 @@ def _uv_get(name: str, key: str) -> Any:
     if found is None or found[1] is None:
         return None
     wanted = type_of_key(key)
+    if wanted.kind is Kind.BIGINT and not wanted.unsigned and _exceeds_bigint(*found):
+        raise error("DATA_OUT_OF_RANGE", "BIGINT", f"@{name}; start it with CAST(0 AS UNSIGNED) or 0.0")
     differs = found[0].kind is not wanted.kind or wanted.kind is Kind.DECIMAL  # a DECIMAL's scale is part of its value
     convert = conversion(found[0], wanted, Mode.IMPLICIT) if differs else None
     return convert(found[1]) if convert is not None else found[1]
+
+
+def _exceeds_bigint(sql_type: SqlType, value: Any) -> bool:
+    if sql_type.kind is Kind.DECIMAL:
+        return not INT64_MIN <= Decimal(str(text_of(sql_type)(value))) <= INT64_MAX
+    return sql_type.kind is Kind.BIGINT and isinstance(value, bytes)
 
 
 def _set_insert_id(value: Any) -> Any:
