@@ -11,6 +11,7 @@ from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import Final, Protocol
 
+from fauna.catalog.schema import Column, Table
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import (
     ANY_DEPTH,
@@ -32,24 +33,26 @@ from fauna.ir.expressions import (
     all_of,
     has_window,
 )
-from fauna.ir.operations import OR, PLAIN, Arithmetic, CallbackFunction, Cast, Converted, Named
+from fauna.ir.operations import OR, PLAIN, Arithmetic, CallbackFunction, Cast, Named
 from fauna.parser import ast
 from fauna.parser.trees import walk
+from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.forms import HASH, output_form
+from fauna.sql.bind.forms import HASH, form_of, output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, as_instant, with_instants
-from fauna.sql.bind.merge import NOT_FIXED
 from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify
-from fauna.sql.convert import Mode, StoreLabel, spec
-from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, FLOATS, INTEGERS, Kind, integer_range, varchar
+from fauna.sql.runtime.declared import TEXTUAL
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, FLOATS, INTEGERS, TEMPORAL, Kind, SqlType, integer_range, varchar
 
 DEPTH: Final = "depth"
 """The column that holds each row's iteration count, as a text with a collation in which all values are equal."""
+_TIMES: Final = TEMPORAL - {Kind.YEAR}
+_ASSIGNED: Final = INTEGERS | FLOATS | {Kind.DECIMAL, Kind.ENUM, Kind.SET, Kind.BIT, Kind.YEAR, Kind.BINARY}
 
 
 class Binder(Protocol):
@@ -277,22 +280,33 @@ def _mentions(node: object, name: str) -> Iterator[ast.NamedTable]:
 
 
 def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:
-    """Convert a recursive member's value to the seed's type; strings may grow."""
+    """Assign a recursive member's value to the seed's column, so that equal values have one representation; strings may grow."""
     target = seed.expr.type
     if target.kind in FLOATS or target.kind is Kind.DECIMAL:
         node = unrounded(before_rounding(node) or node)
     if seed.form == INSTANT:
         return as_instant(context, unify(node, target), seed.name)
-    has_decimals = target.kind is Kind.DECIMAL or target.kind in FLOATS and target.scale < NOT_FIXED
-    if has_decimals and node.type.kind is not Kind.NULL and node.type != target:  # rounded, and checked
-        rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", seed.name))
-        return Op(target, node.nullable, "STORE", (node,), Converted(rule))
+    declared = form if (form := output_form(seed)) in TEXTUAL else ""
+    if node.type.kind is not Kind.NULL and (form_of(node) != declared if declared else _needs_assignment(node.type, target)):
+        local = target.with_(kind=Kind.DATETIME) if target.kind is Kind.TIMESTAMP else target
+        node = stored(context, node, Table("", "", 0, ()), Column(seed.name, 0, local, declared=declared))
+        return unify(node, target)
     return node if target.kind is Kind.NULL else _in_range(unify(node, target), seed.name)
+
+
+def _needs_assignment(source: SqlType, target: SqlType) -> bool:
+    """Tell whether a value must be rounded, padded, looked up or checked to become one of `target`."""
+    if source.kind in INTEGERS and target.kind in INTEGERS:  # `_in_range` checks the others
+        return source.is_big_unsigned != target.is_big_unsigned
+    if target.kind in _TIMES:
+        return source.kind not in _TIMES
+    return source != target and target.kind in _ASSIGNED
 
 
 def _in_range(node: Typed, name: str) -> Typed:
     """Check that a recursively computed integer stays within the seed's type (error 1264)."""
-    if node.type.kind not in INTEGERS or node.type.is_big_unsigned or isinstance(node, (ColumnRef, Const)):
+    is_given = isinstance(node, (ColumnRef, Const)) and not node.type.unsigned
+    if node.type.kind not in INTEGERS or node.type.is_big_unsigned or is_given:
         return node
     low, high = integer_range(node.type)
     return Op(node.type, node.nullable, "RANGE", (node,), CallbackFunction("in_range", (low, high, name)))
