@@ -7,7 +7,7 @@ window function is computed for each possible frame, and a CASE chooses among th
 from __future__ import annotations
 
 import re
-from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
+from decimal import ROUND_CEILING, ROUND_FLOOR, ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from typing import Final, NamedTuple
 
 from fauna.errors import error, unsupported
@@ -60,7 +60,8 @@ def bind_frame(binder: Binder, frame: ast.Frame | None, order: tuple[OrderKey, .
             if key.type.is_big_unsigned:
                 key = Op(BIGINT_TYPE, key.nullable, "FRAME KEY", (key,), CallbackFunction("signed_frame_key_"))
                 order = (OrderKey(key, 0, descending),)
-            starts, ends = _range(binder, key, descending, start), _range(binder, key, descending, end)
+            starts = _range(binder, key, descending, start, is_start=True)
+            ends = _range(binder, key, descending, end, is_start=False)
     if is_reversed:  # SQLite refuses these words, but takes a frame that is as empty
         is_current = starts[-1].text == "0 FOLLOWING" and ends[-1].text == "0 PRECEDING"
         if not is_current and frame.unit == "RANGE":
@@ -98,7 +99,7 @@ def _is_upwards(bound: ast.FrameBound, descending: bool) -> bool:
     return (bound.kind == "FOLLOWING") != descending
 
 
-def _range(binder: Binder, key: Typed, descending: bool, bound: ast.FrameBound) -> list[Choice]:
+def _range(binder: Binder, key: Typed, descending: bool, bound: ast.FrameBound, *, is_start: bool) -> list[Choice]:
     if bound.offset is None:
         return [Choice((), bound.kind)]
     distance = _number(binder, bound.offset, "WRONG_TYPE_FOR_RANGE_FRAME")
@@ -106,7 +107,9 @@ def _range(binder: Binder, key: Typed, descending: bool, bound: ast.FrameBound) 
     if kind is Kind.DECIMAL:
         if key.type.wide:
             raise unsupported("a RANGE frame with an offset on a DECIMAL of more than 18 digits")
-        distance = distance.scaleb(runtime_scale(key))
+        # The stored keys are integers, and SQLite would add a fraction to them as a DOUBLE.  Round towards the frame's inside.
+        rounding = ROUND_FLOOR if (bound.kind == "PRECEDING") == is_start else ROUND_CEILING
+        distance = distance.scaleb(runtime_scale(key)).to_integral_value(rounding)
     elif kind in INTEGERS or kind in (Kind.YEAR, Kind.BIT):
         # MariaDB rounds the value at which the frame ends, with halves away from zero.
         is_float = isinstance(binder.constant(bound.offset), float)
