@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import has_own_text, implicit_default
@@ -24,6 +24,7 @@ from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, store_timestamp
 from fauna.sql.runtime.declared import TEXTUAL, checked
 from fauna.sqltypes import (
+    BIGINT_TYPE,
     BLOBS,
     BYTES,
     BYTES_MAX,
@@ -39,6 +40,8 @@ from fauna.sqltypes import (
     Stored,
     integer_range,
 )
+
+_BEYOND_THEIR_TYPE: Final = frozenset({"ORD", "PERIOD_ADD", "PERIOD_DIFF"})  # reported as INT, as in MariaDB, but may exceed it
 
 
 def stored(context: BindContext, node: Typed, table: Table, column: Column, *, insert: bool = False) -> Typed:
@@ -59,6 +62,8 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
         node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)
     node = as_selected(node, node)
+    if isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.name in _BEYOND_THEIR_TYPE:
+        node = retyped(node, BIGINT_TYPE)
     if target.kind in BYTES:
         node = in_bytes(node)
     elif target.kind is Kind.BIT and node.type.kind in CHARS and not is_utf8(node.type):

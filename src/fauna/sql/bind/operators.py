@@ -166,7 +166,7 @@ def _decimal_arithmetic(b: BindContext, op: str, left: Typed, right: Typed, null
         or (b.again.wide and precision > 18)
         or run > 38
     )
-    result = decimal_type(precision, scale, unsigned=left.type.unsigned and right.type.unsigned, wide=wide)
+    result = decimal_type(precision, scale, unsigned=left.type.unsigned and right.type.unsigned and op != "-", wide=wide)
     if op != "*":
         left, right = _at_scale(left, run, wide), _at_scale(right, run, wide)
     elif wide:
@@ -231,6 +231,7 @@ def _divide_whole(b: BindContext, left: Typed, right: Typed) -> Typed:
     whole = precision_of(left.type) - _scale(left) + _scale(right)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
         whole = 9 if all(isinstance(n, Const) or isinstance(n, Slot) and n.literal for n in (left, right)) else 20
+        unsigned = unsigned and all(map(is_never_negative, (left, right)))  # a negative quotient is returned, not refused
     result = integer_of(min(whole, 20), unsigned)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
         return Op(result, True, "DIV", (_beside_double(left), _beside_double(right)), Arithmetic("DIV", "REAL"))

@@ -455,7 +455,7 @@ class QueryBinder:
                 conversions.append(partial(as_declared, word=word, quiet=True))
                 continue
             collation = aggregate_collation(exprs, "UNION", self.context.scope.collation)
-            types.append(union_type([e.type for e in coercible_as_text(exprs)], collation))
+            types.append(union_type(coercible_as_text(exprs), collation))
             conversions.append(partial(as_member, target=types[-1]))
         bound = [_with_outputs(self.context, b, conversions) for b in bound]
         # UNION ALL is streamed; other results come from a temporary table, which the metadata reflects.

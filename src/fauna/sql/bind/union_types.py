@@ -12,7 +12,7 @@ from typing import Final
 
 from fauna.ir.expressions import Typed
 from fauna.sql.bind.coerce import converted, read_as, retyped, to_bytes, unrounded
-from fauna.sql.bind.merge import display_length, merge_types, precision_of
+from fauna.sql.bind.merge import display_length, merge_types, precision_of, value_type
 from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.unify import unify
 from fauna.sql.convert import Mode
@@ -41,9 +41,11 @@ _BYTE_SIZES: Final = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB, Kind.LONGBLOB)
 _NOT_FIXED: Final = 31  # the scale of a DOUBLE without one
 
 
-def union_type(types: Sequence[SqlType], collation: str) -> SqlType:
-    """Return the type of a column whose members have `types`; `collation` applies to a character string."""
-    merged = reduce(lambda a, b: _merged(a, b, collation), types)
+def union_type(members: Sequence[Typed], collation: str) -> SqlType:
+    """Return the type of a column with these members; `collation` applies to a character string."""
+    merged = reduce(lambda a, b: _merged(a, b, collation), [each.type for each in members])
+    if merged.kind not in INTEGERS:  # a display width such as that of BIGINT(11) must not become a limit
+        merged = reduce(lambda a, b: _merged(a, b, collation), map(value_type, members))
     if merged.kind in STRINGS and merged.kind not in BYTES and merged.kind is not Kind.JSON:
         return merged.with_(collation=collation)
     return merged

@@ -131,8 +131,8 @@ def _exceeds_bigint(sql_type: SqlType, value: Any) -> bool:
 
 
 def _set_insert_id(value: Any) -> Any:
-    current().insert_id = value if isinstance(value, int) else int.from_bytes(value or b"\0", "big")
-    return value
+    number = current().insert_id = value % (1 << 64) if isinstance(value, int) else int.from_bytes(value or b"\0", "big")
+    return None if value is None else to_unsigned(number)
 
 
 def _get_insert_id(before: Any) -> Any:
