@@ -111,11 +111,11 @@ class Session(State):
 
     def read(self, data: bytes, start: int, charset: Charset) -> str:
         """Decode a long statement from `data[start:]`, for `split` and `execute`."""
-        return extract_long_literals(data, start, self.current_scope().flags, charset)
+        return extract_long_literals(data, start, self.lexer_flags(), charset)
 
     def split(self, text: str) -> list[str]:
         """Split a multi-statement text into its statements."""
-        return split_statements(text, self.current_scope().flags)
+        return split_statements(text, self.lexer_flags())
 
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
         """Run one statement.  After MustWait or MustMove, nothing was done and the caller repeats the call."""

@@ -35,7 +35,8 @@ def number_rows(context: BindContext, schema: str, name: str) -> BoundQuery | No
         raise error("GET_ERRNO", 140, "Wrong create options", ENGINE)
     count = min(abs(last - first) // step, INT64_MAX)  # the numbers after the first
     sign = "+" if first <= last else "-"
-    first = min(first, last + count * step) if first > last else first  # a descending table has the numbers of the ascending one
+    if first > last:  # a descending table has the numbers of the ascending one
+        first = last + count * step
     if max(first, last) <= INT64_MAX:
         end = first + count * step if first <= last else first - count * step
         return _counted(context, first, sign, step, end, lambda number: number)

@@ -81,13 +81,13 @@ def past_of_view(context: BindContext, then: View, period: Period) -> tuple[Bind
     """Return the context of a past view's reader, and the view as it is read.
 
     A former text runs with the rights of the account that chose the time.  Neither today's grants on its name, nor its definer,
-    nor that of a view around it stand for it."""
+    nor that of a view around it stand for it.  The same holds for a range over several tables, which combines versions that never
+    existed together, such as a revoked membership and a later row."""
     past, now = context.times.past, context.catalog.relation(then.schema, then.name)
     if past is not None and not (isinstance(now, View) and _meaning(now) == _meaning(then)):
         level = "SERVER" if past.was_database_dropped(then.schema, period.until) else "DATABASE"
         period.asker.tables[RequiredPrivilege("SELECT", then.schema, then.name, level=level)] = None
     elif period.kind == "AS OF" or not _combines_tables(context, then, period):
-        # A range would combine versions that never existed together, such as a revoked membership and a later row.
         return context, then
     asker = replace(context, needed=period.asker, policies=replace(context.policies, subject=period.subject))
     return asker, replace(then, security="INVOKER")

@@ -111,6 +111,7 @@ def _quiet_subquery(node: object) -> Typed | None:
 
 
 def _quiet_call(node: object) -> Typed | None:
+    """Silence one computation.  A subquery, aggregate or window function in it may run elsewhere, and is silenced separately."""
     if not isinstance(node, Op) or not isinstance(node.operation, _MAY_WARN) or not _may_quote(node):
         return None
     is_whole = not any(isinstance(part, (QueryOp, AggregateOp, WindowOp)) for part in _nodes(node))

@@ -181,14 +181,15 @@ class _Unmasking:
 
     def query(self, query: BoundQuery, wanted: Sequence[_Wanted]) -> BoundQuery:
         """Return the query with its conditions and the wanted outputs unmasked."""
+        is_ordered = bool(query.order_by) and id(query) in self._deciding
         if isinstance(query, BoundSelect):
             query = self._select(query, _with_all_outputs(query, wanted) if query.distinct else wanted)
         elif isinstance(query, BoundSetOperation):
-            if not query.op.endswith("UNION ALL") or query.order_by and id(query) in self._deciding:
+            if not query.op.endswith("UNION ALL") or is_ordered:
                 wanted = _with_all_outputs(query, wanted)
             query = replace(query, left=self.query(query.left, wanted), right=self.query(query.right, wanted))
         else:
-            if query.order_by and id(query) in self._deciding:
+            if is_ordered:
                 wanted = _with_all_outputs(query, wanted)
             query = replace(query, rows=tuple([self._row(row, wanted) for row in query.rows]))
         ctes = [replace(cte, query=self._cte(cte.name, cte.query)) for cte in reversed(query.ctes)]
