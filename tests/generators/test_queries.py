@@ -7,7 +7,7 @@ import pytest
 
 from fauna.shard.sqlite.compile.arithmetic import ARITHMETIC
 from fauna.shard.sqlite.compile.functions import NATIVE, OF_TIME
-from tests.generators import lateral, nesting
+from tests.generators import inferred_types, lateral, nesting
 from tests.generators.queries import differences
 from tests.harness import faunadb, other_releases
 
@@ -20,6 +20,12 @@ def test_queries_agree(mariadb_server, faunadb_server):
 @pytest.mark.parametrize("count", [1000, pytest.param(10_000, marks=pytest.mark.long)])
 def test_nested_queries_agree(mariadb_server, faunadb_server, count):
     found = nesting.differences([mariadb_server.port, faunadb_server.port], 1, count)
+    assert [str(each) for each in itertools.islice(found, 3)] == []
+
+
+@pytest.mark.parametrize("count", [400, pytest.param(10_000, marks=pytest.mark.long)])
+def test_computed_numbers_keep_their_values(mariadb_server, faunadb_server, count):
+    found = inferred_types.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
 
 

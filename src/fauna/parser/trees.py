@@ -8,15 +8,16 @@ from dataclasses import fields, is_dataclass, replace
 
 def walk(node: object, *, without: tuple[type, ...] = ()) -> Iterator[object]:
     """Yield `node` and then every node under it.  Subtrees whose class is in `without` are skipped."""
-    if isinstance(node, without):
-        return
-    yield node
-    if isinstance(node, tuple):
-        for item in node:
-            yield from walk(item, without=without)
-    elif is_dataclass(node) and not isinstance(node, type):
-        for each in fields(node):
-            yield from walk(getattr(node, each.name), without=without)
+    stack = [node]  # nested generators would pass each node through all its ancestors
+    while stack:
+        part = stack.pop()
+        if isinstance(part, without):
+            continue
+        yield part
+        if isinstance(part, tuple):
+            stack += reversed(part)
+        elif is_dataclass(part) and not isinstance(part, type):
+            stack += [getattr(part, each.name) for each in reversed(fields(part))]
 
 
 def replaced(node: object, change: Callable[[object], object | None]) -> object:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import has_own_text, implicit_default
@@ -41,8 +41,6 @@ from fauna.sqltypes import (
     integer_range,
 )
 
-_BEYOND_THEIR_TYPE: Final = frozenset({"ORD", "PERIOD_ADD", "PERIOD_DIFF"})  # reported as INT, as in MariaDB, but may exceed it
-
 
 def stored(context: BindContext, node: Typed, table: Table, column: Column, *, insert: bool = False) -> Typed:
     """Convert `node` for assignment to `column`, with that assignment's errors and warnings."""
@@ -62,8 +60,8 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
         node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)
     node = as_selected(node, node)
-    if isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.name in _BEYOND_THEIR_TYPE:
-        node = retyped(node, BIGINT_TYPE)
+    if isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.type.kind is Kind.INT:
+        node = retyped(node, BIGINT_TYPE)  # a function such as ORD is reported as INT, as in MariaDB, but may exceed it
     if target.kind in BYTES:
         node = in_bytes(node)
     elif target.kind is Kind.BIT and node.type.kind in CHARS and not is_utf8(node.type):

@@ -82,6 +82,7 @@ from fauna.sql.bind.merge import (
 from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, bitwise, comparable, compare, integer_of
 from fauna.sql.bind.rounding_digits import constant_digits
+from fauna.sql.bind.secret_values import check_kept
 from fauna.sql.bind.security import session_value
 from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
@@ -523,7 +524,7 @@ def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if not any(a.type.kind in NUMERIC for a in given):  # else members count as their numbers
         given = [to_text(a, a.type.collation) if a.type.kind in (Kind.ENUM, Kind.SET) else a for a in given]
     kinds = {a.type.kind for a in given} - {Kind.NULL}
-    if not kinds or kinds & CHARS and kinds & NUMERIC:
+    if not kinds or kinds & (CHARS | BYTES) and kinds & NUMERIC and not any(map(is_hex, given)):
         given = [to_real(a) if a.type.kind is not Kind.NULL else Const(DOUBLE_TYPE, True, None) for a in given]
     # Numbers in their common type compare as they are; brought to one operand's form they would lose digits.
     operands, collation = (
@@ -567,7 +568,7 @@ def _abs(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if value.type.kind is Kind.DECIMAL and value.type.wide:
         return Op(value.type, value.nullable, "ABS", (value,), Arithmetic("ABS", "WIDE"), runtime_scale(value) - value.type.scale)
     if value.type.is_big_unsigned:
-        return value
+        return retyped(value, UBIGINT_TYPE) if value.type.kind is Kind.BIT else value
     extra = runtime_scale(value) - value.type.scale if value.type.kind is Kind.DECIMAL else 0
     operation = Arithmetic("ABS", "INTEGER" if value.type.kind in INTEGERS else "FITTING")
     result = value.type
@@ -697,6 +698,7 @@ def _last_insert_id(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
         return before
     value = to_integer(args[0])
     binder.context.volatile = True
+    check_kept(binder.context, value)
     return Op(UBIGINT_TYPE, value.nullable, "LAST_INSERT_ID", (value,), CallbackFunction("set_insert_id"), deterministic=False)
 
 

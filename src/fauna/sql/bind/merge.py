@@ -50,6 +50,7 @@ from fauna.sqltypes import (
 
 _TEXT_ORDER = (Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
 _BLOB_ORDER = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB)
+_FIT_FLOAT: Final = frozenset({Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.YEAR, Kind.FLOAT})
 NOT_FIXED: Final = 31
 """The scale of a FLOAT or DOUBLE that has no fixed number of decimals."""
 
@@ -182,7 +183,7 @@ def _merge_two(a: SqlType, b: SqlType, collation: str) -> SqlType:
 
 def _merge_numbers(a: SqlType, b: SqlType) -> SqlType:
     if a.kind in FLOATS or b.kind in FLOATS:
-        kind = Kind.FLOAT if a.kind is Kind.FLOAT and b.kind is Kind.FLOAT else Kind.DOUBLE
+        kind = Kind.FLOAT if a.kind in _FIT_FLOAT and b.kind in _FIT_FLOAT else Kind.DOUBLE
         scale = max(a.scale, b.scale)
         if scale < NOT_FIXED:
             return SqlType(kind, min(max(display_length(a) - a.scale, display_length(b) - b.scale) + scale, 255), scale)

@@ -89,7 +89,6 @@ from fauna.sqltypes import (
     decimal_type,
     from_unsigned,
     time_type,
-    to_wide,
 )
 
 SMALL_INTS = frozenset({Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.INT, Kind.YEAR})
@@ -257,8 +256,8 @@ def negated(b: BindContext, node: Typed) -> Typed:
         if node.type.wide:
             return Op(result, node.nullable, "NEG", (node,), Arithmetic("NEG", "WIDE"), extra)
         return mapped(node, result, _minus, "NEG", Arithmetic("NEG", "FITTING"), extra=extra)
-    if _is_least_literal(node):
-        return mapped(node, decimal_type(20, 0), _negate_least, "NEG", Arithmetic("NEG", "INTEGER"))
+    if _may_be_least_literal(node):
+        return negated(b, wide_of(node))
     if isinstance(node, (Slot, Const)) and (isinstance(node, Const) or node.literal):
         if node.type.is_big_unsigned:
             # 9223372036854775808 is BIGINT UNSIGNED, yet -9223372036854775808 is a BIGINT.
@@ -278,15 +277,11 @@ def _minus(value: Stored) -> Stored:
     return None if value is None else -value  # type: ignore[operator]
 
 
-def _is_least_literal(node: Typed) -> bool:
-    """Return whether the literal is -9223372036854775808, the only BIGINT whose absolute value is not one."""
+def _may_be_least_literal(node: Typed) -> bool:
+    """Return whether the literal may be -9223372036854775808, the only BIGINT whose absolute value is not one."""
     if isinstance(node, Slot):
         return bool(node.convert) and node.convert[-1] is _negate_unsigned
     return isinstance(node, Const) and node.type.kind is Kind.BIGINT and node.value == -(1 << 63)
-
-
-def _negate_least(value: Stored) -> Stored:
-    return to_wide(1 << 63)
 
 
 def _negate_integer(value: Stored) -> Stored:

@@ -103,6 +103,11 @@ def check_result(context: BindContext, query: BoundQuery, *, into: bool) -> None
 def check_assigned(context: BindContext, value: Typed) -> None:
     """Require DECRYPT on the ENCRYPTED values that `:=` puts into a user variable."""
     context.needed.assigns = True
+    check_kept(context, value)
+
+
+def check_kept(context: BindContext, value: Typed) -> None:
+    """Require DECRYPT on the ENCRYPTED values that the session keeps after the statement, lest it keep their masks."""
     if context.needed.has_secrets():
         _require(context, _of(value, _Rows(None, lambda each: each.is_encrypted)))
 

@@ -34,7 +34,6 @@ from fauna.sqltypes import (
 )
 
 _FIXED: Final = frozenset({Kind.CHAR, Kind.BINARY})
-_SHORT_NUMBERS: Final = frozenset({Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.YEAR, Kind.FLOAT})
 _WHOLE: Final = INTEGERS | {Kind.YEAR}
 _SIZES: Final = (Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
 _BYTE_SIZES: Final = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB, Kind.LONGBLOB)
@@ -86,8 +85,6 @@ def _numbers(a: SqlType, b: SqlType, collation: str) -> SqlType:
             return decimal_type(max(precision_of(a), precision_of(b)), 0)
         kind = max(_integer_kind(a), _integer_kind(b))
         return SqlType(kind, max(display_length(a), display_length(b)), unsigned=_is_unsigned(a))
-    if Kind.FLOAT in (a.kind, b.kind) and a.kind in _SHORT_NUMBERS and b.kind in _SHORT_NUMBERS:
-        return merge_types([a, b], collation) if a.kind is b.kind else SqlType(Kind.FLOAT, 12, _NOT_FIXED)
     if Kind.DOUBLE in (a.kind, b.kind) and _NOT_FIXED not in (a.scale, b.scale):
         scale = max(a.scale, b.scale)
         return SqlType(Kind.DOUBLE, max(display_length(a) - a.scale, display_length(b) - b.scale) + scale, scale)

@@ -15,7 +15,7 @@ from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import converted, shown, to_text, unrounded
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
-from fauna.sql.bind.merge import with_implicit_collation
+from fauna.sql.bind.merge import value_type, with_implicit_collation
 from fauna.sql.bind.secret_values import check_assigned
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
 from fauna.sqltypes import (
@@ -118,7 +118,8 @@ def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
     context.users.assigned[name] = type_in_variable(value.type)
     context.users.assignments += 1
     setting = CallbackFunction("uv_set", (type_key(value.type),), (name,))
-    return with_implicit_collation(Op(assignment_type(value.type), value.nullable, ":=", (value,), setting, deterministic=False))
+    result = assignment_type(value_type(value))
+    return with_implicit_collation(Op(result, value.nullable, ":=", (value,), setting, deterministic=False))
 
 
 def _has_more_digits(new: SqlType, old: SqlType) -> bool:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from itertools import islice
+from typing import Final
 
 from fauna.catalog.schema import Column, Table, View
 from fauna.ir.expressions import (
@@ -22,6 +24,8 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of, read_as_column
 from fauna.sql.bind.merged_queries import is_merged
 from fauna.sqltypes import BOOL_TYPE
+
+_COPIED_PARTS_MAX: Final = 100  # a larger value is saved for later assignments: `a = a + a` doubles its size each time
 
 
 def evaluated_once(context: BindContext, operand: Typed, build: Callable[[Typed], Typed]) -> Typed:
@@ -75,7 +79,7 @@ class AssignedValues:
         return read_as_column(self._recalled(value), table, column)
 
     def _recalled(self, value: Typed) -> Typed:
-        if not contains(value, is_volatile_call):
+        if not contains(value, is_volatile_call) and next(islice(everything(value), _COPIED_PARTS_MAX, None), None) is None:
             return value
         if id(value) not in self._variables:
             self._variables[id(value)] = _variable(self._context, value)

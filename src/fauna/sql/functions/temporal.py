@@ -823,7 +823,8 @@ def _as_interval(value: Any, letter: str) -> int | None:
     elif letter in "idr" and abs(split_number(value)[0]) > TIME_NUMBER_MAX:
         whole, microsecond = split_number(value)
         size = abs(whole)
-        text = f"{'-' * (whole < 0)}{size // 10000}:{size // 100 % 100}:{size % 100}.{microsecond:06d}"
+        hours = min(size // 10000, _INTERVAL_MAX_US // (3600 * US_PER_SECOND) + 1)  # the parser reads ten digits
+        text = f"{'-' * (whole < 0)}{hours}:{size // 100 % 100}:{size % 100}.{microsecond:06d}"
     else:
         return as_time(value, letter, "interval")
     found = time_fields(text, _INTERVAL_MAX_US)
