@@ -46,7 +46,6 @@ from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 ROW: Final = "row"
 CHANGE: Final = "change"
 PARTITION: Final = "partition"
-_NEW_NUMBER: Final = "AUTO"  # marks an AUTO_INCREMENT value that is not generated yet; it cannot collide with a row
 Given = Sequence[tuple[Column, Typed]]
 
 
@@ -88,12 +87,13 @@ def new_row_condition(context: BindContext, table: Table, given: Given, command:
 def checked_row(
     context: BindContext, table: Table, written: Sequence[Column], row: BoundSelect, *, first: int, seen: bool, replaces: bool
 ) -> BoundSelect:
-    """Return `row` with its policy check, or defer the check until BEFORE triggers have run."""
+    """Return `row` with its policy check, or defer the check until BEFORE triggers have run.
+
+    The rows that REPLACE deletes are checked once they are locked and the new row has its AUTO_INCREMENT value."""
     has_triggers = bool(of(table.triggers, "BEFORE", "INSERT"))
-    # On a cluster, another transaction may commit a conflicting row after the first check.
-    if has_triggers or replaces and context.remote and table.row_security.enabled:
+    if has_triggers or replaces:
         context.deferred_checks.append(DeferredCheck(table.id, "INSERT", context.needed, context.policies, seen, replaces))
-    return row if has_triggers else with_row_check(context, table, written, row, first=first, seen=seen, replaces=replaces)
+    return row if has_triggers else with_row_check(context, table, written, row, first=first, seen=seen, replaces=False)
 
 
 def with_row_check(
@@ -102,15 +102,9 @@ def with_row_check(
     """Add the policy check to `row`, whose outputs from number `first` on are the values for `written`."""
     alias = context.new_alias()
     outputs = [replace(output, expr=of_derived(output, alias)) for output in row.outputs]
-    given: list[tuple[Column, Typed]] = []
-    for column, output, made in zip(written, outputs[first:], row.outputs[first:], strict=False):
-        given.append((column, as_column(output.expr, table, column)))
-        if column.auto_increment and isinstance(made.expr, Const) and not made.expr.value:
-            given[-1] = (
-                column,
-                Op(column.sql_type, True, _NEW_NUMBER, (), CallbackFunction("refuse_auto", (table.schema, table.name))),
-            )
-    asked = new_row_condition(context, table, given, "INSERT", seen=seen)
+    given = [(column, as_column(each.expr, table, column)) for column, each in zip(written, outputs[first:], strict=False)]
+    known = [(column, _unless_generated(context, table, value) if column.auto_increment else value) for column, value in given]
+    asked = new_row_condition(context, table, known, "INSERT", seen=seen)
     if asked is None:
         return row
     value = refusing(asked, outputs[first].expr, table)
@@ -145,8 +139,14 @@ def as_column(node: Typed, table: Table, column: Column) -> Typed:
     return replace(named, table=table, column=plain, unwritten=True)
 
 
-def _is_new_number(value: Typed) -> bool:
-    return isinstance(value, Op) and value.name == _NEW_NUMBER
+def _unless_generated(context: BindContext, table: Table, value: Typed) -> Typed:
+    """Return the value of an AUTO_INCREMENT column, or raise error 1235 for a row whose number is not generated yet."""
+    if "NO_AUTO_VALUE_ON_ZERO" in context.scope.sql_mode:
+        is_given = is_test(value, "NULL", True)
+    else:
+        is_given = compare(context, "<>", value, Const(BIGINT_TYPE, False, 0))
+    refused = Op(value.type, True, "REFUSE", (), CallbackFunction("refuse_auto", (table.schema, table.name)), deterministic=False)
+    return Op(value.type, True, "CASE", (is_given, value, refused), Case())
 
 
 def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | None:
@@ -166,8 +166,7 @@ def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | Non
                 raise unsupported(
                     "REPLACE into this table (it has both row policies and a unique key on a column prefix or generated column)"
                 )
-            if not any(_is_new_number(values[name]) for name in names):
-                keys.append(all_of([compare(context, "=", by_name[name], values[name]) for name in names]))
+            keys.append(all_of([compare(context, "=", by_name[name], values[name]) for name in names]))
     if not keys or not asked:
         return None
     where = all_of([any_of(keys), is_test(all_of(asked), "TRUE", True)])

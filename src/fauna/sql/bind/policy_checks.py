@@ -1,4 +1,4 @@
-"""Row policy checks that run for each row: after BEFORE triggers, and on a cluster after REPLACE has locked a conflicting row."""
+"""Row policy checks that run for each row: after BEFORE triggers, and after REPLACE has locked a conflicting row."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def with_deferred_checks(context: BindContext, plan: Plan) -> Plan:
         upsert = replace(upsert, by_row=replace(upsert.by_row, target=_checked_update(context, upsert.by_row.target)))
     checks = [_of_new_row(context, plan.table, plan.columns, each) for each in _deferred(context, plan.table, "INSERT")[:1]]
     check, replacement = checks[0] if checks else None, plan.replacement
-    if context.remote and replacement is not None and check is not None:
+    if replacement is not None and check is not None:
         # One DELETE for several keys could also find a row that is not locked and checked.
         replacement = replace(replacement, policy_check=check, delete=replacement.delete if len(replacement.finds) == 1 else "")
     return replace(plan, upsert=upsert, replacement=replacement, policy_check=check)

@@ -323,6 +323,7 @@ def test_masks_decide_no_order_that_chooses_rows(story: Story) -> None:
         u: UPDATE x SET s = (SELECT GROUP_CONCAT(id) FROM sorted) => 1143
         u: UPDATE x SET s = (SELECT COUNT(*) FROM sorted)
         u: SELECT id FROM top => [(2,)]
+        u: DO LAST_INSERT_ID((SELECT MAX(n) FROM e)) => 1143
         CREATE POLICY p ON x USING (id = (SELECT id FROM sorted LIMIT 1))
         ALTER TABLE x ENABLE ROW LEVEL SECURITY
         u: SELECT id FROM x => [(2,)]
@@ -334,3 +335,23 @@ def test_a_misplaced_quote_does_not_put_a_password_into_the_error(story: Story) 
     with pytest.raises(SqlError) as refused:
         story.rows("root", "INSERT INTO h VALUES ('O'Hara', 'hunter2')")
     assert refused.value.errno == 1064 and "hunter2" not in refused.value.message
+
+
+def test_generated_numbers_do_not_escape_a_policy(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE a (id INT AUTO_INCREMENT PRIMARY KEY, owner TEXT)
+        INSERT INTO a VALUES (1, 'ann'), (2, 'bob')
+        CREATE POLICY own ON a USING (owner = 'ann')
+        ALTER TABLE a ENABLE ROW LEVEL SECURITY
+        GRANT ALL ON d.* TO u
+        u: USE d
+        u: SET STATEMENT insert_id = 2 FOR REPLACE INTO a (owner) VALUES ('ann') => 1369
+        u: SET STATEMENT insert_id = 2 FOR REPLACE INTO a SELECT 0, 'ann' => 1369
+        u: SET STATEMENT insert_id = 1 FOR REPLACE INTO a (owner) VALUES ('ann')
+        ALTER POLICY own ON a USING (id < 2)
+        u: INSERT INTO a VALUES (0, 'ann') => 1235
+        u: INSERT INTO a SELECT NULLIF(id, 1), owner FROM a => 1235
+        u: SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'
+        u: INSERT INTO a VALUES (0, 'ann')
+        SELECT * FROM a ORDER BY id => [(0, 'ann'), (1, 'ann'), (2, 'bob')]
+    """)
