@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from fauna.catalog.lineage import continues
@@ -129,10 +130,13 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     # A range may have several versions of a row, so no key is unique.  Row versions have indexes only for unique keys.
     indexes = tuple([index for index in table.indexes if index.unique]) if at_once else ()
     indexes += tuple([replace(index, physical="") for index in table.indexes if index.kind == "FULLTEXT"])
+    # A key would bypass the mask of its column: as the row's id, or in a full-text search.
+    masked = {column.name.lower() for column in table.columns if column.number in _masked_now(now) | _hashed(now)}
+    indexes = tuple([index for index in indexes if all(part.column.lower() not in masked for part in index.parts)])
     # What was encrypted is decrypted where versions are read: see `_values`.
     plain = [replace(column, secret="") if column.is_encrypted else column for column in table.columns]
     # A column that is HASHED now is also masked in its history, where its passwords were plaintext.
-    hashed = {column.number for column in now.columns if column.is_hashed}
+    hashed = _hashed(now) & _texts(table)
     plain = [replace(column, secret="HASHED") if column.number in hashed else column for column in plain]
     seen = replace(table, schema=now.schema, name=now.name, columns=(*plain, *pseudo, *known), indexes=indexes)
     return seen, PastRows(period.kind, period.times, versions, period.catalog.slots if at_once else None)
@@ -140,6 +144,14 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
 
 def _masked_now(now: Table) -> set[int]:
     return {column.number for column in now.columns if column.is_encrypted} | {*now.dropped_secrets}
+
+
+def _hashed(table: Table) -> set[int]:
+    return {column.number for column in table.columns if column.is_hashed}
+
+
+def _texts(table: Table) -> set[int]:
+    return {column.number for column in table.columns if column.sql_type.kind in CHARS}
 
 
 def _younger_than_rows(past: PastReader, table: Table, period: Period) -> set[int]:
@@ -245,8 +257,9 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
     names = {column.number: column.name for column in now.columns}
     # `hashed.carried` knows a HASHED column only by the name that it had.
     secret = _masked_now(now) | {each.number for each in table.columns if each.is_hashed and names.get(each.number) != each.name}
+    secret |= _hashed(now) - _texts(table)
 
-    def value(column: Column, scope: Scope) -> Typed:
+    def value(secret: set[int], column: Column, scope: Scope) -> Typed:
         was, name = numbers.get(column.number), names.get(column.number, "")  # no grant names a dropped column
         if column.generated and not column.stored:
             return generated_value(context, table, column, scope)
@@ -261,7 +274,10 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
             node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))
         return node
 
-    return [(column, node) for column, (_, node) in zip(table.columns, bind_row(table, value), strict=True)]
+    read = computed = bind_row(table, partial(value, secret))
+    if hashed_later := _hashed(now) - _hashed(known) - secret:  # a VIRTUAL column must not be computed from the old passwords
+        computed = bind_row(table, partial(value, secret | hashed_later))
+    return [(each, (computed if each.generated else read)[place][1]) for place, each in enumerate(table.columns)]
 
 
 def _before_it_was(column: Column) -> Const:

@@ -357,3 +357,18 @@ def test_a_proof_of_a_secret_needs_decrypt(story: Story) -> None:
         story.tell(f"u: CALL fauna.change_proof('{position}'){' => 1143' if table == 't' else ''}")
     story.tell("GRANT DECRYPT ON d.* TO u")
     story.tell("\n".join(f"u: CALL fauna.change_proof('{position}')" for position, _ in inserts))
+
+
+def test_keys_and_virtual_columns_do_not_bypass_later_masks(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE k (id INT PRIMARY KEY, pw VARCHAR(200), pin INT, loud VARCHAR(200) AS (UPPER(pw)), FULLTEXT words (pw))
+        INSERT INTO k (id, pw, pin) VALUES (777, 'hunter2', 1234)
+        GRANT SELECT ON d.* TO u
+        u: USE d
+        u: SET @t = NOW(6)
+        ALTER TABLE k DROP INDEX words, DROP loud
+        ALTER TABLE k MODIFY id INT ENCRYPTED DETERMINISTIC, MODIFY pw VARCHAR(200) HASHED, MODIFY pin VARCHAR(200) HASHED
+        u: SELECT * FROM k FOR SYSTEM_TIME AS OF @t, (SELECT 1) z => [(None, '<secret>', None, '<SECRET>', 1)]
+        u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE pin = 1234 => []
+        u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE MATCH (pw) AGAINST ('hun*' IN BOOLEAN MODE) => 1191
+    """)
