@@ -10,6 +10,7 @@ from fauna.shard.spool import Spool
 from fauna.sqltypes import Row
 
 _IN_MEMORY_MAX: Final = 1_000
+_BYTES_IN_MEMORY_MAX: Final = 4 << 20
 _AT_ONCE: Final = 64
 
 
@@ -24,13 +25,23 @@ class RowBuffer:
     def __init__(self, fetch: Callable[[int], list[Row]]) -> None:
         self._few: list[Row] = []
         self._rest: Spool | None = None
-        while batch := fetch(_AT_ONCE):
-            if self._rest is None and len(self._few) < _IN_MEMORY_MAX:
+        count, held = 1, 0
+        while batch := fetch(count):
+            if self._rest is None and len(self._few) < _IN_MEMORY_MAX and held < _BYTES_IN_MEMORY_MAX:
                 self._few += batch
-                continue
-            if self._rest is None:
-                self._rest = Spool()
-            self._rest.add(marshal.dumps(batch))
+                size = sum([len(value) for row in batch for value in row if isinstance(value, (str, bytes))])
+                held += size
+            else:
+                if self._rest is None:
+                    self._rest = Spool()
+                packed = marshal.dumps(batch)
+                self._rest.add(packed)
+                size = len(packed)
+            count = min(8 * count, _AT_ONCE, _BYTES_IN_MEMORY_MAX * len(batch) // (size + 1) + 1)
+
+    def in_memory(self) -> list[Row] | None:
+        """Return all rows, or None if some have spilled."""
+        return self._few if self._rest is None else None
 
     def __iter__(self) -> Iterator[Row]:
         yield from self._few

@@ -536,10 +536,9 @@ class RemoteStatements:
 
 def buffered(rows: Iterator[Row]) -> Rows:
     """Read a result to its end."""
-    first = list(islice(rows, _READY_ROWS))
-    if len(first) < _READY_ROWS:
-        return MemoryRows(first)
-    return _BufferedRows(first, RowBuffer(lambda count: list(islice(rows, count))))
+    buffer = RowBuffer(lambda count: list(islice(rows, count)))
+    held = buffer.in_memory()
+    return MemoryRows(held) if held is not None and len(held) < _READY_ROWS else _BufferedRows(buffer)
 
 
 class _BufferedRows:
@@ -547,8 +546,8 @@ class _BufferedRows:
 
     ready = False
 
-    def __init__(self, first: list[Row], rest: RowBuffer) -> None:
-        self._rows: Iterator[Row] = (row for part in (first, rest) for row in part)
+    def __init__(self, buffer: RowBuffer) -> None:
+        self._rows: Iterator[Row] = iter(buffer)
 
     def __iter__(self) -> Iterator[Row]:
         return self
