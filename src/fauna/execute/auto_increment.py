@@ -97,17 +97,21 @@ class Numbers:
         """Return the next value; raise error 167, or 1467 for BIGINT UNSIGNED, if the column's type is exhausted."""
         if self._forced:
             number, self._forced = self._forced, 0
+            self._check_range(number, row)
             self._counter.seen(number)
             return number
         if self.upcoming >= self._end:
             self._reserve()
         number = self.upcoming
+        self._check_range(number, row)
+        self.upcoming = number + self._increment
+        return number
+
+    def _check_range(self, number: int, row: int) -> None:
         if number > self._counter.limit:
             if self._counter.limit >= UINT64_MAX - 1:
                 raise error("AUTOINC_READ_FAILED")
             raise CounterExhausted(167, "22003", f"Out of range value for column '{self._column}' at row {row}")
-        self.upcoming = number + self._increment
-        return number
 
     def _reserve(self) -> None:
         counter, step = self._counter, self._increment

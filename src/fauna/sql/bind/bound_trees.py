@@ -7,7 +7,18 @@ from dataclasses import fields, is_dataclass, replace
 from typing import Any, Final
 
 from fauna.catalog.schema import Table
-from fauna.ir.expressions import AggregateOp, ColumnRef, Op, QueryOp, TableSource, Typed, WindowOp
+from fauna.ir.expressions import (
+    AggregateOp,
+    ColumnRef,
+    DerivedSource,
+    JoinSource,
+    Op,
+    QueryOp,
+    Source,
+    TableSource,
+    Typed,
+    WindowOp,
+)
 from fauna.sqltypes import SqlType
 
 NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")
@@ -70,6 +81,12 @@ def contains(node: Typed | None, test: Callable[[Any], bool]) -> bool:
 def sources_read(tree: Any) -> set[str]:
     """Return the SQL aliases of the row sources whose columns are named anywhere in the tree."""
     return {part.source for part in everything(tree) if isinstance(part, ColumnRef)}
+
+
+def derived_sources(source: Source) -> list[DerivedSource]:
+    if isinstance(source, JoinSource):
+        return derived_sources(source.left) + derived_sources(source.right)
+    return [source] if isinstance(source, DerivedSource) else []
 
 
 def with_outer(tree: Any, sources: Container[str], outer: bool) -> Any:

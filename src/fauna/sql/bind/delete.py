@@ -14,6 +14,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.bound_trees import derived_sources
 from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
@@ -30,7 +31,7 @@ from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
-from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
+from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable
 from fauna.sql.bind.volatile import any_volatile
 from fauna.sql.distribute.place import spread_of
 from fauna.sql.distribute.query import distribute

@@ -90,6 +90,7 @@ from fauna.sql.bind.ties import with_ties
 from fauna.sql.bind.times import Period
 from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
+from fauna.sql.bind.view_order import inherited_order
 from fauna.sql.bind.volatile import any_volatile, has_random_column
 from fauna.sql.bind.windows import check_unused_windows, named_windows
 from fauna.sql.functions.letters import is_merged_boolean
@@ -237,6 +238,8 @@ class QueryBinder:
             order_by = _order_of_groups(group_by, outputs)
         limit, offset = self._limit(select.limit, scope)
         aggregate = bool(aggregates) or bool(group_by)
+        if not (order_by or aggregate or select.distinct):
+            order_by = inherited_order(self.context, select, source, scope)
         self._check_group_mode(select, outputs, group_by, aggregates)
         if state.anchor:
             source = with_anchor(source, state.anchor)

@@ -34,7 +34,7 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import assigned, with_on_update
-from fauna.sql.bind.bound_trees import everything
+from fauna.sql.bind.bound_trees import derived_sources, everything
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
@@ -56,7 +56,7 @@ from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, update_if_assigned, with_assigned
-from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
+from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
 from fauna.sql.distribute.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import row_move, spread_of

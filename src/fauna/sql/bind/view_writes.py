@@ -36,7 +36,7 @@ from fauna.ir.operations import Among, Comparison
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import rebuilt, walk
 from fauna.plan.writing import ViewCheck
-from fauna.sql.bind.bound_trees import sources_read
+from fauna.sql.bind.bound_trees import derived_sources, sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.required_privileges import PrivilegeCollector
@@ -289,12 +289,6 @@ def changed_columns(tree: Tree, aliases: Sequence[str], *, outer: bool = False, 
         return replace(node, outer=outer or node.outer, source=node.source if alias is None else alias)
 
     return cast(Tree, rebuilt(tree, change, without=_LEAVES))
-
-
-def derived_sources(source: Source) -> list[DerivedSource]:
-    if isinstance(source, JoinSource):
-        return derived_sources(source.left) + derived_sources(source.right)
-    return [source] if isinstance(source, DerivedSource) else []
 
 
 def _view_of(needed: PrivilegeCollector, alias: str) -> View | None:
