@@ -44,6 +44,13 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "arguments that would overflow MariaDB's stack": """
+        nob: SELECT ExtractValue('<a/>', CONCAT(REPEAT('(', 100000), '1', REPEAT(')', 100000))) => 1235
+        CREATE VIEW nested AS SELECT ST_GeomFromText(CONCAT(REPEAT('GEOMETRYCOLLECTION(', 50000), s, REPEAT(')', 50000))) g FROM mine
+        ann: SELECT g FROM nested => [(None,)]
+        ann: SELECT ST_AsText(ST_GeomFromText('POINT(1 2)')) FROM mine => [('POINT(1 2)',)]
+        DROP VIEW nested
+    """,
     "grants on system tables": """
         GRANT SELECT (User, Host) ON mysql.user TO dp_nob
         nob: SELECT User FROM mysql.user WHERE User = 'dp_nob' => [('dp_nob',)]

@@ -35,6 +35,7 @@ class Route:
     confirms       in the local session it needs the latest catalog and accounts
     asks           the functions by which it asks about earlier statements
     reads_local_time  a function in it turns a local time into an instant
+    recurses       it calls an XML or spatial function, with which an argument could crash MariaDB
     digest         its key in the plan cache, if it has one
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
     """
@@ -59,6 +60,7 @@ class Route:
     digest: str = ""
     shard: int = -1
     reads_local_time: bool = False
+    recurses: bool = False
 
 
 LOCAL: Final = Route()
@@ -102,6 +104,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         confirms=bool(used.relations or used.functions) or not isinstance(statement, (ast.QueryStatement, ast.Do, ast.Kill)),
         asks=frozenset(used.asks),
         reads_local_time=used.reads_local_time,
+        recurses=used.recurses,
     )
     if not route.passes:
         return route

@@ -24,6 +24,7 @@ class _Verdict(NamedTuple):
     secured  the table, if it has row policies: only statements of accounts that are exempt pass through
     below    the relation and all that it reads
     zoned    a statement on it can turn a local time into an instant
+    recurses  it is a view that calls an XML or spatial function
     """
 
     reads: bool = False
@@ -31,6 +32,7 @@ class _Verdict(NamedTuple):
     secured: Table | None = None
     below: frozenset[Key] = frozenset()
     zoned: bool = False
+    recurses: bool = False
 
 
 class PassThrough:
@@ -45,7 +47,8 @@ class PassThrough:
         cluster = session.instance.cluster
         # In SYSTEM, MariaDB's choice between the two instants of a repeated hour depends on the season in which it started.
         is_ambiguous = system_zone_repeats_hours() and session.zone() == "SYSTEM" and not (route.functions or route.procedure)
-        if is_ambiguous and route.reads_local_time:
+        is_ordinary = session.security.granted_privileges is not None
+        if is_ambiguous and route.reads_local_time or is_ordinary and route.recurses:
             return False
         for schema, name in route.relations:
             key = schema or database, name
@@ -58,7 +61,7 @@ class PassThrough:
             verdict = self._verdict(catalog, key)
             if not (verdict.writes if (schema, name) in route.written else verdict.reads):
                 return False
-            if is_ambiguous and verdict.zoned:
+            if is_ambiguous and verdict.zoned or is_ordinary and verdict.recurses:
                 return False
             if verdict.secured is not None and is_held(session.security.subject(), verdict.secured):
                 return False
@@ -96,7 +99,8 @@ class PassThrough:
         reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
         below = own.union(*[each.below for each in verdicts])
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
-        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned)
+        recurses = used.recurses or any(each.recurses for each in verdicts)
+        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, recurses)
 
 
 def _of_table(table: Table) -> _Verdict:

@@ -8,6 +8,7 @@ from fauna.catalog.mariadb import ROW_KEY
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.functions import is_native
+from fauna.sql.functions.registry import FUNCTIONS
 
 Name = tuple[str | None, str]
 """A database, or None for the session's, and a name in it."""
@@ -22,6 +23,8 @@ _OF_THE_SERVER: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
     "WSREP_SYNC_WAIT_UPTO_GTID", "LOAD_FILE",
 })  # fmt: skip
+_OF_XML: Final = frozenset({"EXTRACTVALUE", "UPDATEXML"})
+_OF_POINTS: Final = frozenset({"POINT", "ST_X", "ST_Y", "ST_DISTANCE_SPHERE"})
 _STATE_NODES: Final = (ast.SystemVariable, ast.UserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue, ast.SystemTime)
 
 
@@ -76,6 +79,12 @@ class StatementReferences:
             self._has_state = True
         elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
             self._differs |= bool(node.order_by) or any(isinstance(each, ast.WindowCall) for each in walk(node.items))
+
+    @property
+    def recurses(self) -> bool:
+        """Tell whether it calls a function whose deeply nested argument overflows MariaDB's stack, which ends that server."""
+        functions = [FUNCTIONS[name] for name in self.calls if name in FUNCTIONS]
+        return any(each.name in _OF_XML or each.of_shapes and each.name not in _OF_POINTS for each in functions)
 
     @property
     def uses_session(self) -> bool:
