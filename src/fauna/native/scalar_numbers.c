@@ -70,6 +70,7 @@ static int rounded(const Call *call) {
   Exact number;
   if (!read_exact(v, &number) || !is_scale(&v[1]) || !is_scale(&v[3]) || !within(v[2].integer, -EXACT_DIGITS, EXACT_DIGITS)) return 0;
   int64_t kept = v[2].integer < v[1].integer ? v[2].integer : v[1].integer;
+  if (kept > v[3].integer) kept = v[3].integer;
   return shift_digits(&number, kept - v[1].integer, v[4].integer != 0) && shift_digits(&number, v[3].integer - kept, 0) &&
          give_exact(call, number, call->variant);
 }

@@ -191,7 +191,7 @@ def _digits(value: Any) -> int:
 
 
 def rounded(scaled: int, scale: int, digits: int, target: int, cut: int) -> int:
-    digits = max(min(digits, DIGITS_MAX), -DIGITS_MAX)
+    digits = max(min(digits, target), -DIGITS_MAX)
     if digits < scale:
         if cut:
             unit = int(10 ** (scale - digits))
