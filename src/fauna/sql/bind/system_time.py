@@ -130,16 +130,21 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     # A range may have several versions of a row, so no key is unique.  Row versions have indexes only for unique keys.
     indexes = tuple([index for index in table.indexes if index.unique]) if at_once else ()
     indexes += tuple([replace(index, physical="") for index in table.indexes if index.kind == "FULLTEXT"])
-    # A key would bypass the mask of its column: as the row's id, or in a full-text search.
-    masked = {column.name.lower() for column in table.columns if column.number in _masked_now(now) | _hashed(now)}
-    indexes = tuple([index for index in indexes if all(part.column.lower() not in masked for part in index.parts)])
     # What was encrypted is decrypted where versions are read: see `_values`.
     plain = [replace(column, secret="") if column.is_encrypted else column for column in table.columns]
     # A column that is HASHED now is also masked in its history, where its passwords were plaintext.
     hashed = _hashed(now) & _texts(table)
     plain = [replace(column, secret="HASHED") if column.number in hashed else column for column in plain]
     seen = replace(table, schema=now.schema, name=now.name, columns=(*plain, *pseudo, *known), indexes=indexes)
+    seen = _without_keys_on(seen, _masked_now(now) | _hashed(now))
     return seen, PastRows(period.kind, period.times, versions, period.catalog.slots if at_once else None)
+
+
+def _without_keys_on(table: Table, masked: set[int]) -> Table:
+    """Drop the keys that would bypass the masks of these columns: as a row's id, as its place, or in a full-text search."""
+    names = {column.name.lower() for column in table.columns if column.number in masked}
+    indexes = [index for index in table.indexes if names.isdisjoint(part.column.lower() for part in index.parts)]
+    return replace(table, indexes=tuple(indexes))
 
 
 def _masked_now(now: Table) -> set[int]:

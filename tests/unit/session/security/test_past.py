@@ -359,6 +359,18 @@ def test_a_proof_of_a_secret_needs_decrypt(story: Story) -> None:
     story.tell("\n".join(f"u: CALL fauna.change_proof('{position}')" for position, _ in inserts))
 
 
+def test_a_former_shard_key_is_grouped_by_its_mask(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE g (id INT, v INT PRIMARY KEY)
+        INSERT INTO g VALUES (1, 1), (2, 2), (3, 3), (4, 4), (5, 5)
+        GRANT SELECT ON d.* TO u
+        u: USE d
+        u: SET @t = NOW(6)
+        ALTER TABLE g MODIFY v INT ENCRYPTED DETERMINISTIC
+        u: SELECT v, COUNT(*) FROM g FOR SYSTEM_TIME AS OF @t GROUP BY v => [(None, 5)]
+    """)
+
+
 def test_keys_and_virtual_columns_do_not_bypass_later_masks(story: Story) -> None:
     story.tell("""
         CREATE TABLE k (id INT PRIMARY KEY, pw VARCHAR(200), pin INT, loud VARCHAR(200) AS (UPPER(pw)), FULLTEXT words (pw))
