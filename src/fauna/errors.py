@@ -994,7 +994,8 @@ def error(condition: str, *args: object) -> SqlError:
 
 def without_names(problem: SqlError) -> SqlError:
     """Return the error without the table names, for an account that may not see those tables."""
-    return type(problem)(problem.errno, problem.sqlstate, problem.message.partition(" (")[0])
+    names_begin = " in table '" if problem.errno == 1761 else " ("
+    return type(problem)(problem.errno, problem.sqlstate, problem.message.partition(names_begin)[0])
 
 
 def unsupported(what: str) -> SqlError:

@@ -44,6 +44,15 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "a cascade that duplicates a key of a hidden table": """
+        CREATE TABLE cascading (id INT PRIMARY KEY, k INT NOT NULL, UNIQUE (k))
+        CREATE TABLE dp_far.HIDDEN (k INT PRIMARY KEY, FOREIGN KEY (k) REFERENCES dp.cascading (k) ON UPDATE CASCADE)
+        INSERT INTO cascading VALUES (1, 1)
+        SET STATEMENT foreign_key_checks = 0 FOR INSERT INTO dp_far.HIDDEN VALUES (1), (2)
+        ann: UPDATE cascading SET k = 2 => 1062 | node: 1761
+        ann: SHOW WARNINGS
+        DROP TABLE dp_far.HIDDEN, cascading
+    """,
     "arguments that would overflow MariaDB's stack": """
         nob: SELECT ExtractValue('<a/>', CONCAT(REPEAT('(', 100000), '1', REPEAT(')', 100000))) => 1235
         CREATE VIEW nested AS SELECT ST_GeomFromText(CONCAT(REPEAT('GEOMETRYCOLLECTION(', 50000), s, REPEAT(')', 50000))) g FROM mine

@@ -10,7 +10,7 @@ from fauna.access.visibility import sees_table
 from fauna.errors import SqlError, without_names
 from fauna.router.backend.text_rows import error_in
 
-OF_KEYS: Final = frozenset({1451, 1452, 1701})
+OF_KEYS: Final = frozenset({1451, 1452, 1701, 1761})
 _NAME: Final = r"`((?:[^`]|``)*)`"
 _TABLES: Final = re.compile(rf"\({_NAME}\.{_NAME}, CONSTRAINT .* REFERENCES (?:{_NAME}\.)?{_NAME} \(", re.DOTALL)
 
