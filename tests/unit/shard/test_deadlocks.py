@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+import pytest
+
 from fauna.shard.deadlocks import Owner, Place, WaitGraph
 from fauna.shard.row_locks import RowLocks
+from fauna.shard.sqlite.mvcc.lock_waits import Waiting
 from fauna.shard.write_lock import WriteQueue
+from fauna.sqltypes import MustWait
 from tests.compliance.engine.actors import refused
 
 
@@ -130,3 +134,15 @@ def test_two_that_must_have_their_locks_both_wait() -> None:
     for ticket in waiting:
         assert ticket.done()
         ticket.check()
+
+
+def test_a_granted_write_lock_is_released_if_the_retry_waits_for_something_else() -> None:
+    first, second, waiting = WriteQueue(timer=False), WriteQueue(timer=False), Waiting(None)
+    assert first.try_acquire("other") and second.try_acquire("other")
+    with pytest.raises(MustWait):
+        waiting.go_on(first.enqueue(50, "mine"))
+    first.release()
+    assert first.held
+    with pytest.raises(MustWait):
+        waiting.go_on(second.enqueue(50, "mine"))
+    assert not first.held

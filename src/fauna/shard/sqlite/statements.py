@@ -341,6 +341,7 @@ class SqliteStatements:
         blocked = locks.blocked(owner, (key,))
         if blocked is None:
             return
+        branch.waiting.give_place_up()  # the row's holder needs the write lock to finish
         try:
             if siblings is not None:
                 siblings.let_go(branch)

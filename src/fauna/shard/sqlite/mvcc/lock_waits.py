@@ -22,7 +22,10 @@ class Waiting:
 
     def go_on(self, ticket: LockTicket | RowTicket) -> None:
         """Return if the ticket is granted; otherwise raise MustWait or the ticket's error."""
-        has_waited, self.ticket = self.ticket is ticket, ticket
+        has_waited = self.ticket is ticket
+        if not has_waited:  # a retried statement may take another path, and nobody else could release a granted write lock
+            self.give_place_up()
+        self.ticket = ticket
         if not ticket.done():
             self._let_watch_stop(ticket)
             raise MustWait(ticket)
