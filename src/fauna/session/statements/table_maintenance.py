@@ -20,6 +20,7 @@ from fauna.session.statements.lock_tables import lock_for_flush
 from fauna.session.statements.show import table_result
 from fauna.session.statements.table_checksum import checksum_tables
 from fauna.shard.engine_errors import EngineError, NoSuchObject
+from fauna.shard.statement_thread import leniently
 from fauna.sql.bind.query import find_relation
 from fauna.sqltypes import Row
 from fauna.txn.statistics import analyze
@@ -131,7 +132,8 @@ def _admin_rows(session: State, action: str, label: str, verb: str, relation: ob
         try:
             check = f"PRAGMA integrity_check({physical})"
             shards = session.storage.shards[: 1 if isinstance(relation, Table) and relation.temporary else None]
-            found = [row for shard in shards for row in shard.autocommit_query(check, (), inline=False)]
+            with leniently():  # the message of a VIRTUAL value that does not fit would quote a row that may be hidden
+                found = [row for shard in shards for row in shard.autocommit_query(check, (), inline=False)]
             found = [row for row in found if row != ("ok",)] or [("ok",)]
         except NoSuchObject:  # DDL has replaced the table, so the statement starts again
             raise

@@ -40,7 +40,6 @@ from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_differ
 from fauna.sql.bind.scope import Scope
-from fauna.sql.routines.triggers import assigned_columns
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
 ROW: Final = "row"
@@ -202,7 +201,7 @@ def checked_sets(
     table = source.table
     if not table.row_security.enabled or not sets:
         return sets
-    is_triggered = bool(assigned_columns(context.catalog, table))
+    is_triggered = bool(of(table.triggers, "BEFORE", "UPDATE"))  # also without assignments: NOT NULL is settled after them
     if not is_triggered and not may_differ(context, table, {column.name.lower() for column, _ in sets}, seen=seen):
         return sets
     if is_triggered or is_shared or assigns_twice(sets) or not all(_is_repeatable(context, value) for _, value in sets):

@@ -355,3 +355,30 @@ def test_generated_numbers_do_not_escape_a_policy(story: Story) -> None:
         u: INSERT INTO a VALUES (0, 'ann')
         SELECT * FROM a ORDER BY id => [(0, 'ann'), (1, 'ann'), (2, 'bob')]
     """)
+
+
+def test_the_check_sees_the_zero_that_replaces_null_after_a_trigger(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE z (id INT PRIMARY KEY, tenant INT NOT NULL)
+        INSERT INTO z VALUES (1, 7)
+        CREATE POLICY p ON z USING (TRUE) WITH CHECK (NOT tenant <=> 0)
+        ALTER TABLE z ENABLE ROW LEVEL SECURITY
+        CREATE TRIGGER idle BEFORE UPDATE ON z FOR EACH ROW SET @calls = 1
+        CREATE TRIGGER idle_too BEFORE INSERT ON z FOR EACH ROW SET @calls = 1
+        GRANT ALL ON d.* TO u
+        u: USE d
+        u: UPDATE IGNORE z SET tenant = NULL => 1369
+        u: INSERT IGNORE INTO z VALUES (1, 7) ON DUPLICATE KEY UPDATE tenant = NULL => 1369
+        u: INSERT IGNORE INTO z VALUES (2, NULL) => 1369
+        SELECT * FROM z => [(1, 7)]
+    """)
+
+
+def test_check_table_quotes_no_hidden_row(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE c (id INT PRIMARY KEY, s VARCHAR(20), k INT AS (s) VIRTUAL)
+        INSERT IGNORE INTO c (id, s) VALUES (1, '1'), (2, 'HIDDEN')
+        GRANT SELECT (id) ON d.c TO u
+        u: CHECK TABLE d.c => [('d.c', 'check', 'status', 'OK')]
+        u: SHOW WARNINGS => []
+    """)
