@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fauna.catalog.schema import Table, View
 from fauna.errors import error
 from fauna.ir.expressions import BoundSelect, DerivedSource, OutputColumn, Source, TableSource, Typed, has_query
 from fauna.ir.row_statements import DeleteRow
@@ -145,14 +146,10 @@ def _delete_targets(context: BindContext, views: ViewMerger, source: Source, sta
         assert isinstance(statement.source, ast.NamedTable)
         return [_target(context, views, source, statement.source.alias or statement.source.table.name)]
     refs = [ref for ref in walk(statement.source, without=(ast.Query, ast.Expr)) if isinstance(ref, ast.NamedTable)]
-    sources = {each.name: each for each in table_sources(source)}
-    derived = {each.view: each for each in derived_sources(source)}
     targets: list[WrittenTable] = []
     for name in statement.targets:
-        found: Source | None = derived.get(name.name)
-        if name.name in sources:
-            found = _named_table(context, source, name, refs)
-        elif found is None and name.name in _derived_names(statement.source):
+        found = _named_source(context, source, name, refs)
+        if found is None and name.name in _derived_names(statement.source) and not _named(context, source, name.name):
             raise error("NON_UPDATABLE_TABLE", name.name, "DELETE")
         if found is None:
             raise error("UNKNOWN_TABLE", name.name, "MULTI DELETE")
@@ -163,15 +160,30 @@ def _delete_targets(context: BindContext, views: ViewMerger, source: Source, sta
     return targets
 
 
-def _named_table(context: BindContext, source: Source, name: ast.TableName, refs: list[ast.NamedTable]) -> TableSource | None:
-    """Find a target by its alias, or else by its name in the target's database, which defaults to the current one."""
-    aliased = name.schema is None and any(ref.alias == name.name for ref in refs)
-    schema = name.schema or context.scope.database
-    if schema is None and not aliased:
+def _named_source(context: BindContext, source: Source, name: ast.TableName, refs: list[ast.NamedTable]) -> Source | None:
+    """Find a target by its alias, or by its name in the target's database, which defaults to the current one.
+
+    Tables of different databases may have the same name or alias, so a target can be ambiguous (error 1066)."""
+    database = context.scope.database
+    if name.schema is None and database is None and not any(ref.alias == name.name for ref in refs):
         raise error("NO_DB")
-    if name.schema is not None and not any(ref.table.name == name.name and ref.alias in (None, name.name) for ref in refs):
-        return None  # a qualified name never means an alias
-    return next((t for t in table_sources(source) if t.name == name.name and (aliased or t.table.schema == schema)), None)
+    meant = {
+        (ref.table.schema or database, ref.table.name)
+        for ref in refs
+        if ref.alias == name.name and name.schema is None
+        or ref.table.name == name.name and (ref.table.schema or database) == (name.schema or database)
+    }  # fmt: skip
+    found = [each for each, key in _named(context, source, name.name) if key in meant]
+    if len(found) > 1:
+        raise error("NONUNIQ_TABLE", name.name)
+    return found[0] if found else None
+
+
+def _named(context: BindContext, source: Source, name: str) -> list[tuple[Source, tuple[str, str]]]:
+    """Return the tables and views that FROM calls `name`, each with its database and its own name."""
+    found: list[tuple[Source, Table | View]] = [(each, each.table) for each in table_sources(source) if each.name == name]
+    found += [(each, context.needed.sources[each.alias]) for each in derived_sources(source) if each.view == name]
+    return [(each, (relation.schema, relation.name)) for each, relation in found]
 
 
 def _derived_names(source: ast.TableRef) -> list[str | None]:

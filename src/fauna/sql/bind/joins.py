@@ -38,10 +38,11 @@ def merge_columns(
 def expand_star(star: ast.Star, scope: Scope) -> list[tuple[str, Typed]]:
     """Return the columns of `*` or `t.*`."""
     if star.parts:
-        for source in scope.sources:
-            if source.name == star.parts[-1] and (len(star.parts) == 1 or source.schema == star.parts[0]):
-                return [(n, c) for n, c in source.columns if n.lower() not in source.invisible]
-        raise error("BAD_TABLE", star.parts[-1])
+        *schema, name = star.parts
+        named = [each for each in scope.sources if each.name == name and schema in ([], [each.schema])]  # of several databases
+        if not named:
+            raise error("BAD_TABLE", name)
+        return [(n, c) for source in named for n, c in source.columns if n.lower() not in source.invisible]
     return [(_name(place), _node(place)) for place in visible_columns(scope.sources) if _is_shown(place)]
 
 
