@@ -281,6 +281,7 @@ def update_row(
         return 0  # a trigger for an earlier row has deleted it
     new = {name: value for name, value in old.items() if not table.by_name[name].generated}
     new.update(zip(target.columns, values[1:], strict=False))
+    new.update({name: old[name] for name in target.carried})  # another alias or a cascade may have changed them since the select
     assigned = run.fire(table, "BEFORE", "UPDATE", old, new)
     if target.sql_if_assigned and any(table.by_name[name].on_update_now for name in assigned):
         target = replace(target, sql=target.sql_if_assigned)

@@ -276,6 +276,7 @@ class TargetUpdate:
     view_check: ViewCheck | None = None
     values: RowQuery | None = None
     policy_checks: tuple[RowQuery, ...] = ()  # fail for a written row that policies refuse, if BEFORE triggers set columns
+    carried: tuple[str, ...] = ()  # the `columns` that are written only because a trigger may assign them
     sql_if_assigned: str = ""  # replaces `sql` once a trigger has assigned an ON UPDATE column, which then counts as a change
 
 

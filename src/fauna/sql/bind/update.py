@@ -399,7 +399,8 @@ def _rowwise_update(
         triggered = meets_triggers(table, "UPDATE")
         check = written[alias].check(add)
         target = TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later)
-        targets.append(replace(target, sql_if_assigned=update_if_assigned(context, table, chosen)))
+        carried = tuple([column.name.lower() for column, value in chosen if triggered and _is_unchanged(alias, column, value)])
+        targets.append(replace(target, carried=carried, sql_if_assigned=update_if_assigned(context, table, chosen)))
     targets = sorted(targets, key=lambda each: not _is_renumbered(each, targets))
     select = replace(rows, outputs=tuple(outputs))
     volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
@@ -421,6 +422,10 @@ def _rowwise_update(
         reads_others=reads_more,
         is_pure=is_pure(context),
     )
+
+
+def _is_unchanged(alias: str, column: Column, value: Typed) -> bool:
+    return isinstance(value, ColumnRef) and (value.source, value.physical) == (alias, column.physical)
 
 
 def _is_renumbered(target: TargetUpdate, targets: Sequence[TargetUpdate]) -> bool:
