@@ -620,6 +620,15 @@ def test_a_prepared_statement_can_be_reset_after_a_refusal(deployment: Deploymen
                 cursor.execute(query, ("mine",))
 
 
+def test_the_time_limit_covers_the_parsing_of_a_long_write(deployment: Deployment) -> None:
+    terms = ", ".join([f"CONCAT('{number}')" for number in range(60_000)])
+    with deployment.server.connect(database="dp") as connection, connection.cursor() as cursor:
+        cursor.execute("SET max_statement_time = 0.2")
+        with pytest.raises(pymysql.MySQLError, match="1969"):
+            cursor.execute(f"DELETE FROM mine WHERE s NOT IN ({terms})")
+        assert cursor.execute("SELECT s FROM mine") == 1
+
+
 def test_an_export_takes_names_for_text(deployment: Deployment, tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     server = deployment.server
     deployment.tell(f"""

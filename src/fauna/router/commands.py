@@ -23,6 +23,7 @@ from fauna.router.prepared import NOT_UNDERSTOOD, RouterPrepared, Then
 from fauna.router.session import Forward, RouterSession
 from fauna.router.shards.writes import Start
 from fauna.session.charset import LONG_BYTES
+from fauna.session.long_planning import LONG_CHARACTERS
 from fauna.session.statement import Statement
 from fauna.session.status.session_counters import ASKED
 from fauna.wire import commands, protocol
@@ -157,7 +158,7 @@ class RouterCommands(CommandPhase):
     def _com_query(self, payload: bytes) -> None:
         if self._attempt is None or not self._attempt[2]:
             self._statements.asked(ASKED)
-        if len(payload) > LONG_BYTES:
+        if len(payload) > LONG_CHARACTERS:
             self.reply.work(partial(self._route_of, payload), partial(self._go, payload))
         else:
             self._go(payload, self._route_of(payload))

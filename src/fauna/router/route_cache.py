@@ -11,8 +11,10 @@ from fauna.parser import parse_full
 from fauna.parser.normalize import Normalized, normalize
 from fauna.router.classify import LOCAL, Route, route_of
 from fauna.router.dialect import Dialect
+from fauna.session.long_planning import scanned_under
 from fauna.session.status.session_counters import counted_as_sent
 from fauna.session.system_tables import SYSTEM_SCHEMAS
+from fauna.shard.interrupt import Watch
 
 ROUTES_MAX: Final = 4096
 TEXTS_MAX: Final = 1024
@@ -40,36 +42,36 @@ class Routes:
             self._variants.put(key, found)
         return found[1]
 
-    def find(self, text: str, flags: int, database: str | None) -> Route:
-        """Return the route of a text; raise SqlError if a cluster does not support it."""
+    def find(self, text: str, flags: int, database: str | None, watch: Watch) -> Route:
+        """Return the route of a text; raise SqlError if a cluster does not support it, or if `watch` stops a long parse."""
         system = database.lower() if database and database.lower() in SYSTEM_SCHEMAS else ""
         if len(text) > TEXT_CHARACTERS_MAX:
-            return self._by_its_digest(text, flags, system)
+            return self._by_its_digest(text, flags, system, watch)
         asked = text, flags, system
         route = self._by_text.get(asked)
         if route is None:
-            route = self._by_its_digest(text, flags, system)
+            route = self._by_its_digest(text, flags, system, watch)
             self._by_text.put(asked, route)
         return route
 
-    def _by_its_digest(self, text: str, flags: int, system: str) -> Route:
-        normalized = normalize(text, flags)
+    def _by_its_digest(self, text: str, flags: int, system: str, watch: Watch) -> Route:
+        normalized = scanned_under(watch, normalize, text, flags)
         if normalized is None or not normalized.digest:
-            return _route(text, flags, system)
-        route = self._of_segment(normalized, flags, system)
+            return scanned_under(watch, _route, text, flags, system)
+        route = self._of_segment(normalized, flags, system, watch)
         if not normalized.more:
             return route
         # The digest of an INSERT covers only its first rows. Later ones share the route unless they need something more.
         for segment in {each.digest: each for each in normalized.more}.values():
-            if route.with_names or replace(self._of_segment(segment, flags, system), digest=route.digest) != route:
-                return _route(text, flags, system)
+            if route.with_names or replace(self._of_segment(segment, flags, system, watch), digest=route.digest) != route:
+                return scanned_under(watch, _route, text, flags, system)
         return route
 
-    def _of_segment(self, normalized: Normalized, flags: int, system: str) -> Route:
+    def _of_segment(self, normalized: Normalized, flags: int, system: str, watch: Watch) -> Route:
         key = (normalized.digest, flags, system)
         route = self._by_digest.get(key)
         if route is None:
-            route = _route(normalized.text, flags, system)
+            route = scanned_under(watch, _route, normalized.text, flags, system)
             route = replace(route, digest=normalized.digest) if route.passes else route
             self._by_digest.put(key, route)
         return route

@@ -41,6 +41,7 @@ from fauna.rowstore.direct_writes import DirectPlans
 from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
 from fauna.session.charset import LONG_BYTES, UTF8MB4, charset_named
+from fauna.session.long_planning import LONG_CHARACTERS
 from fauna.session.privileges.restrictions import must_go_on
 from fauna.session.session import Session
 
@@ -141,17 +142,29 @@ class RouterSession:
             text = without_comments(sent, flags) if may_have_comments(sent) else sent
         except SqlError:
             return LOCAL, sent
-        route = self._shared.routes.find(text, flags, session.database)
+        if len(text) > LONG_CHARACTERS:
+            self._limit_routing()
+        route = self._shared.routes.find(text, flags, session.database, session.watch)
         if not route.passes:
             return route, sent
         if to_any_shard and session.storage.catalog.slots.shards > 1:
             route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
         if not self.may_pass(route, text):
             return self._shared.routes.variant(route, passes=False), sent
+        if len(text) > LONG_CHARACTERS and (stopped := session.watch.stop_reason()) is not None:
+            raise stopped  # MariaDB has not seen the statement, so it cannot stop it
         if route.translated:
             text = Dialect(text, flags, parse_full(text, flags).statement).written()
         limit_s = self.time_limit_s(route)
         return route, f"SET STATEMENT max_statement_time={limit_s:f} FOR {text}" if limit_s else text
+
+    def _limit_routing(self) -> None:
+        """Start the time limit for routing a long text.  Outside a statement, as in PREPARE, an earlier KILL is forgotten."""
+        watch = self.session.watch
+        is_killed = watch.interrupted and self.session.routed is not None
+        watch.clear(max_statement_time_s=self.session.variables.values["max_statement_time"])
+        if is_killed:
+            watch.interrupt()
 
     def time_limit_s(self, route: Route) -> float:
         """Return the limit that a query's text must carry, or 0: MariaDB lacks max_execution_time."""

@@ -15,6 +15,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from fauna.session.statement import Statement
+from fauna.shard.interrupt import Watch
 from fauna.shard.supervisor import supervised_after
 
 if TYPE_CHECKING:
@@ -40,6 +41,14 @@ def bound(session: State, bind: Callable[..., Result], *arguments: Any) -> Resul
 def scanned(session: State, scan: Callable[..., Result], text: str, *others: Any) -> Result:
     """Call a pure function that parses or normalizes `text`."""
     return _limited(session, scan, (text, *others), False) if len(text) > LONG_CHARACTERS else scan(text, *others)
+
+
+def scanned_under(watch: Watch, scan: Callable[..., Result], text: str, *others: Any) -> Result:
+    """Do as `scanned` for a query node, which parses a text before any session runs it."""
+    if len(text) <= LONG_CHARACTERS or not _IN_SERVER.is_set():
+        return scan(text, *others)
+    result: Result = supervised_after(_GRACE_S, watch, scan, (text, *others), False)
+    return result
 
 
 def _limited(session: State, function: Callable[..., Result], arguments: tuple[Any, ...], moves: bool) -> Result:
