@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.unit.session.security.stories import OWNED
+from tests.unit.session.security.stories import OWNED, Story
 
 HASHED = """
     REVOKE DECRYPT ON d.* FROM ann
@@ -153,4 +153,84 @@ def test_the_kind_of_encryption_changes_in_a_table_without_a_key(story, before, 
         ALTER TABLE t MODIFY a VARCHAR(10) ENCRYPTED {after}
         INSERT INTO t VALUES ('z')
         SELECT COUNT(*) FROM t WHERE a = 'z' => [(2,)]
+    """)
+
+
+def test_an_update_needs_select_on_a_view_that_it_only_reads(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE x (id INT PRIMARY KEY, a INT)
+        CREATE TABLE y (b INT)
+        CREATE VIEW g AS SELECT b, COUNT(*) c FROM y GROUP BY b
+        CREATE VIEW plain AS SELECT b FROM y
+        GRANT SELECT, UPDATE ON d.x TO w
+        GRANT UPDATE ON d.g TO w
+        GRANT UPDATE ON d.plain TO w
+        w: UPDATE d.x, d.g SET x.a = 1 => 1142
+        w: UPDATE d.x, d.plain SET x.a = 1 => 1142
+        w: UPDATE d.x, d.plain SET plain.b = 1
+    """)
+
+
+def test_a_trigger_needs_select_on_a_column_that_it_also_assigns(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE a (id INT PRIMARY KEY, s VARCHAR(20))
+        INSERT INTO a VALUES (1, 'HID')
+        CREATE PROCEDURE logged(IN x TEXT) SET @l = x
+        CREATE PROCEDURE filled(INOUT x TEXT) SET x = 'filled'
+        GRANT EXECUTE ON d.* TO w, u
+        GRANT TRIGGER, UPDATE ON d.a TO w
+        GRANT TRIGGER, SELECT ON d.a TO u
+    """)
+    for definer, body, outcome in [
+        ("w", "SET @leak = OLD.s, NEW.s = NEW.s", " => 1143"),
+        ("w", "BEGIN SET @leak = NEW.s; IF 0 THEN SET NEW.s = ''; END IF; END", " => 1143"),
+        ("w", "CALL logged(NEW.s)", " => 1143"),
+        ("w", "CALL filled(NEW.s)", " => 1143"),
+        ("w", "BEGIN SET NEW.s = 'a'; SET NEW.s = 'b'; END", ""),
+        ("u", "CALL logged(NEW.s)", ""),
+        ("u", "CALL filled(NEW.s)", " => 1143"),
+    ]:
+        story.tell(f"CREATE OR REPLACE DEFINER = {definer} TRIGGER g BEFORE UPDATE ON a FOR EACH ROW {body}")
+        story.tell(f"UPDATE a SET id = 1{outcome}")
+
+
+def test_an_unused_window_is_authorized(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, s TEXT)
+        GRANT SELECT (id) ON d.t TO u
+        u: SELECT id FROM d.t WINDOW w AS (ORDER BY id) => []
+        u: SELECT id FROM d.t WINDOW w AS (ORDER BY s) => 1143
+        u: SELECT id FROM d.t WINDOW w AS (ORDER BY (SELECT s FROM d.t)) => 1235
+        u: SELECT RANK() OVER x FROM d.t WINDOW w AS (PARTITION BY (SELECT 1)), x AS (w ORDER BY id) => []
+    """)
+
+
+def test_the_default_of_a_column_needs_a_privilege_on_it(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT DEFAULT 4242)
+        GRANT SELECT (id, a), INSERT (id, a), UPDATE (id, a) ON d.t TO u
+        u: INSERT INTO d.t (id, a) VALUES (1, DEFAULT(b)) => 1143
+        u: INSERT INTO d.t (id, a) VALUES (1, 1) ON DUPLICATE KEY UPDATE a = DEFAULT(b) => 1143
+        u: INSERT INTO d.t (id, a) VALUES (1, DEFAULT(a)) ON DUPLICATE KEY UPDATE a = DEFAULT(a)
+    """)
+
+
+def test_procedures_take_names_as_byte_strings(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, e TEXT ENCRYPTED)
+        INSERT INTO t VALUES (1, 'a')
+        CALL fauna.history(_binary 'd.t', 1)
+        CALL fauna.changes(_binary 'start', 10, 0, _binary 'd.t')
+        CALL fauna.shred(_binary 'd.t', 1)
+        CALL fauna.history(_binary 'd.missing', 1) => 1146
+    """)
+
+
+def test_check_table_quotes_no_hidden_row(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE c (id INT PRIMARY KEY, s VARCHAR(20), k INT AS (s) VIRTUAL)
+        INSERT IGNORE INTO c (id, s) VALUES (1, '1'), (2, 'HIDDEN')
+        GRANT SELECT (id) ON d.c TO u
+        u: CHECK TABLE d.c => [('d.c', 'check', 'status', 'OK')]
+        u: SHOW WARNINGS => []
     """)

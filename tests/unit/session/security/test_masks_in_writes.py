@@ -91,3 +91,25 @@ def test_values_from_before_a_column_became_secret(story: Story, monkeypatch: py
 
 def test_the_columns_of_using_need_select(story: Story) -> None:
     story.tell(JOINS)
+
+
+def test_masks_decide_no_order_that_chooses_rows(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE e (id INT PRIMARY KEY, n INT ENCRYPTED)
+        CREATE TABLE x (id INT PRIMARY KEY, s TEXT)
+        INSERT INTO e VALUES (1, 10), (2, 30)
+        INSERT INTO x (id) VALUES (1), (2), (3)
+        CREATE VIEW sorted AS SELECT id FROM e ORDER BY n DESC
+        CREATE VIEW top AS SELECT id FROM sorted LIMIT 1
+        GRANT SELECT, UPDATE, DELETE ON d.* TO u
+        u: USE d
+        u: DELETE FROM x WHERE id = (SELECT id FROM (SELECT id, n FROM e UNION ALL SELECT 3, 0 ORDER BY n LIMIT 1) z) => 1143
+        u: DELETE FROM x WHERE id = (WITH c AS (SELECT id FROM e ORDER BY n DESC) SELECT id FROM c LIMIT 1) => 1143
+        u: UPDATE x SET s = (SELECT GROUP_CONCAT(id) FROM sorted) => 1143
+        u: UPDATE x SET s = (SELECT COUNT(*) FROM sorted)
+        u: SELECT id FROM top => [(2,)]
+        u: DO LAST_INSERT_ID((SELECT MAX(n) FROM e)) => 1143
+        CREATE POLICY p ON x USING (id = (SELECT id FROM sorted LIMIT 1))
+        ALTER TABLE x ENABLE ROW LEVEL SECURITY
+        u: SELECT id FROM x => [(2,)]
+    """)

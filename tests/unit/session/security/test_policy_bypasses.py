@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
-from fauna.errors import SqlError
 from tests.unit.session.security.stories import OWNED, Story
 
 
@@ -130,44 +127,6 @@ def test_an_error_in_a_policy_quotes_no_value(story: Story) -> None:
     assert "'mine'" in story.answer("ann", "UPDATE t SET id = CONCAT('mine', LEFT(id, 0))").message
 
 
-def test_an_update_needs_select_on_a_view_that_it_only_reads(story: Story) -> None:
-    story.tell("""
-        CREATE TABLE x (id INT PRIMARY KEY, a INT)
-        CREATE TABLE y (b INT)
-        CREATE VIEW g AS SELECT b, COUNT(*) c FROM y GROUP BY b
-        CREATE VIEW plain AS SELECT b FROM y
-        GRANT SELECT, UPDATE ON d.x TO w
-        GRANT UPDATE ON d.g TO w
-        GRANT UPDATE ON d.plain TO w
-        w: UPDATE d.x, d.g SET x.a = 1 => 1142
-        w: UPDATE d.x, d.plain SET x.a = 1 => 1142
-        w: UPDATE d.x, d.plain SET plain.b = 1
-    """)
-
-
-def test_a_trigger_needs_select_on_a_column_that_it_also_assigns(story: Story) -> None:
-    story.tell("""
-        CREATE TABLE a (id INT PRIMARY KEY, s VARCHAR(20))
-        INSERT INTO a VALUES (1, 'HID')
-        CREATE PROCEDURE logged(IN x TEXT) SET @l = x
-        CREATE PROCEDURE filled(INOUT x TEXT) SET x = 'filled'
-        GRANT EXECUTE ON d.* TO w, u
-        GRANT TRIGGER, UPDATE ON d.a TO w
-        GRANT TRIGGER, SELECT ON d.a TO u
-    """)
-    for definer, body, outcome in [
-        ("w", "SET @leak = OLD.s, NEW.s = NEW.s", " => 1143"),
-        ("w", "BEGIN SET @leak = NEW.s; IF 0 THEN SET NEW.s = ''; END IF; END", " => 1143"),
-        ("w", "CALL logged(NEW.s)", " => 1143"),
-        ("w", "CALL filled(NEW.s)", " => 1143"),
-        ("w", "BEGIN SET NEW.s = 'a'; SET NEW.s = 'b'; END", ""),
-        ("u", "CALL logged(NEW.s)", ""),
-        ("u", "CALL filled(NEW.s)", " => 1143"),
-    ]:
-        story.tell(f"CREATE OR REPLACE DEFINER = {definer} TRIGGER g BEFORE UPDATE ON a FOR EACH ROW {body}")
-        story.tell(f"UPDATE a SET id = 1{outcome}")
-
-
 def test_a_policy_can_search_the_text_of_a_new_row(story: Story) -> None:
     story.tell("""
         CREATE TABLE t (id INT PRIMARY KEY, tx TEXT, FULLTEXT (tx))
@@ -198,17 +157,6 @@ def test_a_policy_fails_if_its_regular_expression_gives_up(story: Story) -> None
     """)
 
 
-def test_an_unused_window_is_authorized(story: Story) -> None:
-    story.tell("""
-        CREATE TABLE t (id INT PRIMARY KEY, s TEXT)
-        GRANT SELECT (id) ON d.t TO u
-        u: SELECT id FROM d.t WINDOW w AS (ORDER BY id) => []
-        u: SELECT id FROM d.t WINDOW w AS (ORDER BY s) => 1143
-        u: SELECT id FROM d.t WINDOW w AS (ORDER BY (SELECT s FROM d.t)) => 1235
-        u: SELECT RANK() OVER x FROM d.t WINDOW w AS (PARTITION BY (SELECT 1)), x AS (w ORDER BY id) => []
-    """)
-
-
 def test_a_default_that_names_a_column_reads_only_visible_rows(story: Story) -> None:
     story.tell("""
         CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(20), n INT DEFAULT (s))
@@ -221,16 +169,6 @@ def test_a_default_that_names_a_column_reads_only_visible_rows(story: Story) -> 
     """)
 
 
-def test_the_default_of_a_column_needs_a_privilege_on_it(story: Story) -> None:
-    story.tell("""
-        CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT DEFAULT 4242)
-        GRANT SELECT (id, a), INSERT (id, a), UPDATE (id, a) ON d.t TO u
-        u: INSERT INTO d.t (id, a) VALUES (1, DEFAULT(b)) => 1143
-        u: INSERT INTO d.t (id, a) VALUES (1, 1) ON DUPLICATE KEY UPDATE a = DEFAULT(b) => 1143
-        u: INSERT INTO d.t (id, a) VALUES (1, DEFAULT(a)) ON DUPLICATE KEY UPDATE a = DEFAULT(a)
-    """)
-
-
 def test_an_idle_xa_transaction_does_not_reveal_hidden_changes(story: Story) -> None:
     story.tell("""
         CREATE TABLE t (id INT PRIMARY KEY)
@@ -240,17 +178,6 @@ def test_an_idle_xa_transaction_does_not_reveal_hidden_changes(story: Story) -> 
         ann: XA END 'x'
         ann: CALL fauna.changes('start', 10, 0, 'd.t') => 1399
         ann: XA ROLLBACK 'x'
-    """)
-
-
-def test_procedures_take_names_as_byte_strings(story: Story) -> None:
-    story.tell("""
-        CREATE TABLE t (id INT PRIMARY KEY, e TEXT ENCRYPTED)
-        INSERT INTO t VALUES (1, 'a')
-        CALL fauna.history(_binary 'd.t', 1)
-        CALL fauna.changes(_binary 'start', 10, 0, _binary 'd.t')
-        CALL fauna.shred(_binary 'd.t', 1)
-        CALL fauna.history(_binary 'd.missing', 1) => 1146
     """)
 
 
@@ -308,35 +235,6 @@ def test_a_policy_follows_a_column_that_one_alter_names_twice(story: Story) -> N
     """)
 
 
-def test_masks_decide_no_order_that_chooses_rows(story: Story) -> None:
-    story.tell("""
-        CREATE TABLE e (id INT PRIMARY KEY, n INT ENCRYPTED)
-        CREATE TABLE x (id INT PRIMARY KEY, s TEXT)
-        INSERT INTO e VALUES (1, 10), (2, 30)
-        INSERT INTO x (id) VALUES (1), (2), (3)
-        CREATE VIEW sorted AS SELECT id FROM e ORDER BY n DESC
-        CREATE VIEW top AS SELECT id FROM sorted LIMIT 1
-        GRANT SELECT, UPDATE, DELETE ON d.* TO u
-        u: USE d
-        u: DELETE FROM x WHERE id = (SELECT id FROM (SELECT id, n FROM e UNION ALL SELECT 3, 0 ORDER BY n LIMIT 1) z) => 1143
-        u: DELETE FROM x WHERE id = (WITH c AS (SELECT id FROM e ORDER BY n DESC) SELECT id FROM c LIMIT 1) => 1143
-        u: UPDATE x SET s = (SELECT GROUP_CONCAT(id) FROM sorted) => 1143
-        u: UPDATE x SET s = (SELECT COUNT(*) FROM sorted)
-        u: SELECT id FROM top => [(2,)]
-        u: DO LAST_INSERT_ID((SELECT MAX(n) FROM e)) => 1143
-        CREATE POLICY p ON x USING (id = (SELECT id FROM sorted LIMIT 1))
-        ALTER TABLE x ENABLE ROW LEVEL SECURITY
-        u: SELECT id FROM x => [(2,)]
-    """)
-
-
-def test_a_misplaced_quote_does_not_put_a_password_into_the_error(story: Story) -> None:
-    story.tell("CREATE TABLE h (name TEXT, pw VARCHAR(50) HASHED)")
-    with pytest.raises(SqlError) as refused:
-        story.rows("root", "INSERT INTO h VALUES ('O'Hara', 'hunter2')")
-    assert refused.value.errno == 1064 and "hunter2" not in refused.value.message
-
-
 def test_generated_numbers_do_not_escape_a_policy(story: Story) -> None:
     story.tell("""
         CREATE TABLE a (id INT AUTO_INCREMENT PRIMARY KEY, owner TEXT)
@@ -371,14 +269,4 @@ def test_the_check_sees_the_zero_that_replaces_null_after_a_trigger(story: Story
         u: INSERT IGNORE INTO z VALUES (1, 7) ON DUPLICATE KEY UPDATE tenant = NULL => 1369
         u: INSERT IGNORE INTO z VALUES (2, NULL) => 1369
         SELECT * FROM z => [(1, 7)]
-    """)
-
-
-def test_check_table_quotes_no_hidden_row(story: Story) -> None:
-    story.tell("""
-        CREATE TABLE c (id INT PRIMARY KEY, s VARCHAR(20), k INT AS (s) VIRTUAL)
-        INSERT IGNORE INTO c (id, s) VALUES (1, '1'), (2, 'HIDDEN')
-        GRANT SELECT (id) ON d.c TO u
-        u: CHECK TABLE d.c => [('d.c', 'check', 'status', 'OK')]
-        u: SHOW WARNINGS => []
     """)

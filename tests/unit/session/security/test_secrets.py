@@ -16,6 +16,7 @@ from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
+from tests.unit.session.security.stories import Story
 
 PATIENTS = (
     "CREATE TABLE pa (id INT PRIMARY KEY, n INT, diag VARCHAR(50) ENCRYPTED, other VARCHAR(50) ENCRYPTED, "
@@ -175,3 +176,10 @@ def test_failed_events_log_no_secret(node: Instance, root: Session, caplog: pyte
         "event d.f failed: Table 'd.missing' doesn't exist",
         "event d.g failed: Access denied for user 'u'@'%' to database 'd'",
     ]
+
+
+def test_a_misplaced_quote_does_not_put_a_password_into_the_error(story: Story) -> None:
+    story.tell("CREATE TABLE h (name TEXT, pw VARCHAR(50) HASHED)")
+    with pytest.raises(SqlError) as refused:
+        story.rows("root", "INSERT INTO h VALUES ('O'Hara', 'hunter2')")
+    assert refused.value.errno == 1064 and "hunter2" not in refused.value.message
