@@ -422,6 +422,7 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
     result.close()
     if row is None:
         session.diagnostics.context.warn("SP_FETCH_NO_DATA")
+        session.diagnostics.row_count = 0
         return
     session.diagnostics.context.row = 0
     note_hashes(session, result.columns, row)

@@ -201,7 +201,9 @@ def instant_keys(context: BindContext, keys: Sequence[OrderKey]) -> tuple[OrderK
     out = []
     for key in keys:
         instant = None if key.expr is None else instant_of(context, key.expr)
-        out.append(key if instant is None else replace(key, expr=_aggregated(context, instant), position=0))
+        if instant is not None:
+            key = replace(key, expr=instant, position=0)
+        out.append(key if key.expr is None else replace(key, expr=_aggregated(context, key.expr)))
     return tuple(out)
 
 
@@ -229,8 +231,11 @@ def _aggregated(context: BindContext, node: Typed) -> Typed:
         node = replace(node, args=args, order_by=instant_keys(context, node.order_by))
     else:
         return node
-    instant = instant_of(context, node)
-    return node if instant is None else in_session_zone(context, instant)
+    function = node.function if isinstance(node, WindowOp) else node
+    # A cast to DATETIME has changed only the type of the call.
+    own = function.args[0].type if isinstance(function, AggregateOp) and function.name in ("MIN", "MAX") else node.type
+    instant = instant_of(context, replace(node, type=own))
+    return node if instant is None else replace(in_session_zone(context, instant), type=node.type)
 
 
 def instant_places(context: BindContext, query: BoundSetOperation) -> set[int]:

@@ -12,6 +12,7 @@ from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
+    DerivedSource,
     Op,
     Typed,
     extra_scale,
@@ -111,7 +112,9 @@ def has_random_column(query: BoundQuery, view: View | None = None) -> bool:
     """Tell whether a query's rows must be stored before another query reads them, lest each mention get a new value.
 
     As in MariaDB, a stored function runs for each mention if the query is merged."""
-    if not is_merged(query, view) and any(isinstance(part, Op) and part.name == VARYING_CALL for part in everything(query)):
+    is_staged = isinstance(query, BoundSelect) and isinstance(query.source, DerivedSource) and query.source.materialized
+    runs_once = is_staged or not is_merged(query, view)  # a stage hides the LIMIT or the grouping that prevents merging
+    if runs_once and any(isinstance(part, Op) and part.name == VARYING_CALL for part in everything(query)):
         return True
     if isinstance(query, BoundSetOperation):
         return has_random_column(query.left) or has_random_column(query.right)
