@@ -41,6 +41,23 @@ def test_set_reads_loaded_fields_as_their_columns(mariadb_server: Server, faunad
     assert found[0] == found[1]
 
 
+def test_set_takes_null_and_empty_fields(mariadb_server: Server, faunadb_server: Server, tmp_path: Path) -> None:
+    file = tmp_path / "rows.tsv"
+    file.write_text("1\t5\t\\N\n2\t\t2020-01-02 03:04:05\n3\tx\n")
+    found = []
+    for server in (mariadb_server, faunadb_server):
+        with server.database("fields") as name, server.connect(database=name, local_infile=True) as connection:
+            cursor = connection.cursor()
+            cursor.execute("SET timestamp = 1700000000, time_zone = '+02:00'")
+            cursor.execute("CREATE TABLE t (id INT, a VARCHAR(9), made TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP)")
+            cursor.execute(
+                "LOAD DATA LOCAL INFILE %s INTO TABLE t (id, @a, @t) SET a = IF(@a = 0, NULL, @a), made = @t", (str(file),)
+            )
+            cursor.execute("SELECT * FROM t ORDER BY id")
+            found.append(cursor.fetchall())
+    assert found[0] == found[1]
+
+
 def test_ddl_on_other_tables_does_not_fail_a_load(faunadb_server: Server, tmp_path: Path) -> None:
     file = tmp_path / "rows.tsv"
     file.write_text("1\n2\n3\n")

@@ -143,8 +143,8 @@ class _Load:
         """Convert the field in `SET name = @field` as if the column had been named in the column list."""
         if not isinstance(value, ast.Marker) or self.targets[value.index].column is not None:
             return value
-        if column.generated or column.is_hashed:
-            return value
+        if column.generated or column.is_hashed or column.sql_type.kind is Kind.TIMESTAMP and not column.nullable:
+            return value  # INSERT turns NULL into the current time
         self.copies.append((value.index, column))
         return ast.Marker(len(self.targets) + len(self.copies) - 1)
 
@@ -208,6 +208,7 @@ class _Load:
         return run_plans.finished(session, counts, info, None)
 
     def _plan(self) -> InsertPlan:
+        self.session.statement.constants_by_row = True  # the file cannot be read again with a second plan
         plan = bind(self.session, self.insert, self._types(), wide=True)
         assert isinstance(plan, InsertPlan)
         return replace(plan, ignore=not self.insert.replace)
