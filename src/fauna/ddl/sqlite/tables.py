@@ -137,7 +137,7 @@ def raise_auto_increment(table: Table, least: int, before: Table | None = None) 
     if column is None:
         return []
     largest = (
-        f"SELECT CAST(coalesce(max({column.physical}), 0) AS INTEGER) + 1 FROM {table.physical} "
+        f"SELECT min(CAST(coalesce(max({column.physical}), 0) AS INTEGER), {INT64_MAX - 1}) + 1 FROM {table.physical} "
         f"WHERE typeof({column.physical}) IN ('integer', 'real')"
     )
     kept = "SELECT coalesce(max(next), 1) FROM auto_increment WHERE table_id = ?"

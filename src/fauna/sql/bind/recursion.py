@@ -47,7 +47,20 @@ from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify
 from fauna.sql.runtime.declared import TEXTUAL
-from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, FLOATS, INTEGERS, TEMPORAL, Kind, SqlType, integer_range, varchar
+from fauna.sqltypes import (
+    BIGINT_TYPE,
+    BOOL_TYPE,
+    BYTES,
+    BYTES_MAX,
+    CHARS,
+    FLOATS,
+    INTEGERS,
+    TEMPORAL,
+    Kind,
+    SqlType,
+    integer_range,
+    varchar,
+)
 
 DEPTH: Final = "depth"
 """The column that holds each row's iteration count, as a text with a collation in which all values are equal."""
@@ -287,6 +300,9 @@ def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:
     if seed.form == INSTANT:
         return as_instant(context, unify(node, target), seed.name)
     declared = form if (form := output_form(seed)) in TEXTUAL else ""
+    if target.kind in CHARS and node.type.kind in BYTES and not declared:
+        text = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation=target.collation)
+        node = stored(context, node, Table("", "", 0, ()), Column(seed.name, 0, text))
     if node.type.kind is not Kind.NULL and (form_of(node) != declared if declared else _needs_assignment(node.type, target)):
         local = target.with_(kind=Kind.DATETIME) if target.kind is Kind.TIMESTAMP else target
         node = stored(context, node, Table("", "", 0, ()), Column(seed.name, 0, local, declared=declared))
