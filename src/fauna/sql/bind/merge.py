@@ -328,6 +328,15 @@ def is_implicit(output: OutputColumn) -> bool:
     return is_coercible(output) and coercibility(output.expr) <= IMPLICIT
 
 
+def with_own_coercibility(output: OutputColumn) -> Typed:
+    """Return a query's column for merging collations; that of a set operation has no operands to derive coercibility from."""
+    node = output.expr
+    if not (isinstance(node, Op) and isinstance(node.operation, Named)) or node.type.kind not in STRINGS:
+        return node
+    column = ColumnRef(node.type, node.nullable, "", output.alias, output.name, form=output.form)
+    return replace(column, coercible=output.coercible, explicit=output.explicit, implicit=output.implicit)
+
+
 def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) -> str:
     """Return the collation under which `nodes` are compared or concatenated; raise error 1267 if there is none.
 

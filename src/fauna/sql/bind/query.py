@@ -56,7 +56,7 @@ from fauna.sql.bind.joins import expand_star, merge_columns
 from fauna.sql.bind.json_comparison import grouped_by_json_value
 from fauna.sql.bind.json_table import bind_json_table
 from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
-from fauna.sql.bind.merge import aggregate_collation, is_coercible, is_explicit, is_implicit
+from fauna.sql.bind.merge import aggregate_collation, is_coercible, is_explicit, is_implicit, with_own_coercibility
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
 from fauna.sql.bind.operators import compare
@@ -449,7 +449,7 @@ class QueryBinder:
         coercible = []
         conversions: list[Callable[[Typed], Typed]] = []
         for column in zip(*[b.outputs for b in bound], strict=True):
-            exprs = [output.expr for output in column]
+            exprs = [with_own_coercibility(output) for output in column]
             word = common_word(exprs, [output_form(output) for output in column], "UNION")
             forms.append(word or common_form(column))
             coercible.append((all(map(is_coercible, column)), any(map(is_implicit, column)), any(map(is_explicit, column))))
