@@ -29,7 +29,7 @@ from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.literals import literal_convert, literal_value
 from fauna.sql.bind.operators import any_of, compare, in_list, in_normalized_list, not_, rows_in_list
 from fauna.sql.bind.outer_references import as_subquery_operand
-from fauna.sql.bind.subqueries import columns_of, row_of, value_over
+from fauna.sql.bind.subqueries import columns_of, row_of, value_over, value_query
 from fauna.sql.bind.volatile import all_evaluated_once, evaluated_once
 from fauna.sqltypes import BIGINT_TYPE, INTEGERS, NULL_TYPE
 
@@ -40,7 +40,10 @@ Row: TypeAlias = "Typed | list[Row]"
 
 def row_comparison(binder: Binder, node: ast.Binary) -> Typed:
     """Bind a comparison of which either side may be a row, or a subquery that gives one."""
-    context, sides = binder.context, [_side(binder, node.left), _side(binder, node.right)]
+    context = binder.context
+    # `WHERE id = (SELECT … ORDER BY RAND() LIMIT 1)` chooses one value, by which an index finds the rows.
+    is_search = binder.scope.clause == "WHERE" and any(isinstance(each, ast.Name) for each in (node.left, node.right))
+    sides = [_side(binder, each, once=is_search) for each in (node.left, node.right)]
     for place, side in enumerate(sides):
         if isinstance(side, _QUERIES) and len(side.outputs) > 1 and any(map(is_volatile_call, everything(side))):
             return _with_one_run(binder, node.op, side, _as_row(binder, sides[1 - place]), is_left=not place)
@@ -51,9 +54,9 @@ def row_comparison(binder: Binder, node: ast.Binary) -> Typed:
     return _compared(context, node.op, rows[0], rows[1])
 
 
-def _side(binder: Binder, node: ast.Expr) -> Row | BoundQuery:
+def _side(binder: Binder, node: ast.Expr, *, once: bool = False) -> Row | BoundQuery:
     if isinstance(node, ast.Subquery):
-        return binder.bind_query(node.query, binder.scope)
+        return binder.bind_query(node.query, binder.scope) if once else value_query(binder, node)
     if isinstance(node, ast.RowExpr):
         return [_as_row(binder, _side(binder, item)) for item in node.items]
     return binder.scalar(node)

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import (
+    VARYING_CALL,
     AggregateOp,
     BoundQuery,
     BoundSelect,
@@ -49,9 +50,18 @@ _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
 
 def subquery(binder: Binder, node: ast.Subquery) -> Typed:
+    return members_as_text(only_value(value_query(binder, node)))
+
+
+def value_query(binder: Binder, node: ast.Subquery) -> BoundQuery:
+    """Bind a subquery that gives a value or a row.  It runs for each row if its result may vary or it has an effect."""
     query = _bind_subquery(binder, node.query)
-    is_volatile = any(is_random_call(part) or _has_effect(binder, part) for part in everything(query))
-    return members_as_text(only_value(_for_each_row(binder, query) if is_volatile else query))
+    is_volatile = any(_is_varying(part) or _has_effect(binder, part) for part in everything(query))
+    return _for_each_row(binder, query) if is_volatile else query
+
+
+def _is_varying(node: object) -> bool:
+    return is_random_call(node) or isinstance(node, Op) and node.name == VARYING_CALL
 
 
 def _bind_subquery(binder: Binder, node: ast.Query) -> BoundQuery:
@@ -68,7 +78,7 @@ def _bind_subquery(binder: Binder, node: ast.Query) -> BoundQuery:
 
 def _for_each_row(binder: Binder, query: BoundQuery) -> BoundQuery:
     """Correlate a subquery such as `(SELECT UUID())` with the enclosing row.  The engine would evaluate it once for all rows."""
-    if binder.scope.clause not in ("SET", "SELECT", "WHERE") or not isinstance(query, BoundSelect):
+    if binder.scope.clause not in ("SET", "SELECT", "WHERE", "ORDER") or not isinstance(query, BoundSelect):
         return query
     columns = [node for source in binder.scope.sources for _, node in source.columns if isinstance(node, ColumnRef)]
     column = next((each for each in columns if each.column is None or not each.column.secret), None)
@@ -134,7 +144,7 @@ def row_of(binder: Binder, query: BoundQuery) -> list[Typed]:
 def _operands(binder: Binder, node: ast.Expr) -> list[Typed]:
     """Bind the left side of IN, which may be a row."""
     if isinstance(node, ast.Subquery):
-        return row_of(binder, _bind_subquery(binder, node.query))
+        return row_of(binder, value_query(binder, node))
     items = node.items if isinstance(node, ast.RowExpr) else (node,)
     return [as_subquery_operand(binder.context, binder.scope, binder.scalar(item)) for item in items]
 
