@@ -383,6 +383,18 @@ def _row_with(writer: Statements, target: TargetUpdate, values: Row) -> dict[str
     return known
 
 
+def _check_against_copy(run: Run, plan: DeletePlan, args: Args) -> None:
+    """Check the rows of a DELETE whose subqueries read what the transaction has copied and others have changed since."""
+    reads = plan.reads(args, run.supply)
+    if len(reads) < 2 or run.check_found is None:
+        return
+    if any(each.has_outdated_copy([access.table for access in reads]) for each in run.transaction.snapshots):
+        if run.inline:
+            raise MustMove
+        found = RowBuffer(run.read(plan.match, None, args, reads, True).fetch)
+        run.check_found([(plan.table.physical, 0)], found, (plan.match, None, args, reads))
+
+
 def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Counts:
     statement = plan.statement
     params = statement.params.build(args, run.supply)
@@ -392,6 +404,8 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
         writer.branch.lock()
         if plan.reads_others and not _is_worker(run):
             writer.lock_tables({access.table for access in plan.reads(args, run.supply)})
+        if plan.is_row_local and run.shards == 1:  # on several shards, a DELETE with a subquery is rowwise
+            _check_against_copy(run, plan, args)
         try:
             match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)
             written = writer.write(statement.sql, params, match=match, inline=run.inline)

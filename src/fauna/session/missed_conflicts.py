@@ -6,8 +6,9 @@ match only in the snapshot. InnoDB refuses the transaction for both.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
+from functools import partial
 from typing import TYPE_CHECKING
 
 from fauna.errors import SqlError
@@ -35,22 +36,55 @@ def check_found_rows(
         return
     if _has_changed(outdated, targets, found):
         outdated[0].conflict()
-    if search is None:
+    if search is not None and _holds_in_snapshot(session, transaction, search, partial(_has_changed, outdated, targets)):
+        outdated[0].conflict()
+
+
+def check_written_rows(
+    session: State, transaction: Transaction, targets: Sequence[tuple[str, int]], found: Iterable[Row], search: Search | None
+) -> None:
+    """Apply `check_found_rows` to an UPDATE or DELETE, which must also agree with what its transaction has copied."""
+    if search is not None:
+        _check_against_copy(session, transaction, targets, found, search)
+    check_found_rows(session, transaction, targets, found, search)
+
+
+def _check_against_copy(
+    session: State, transaction: Transaction, targets: Sequence[tuple[str, int]], found: Iterable[Row], search: Search
+) -> None:
+    """Raise error 1213 if a write finds other rows than it would have when an earlier INSERT … SELECT read its tables.
+
+    Otherwise "copy a batch, then delete it" would delete rows that it has not copied."""
+    tables = [access.table for access in search[3]]
+    outdated = next((each for each in transaction.snapshots if each.has_outdated_copy(tables)), None)
+    if outdated is None:
         return
+    latest = _digest(targets, found)
+    with reading.leaving_snapshot_provisional(session, transaction):
+        differs = _holds_in_snapshot(session, transaction, search, lambda rows: _digest(targets, rows) != latest)
+    if differs:
+        outdated.conflict()
+
+
+def _holds_in_snapshot(session: State, transaction: Transaction, search: Search, test: Callable[[Iterable[Row]], bool]) -> bool:
+    """Run the search on the snapshot, without warnings or effects on variables, and apply `test` to its rows."""
     context, variables = session.diagnostics.context, session.variables.save()
     muted, context.muted = context.muted, True
     try:
         with closing(reading.read(session, transaction, *search)) as rows:
-            is_changed = _has_changed(outdated, targets, rows)
+            return test(rows)
     except (SqlError, EngineError):
         if not transaction.is_open:
             raise
-        return  # an expression failed on an old row, which the statement itself does not evaluate
+        return False  # an expression failed on an old row, which the statement itself does not evaluate
     finally:
         context.muted = muted
         session.variables.restore(variables)
-    if is_changed:
-        outdated[0].conflict()
+
+
+def _digest(targets: Sequence[tuple[str, int]], rows: Iterable[Row]) -> int:
+    """Return a sum of the hashes of the rows' ids, which does not depend on their order."""
+    return sum(hash(repr([row[at] for _, at in targets])) for row in rows)
 
 
 def _has_changed(snapshots: Sequence[Snapshot], targets: Sequence[tuple[str, int]], rows: Iterable[Row]) -> bool:

@@ -35,7 +35,7 @@ from fauna.session.failures import without_hidden_tables
 from fauna.session.fastpath.autocommit_insert import is_alone
 from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
-from fauna.session.missed_conflicts import check_found_rows
+from fauna.session.missed_conflicts import check_written_rows
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.privileges.masked_values import check_query
 from fauna.session.read_ahead import buffered_rows
@@ -555,7 +555,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         values["insert_id"] if _owns_insert_id(session) else 0,
         session.transactions.guards_reads,
         session.watch.stop_reason,
-        check_found=partial(check_found_rows, session, transaction),
+        check_found=partial(check_written_rows, session, transaction),
     )
 
 

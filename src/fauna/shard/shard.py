@@ -507,6 +507,10 @@ class Snapshot(Protocol):
     conditions: list[MatchCheck]
     provisional: bool
 
+    def has_outdated_copy(self, tables: Collection[str]) -> bool:
+        """Return whether others have changed what INSERT … SELECT or a subquery has read of these tables."""
+        ...
+
     @property
     def is_binding(self) -> bool:
         """Return whether a plain read has fixed the snapshot, so that writes are checked against it."""

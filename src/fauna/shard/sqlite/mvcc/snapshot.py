@@ -170,6 +170,15 @@ class Snapshot:
         reads = self.reads
         return self.is_fixed and reads is not None and reads.touched_by({table: None})
 
+    def has_outdated_copy(self, tables: Collection[str]) -> bool:
+        """Return whether others have changed what INSERT … SELECT or a subquery has read of these tables.
+
+        InnoDB would have made them wait.  False once a plain read has fixed the snapshot."""
+        reads = self.reads
+        if not self.provisional or self.overwrites or reads is None or not reads.touched_by(dict.fromkeys(tables)):
+            return False
+        return reads.touched_by({table: rows for table, rows in self.changed_by_others().items() if table in tables})
+
     def make_unreadable(self, table: str) -> None:
         self._unreadable |= {table}
 
