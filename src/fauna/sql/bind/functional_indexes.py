@@ -15,6 +15,7 @@ from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import SessionScope
+from fauna.sql.bind.forms import declared_word
 from fauna.sql.bind.merge import EXPLICIT, LITERAL, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
 from fauna.sqltypes import CHARS, STRINGS, TEMPORAL, Kind
@@ -101,6 +102,8 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
     """Tell whether the column can stand for the expression in this session and at this place of the join."""
     given, held = bound.type, column.type
     if extra_scale(bound) or given.scale != held.scale and (given.kind is not Kind.DOUBLE or given.scale < NOT_FIXED):
+        return False
+    if declared_word(bound) or given.kind is Kind.YEAR:  # the hidden column would compare as a text or as a plain number
         return False
     if given.kind in CHARS and given.collation != held.collation:
         return False

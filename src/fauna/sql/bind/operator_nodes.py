@@ -11,6 +11,7 @@ from fauna.sql.bind import functions as core
 from fauna.sql.bind.arguments import must_not_be_rows
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_boolean, to_bytes, unrounded
+from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.expression_text import with_overflow_text
 from fauna.sql.bind.extracted import as_json_text, without_json_type
 from fauna.sql.bind.forms import form_of
@@ -63,7 +64,7 @@ def unary(binder: Binder, node: ast.Unary) -> Typed:
             return operand  # it is compared byte by byte in any case
         if operand.type.kind is Kind.NULL:
             return Const(varbinary(0), True, None)
-        return core.as_binary(to_bytes(shown(operand)))
+        return core.as_binary(to_bytes(in_bytes(shown(operand))))
     raise unsupported(node.op)
 
 

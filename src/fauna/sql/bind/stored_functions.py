@@ -16,12 +16,14 @@ from fauna.parser import ast
 from fauna.plan.program_functions import ProgramFunction
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import exact_number, hex_to_store, holds_numbers, is_hex, shown, to_text, unrounded
+from fauna.sql.bind.declared import as_declared
 from fauna.sql.bind.expression_text import call_text
+from fauna.sql.bind.forms import in_form
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
 from fauna.sql.bind.variables import type_key
 from fauna.sql.routines.code import Target
 from fauna.sql.routines.stored import is_aggregate, is_varying, sets_user_variables
-from fauna.sql.runtime.declared import IN_VARIABLES
+from fauna.sql.runtime.declared import IN_VARIABLES, TEXTUAL
 from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 
 _GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
@@ -48,7 +50,9 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
     called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
-    return in_session_zone(context, replace(called, name=VARYING_CALL) if is_varying(context.catalog, function) else called)
+    called = replace(called, name=VARYING_CALL) if is_varying(context.catalog, function) else called
+    word = function.returns.text.lower() if function.returns is not None else ""
+    return in_form(as_declared(called, word), word) if word in TEXTUAL else in_session_zone(context, called)
 
 
 def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:

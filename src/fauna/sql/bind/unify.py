@@ -9,6 +9,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word, compared_word
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.merge import aggregate_collation, merge_types, value_type
+from fauna.sql.functions.results import width
 from fauna.sql.runtime.declared import DECLARED
 from fauna.sqltypes import (
     BYTES,
@@ -44,7 +45,7 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
     ):
         target = SqlType(Kind.VARCHAR, target.length, collation=collation)
     if target.kind in (Kind.ENUM, Kind.SET) and operation != "UNION":
-        target = merge_types([SqlType(Kind.VARCHAR, max(len(m) for m in target.members), collation=collation)], collation)
+        target = SqlType(Kind.VARCHAR, width(target), collation=collation)
     return [unify(v, target) for v in values], target
 
 
