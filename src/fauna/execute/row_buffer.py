@@ -37,6 +37,7 @@ class RowBuffer:
                 packed = marshal.dumps(batch)
                 self._rest.add(packed)
                 size = len(packed)
+            # Batches grow gradually, and shrink so that rows of the latest size stay within the byte limit.
             count = min(8 * count, _AT_ONCE, _BYTES_IN_MEMORY_MAX * len(batch) // (size + 1) + 1)
 
     def in_memory(self) -> list[Row] | None:

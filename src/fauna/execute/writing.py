@@ -383,10 +383,10 @@ def _row_with(writer: Statements, target: TargetUpdate, values: Row) -> dict[str
     return known
 
 
-def _check_against_copy(run: Run, plan: DeletePlan, args: Args) -> None:
+def _check_subquery_delete(run: Run, plan: DeletePlan, args: Args) -> None:
     """Check the rows of a DELETE whose subqueries read what the transaction has copied and others have changed since."""
     reads = plan.reads(args, run.supply)
-    if len(reads) < 2 or run.check_found is None:
+    if len(reads) < 2 or run.check_found is None:  # without a subquery it reads only its target
         return
     if any(each.has_outdated_copy([access.table for access in reads]) for each in run.transaction.snapshots):
         if run.inline:
@@ -405,7 +405,7 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
         if plan.reads_others and not _is_worker(run):
             writer.lock_tables({access.table for access in plan.reads(args, run.supply)})
         if plan.is_row_local and run.shards == 1:  # on several shards, a DELETE with a subquery is rowwise
-            _check_against_copy(run, plan, args)
+            _check_subquery_delete(run, plan, args)
         try:
             match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)
             written = writer.write(statement.sql, params, match=match, inline=run.inline)

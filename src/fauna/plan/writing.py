@@ -275,7 +275,7 @@ class TargetUpdate:
     triggered: bool = False
     view_check: ViewCheck | None = None
     values: RowQuery | None = None
-    policy_checks: tuple[RowQuery, ...] = ()  # fail for a written row that policies refuse, if BEFORE triggers set columns
+    policy_checks: tuple[RowQuery, ...] = ()  # fail for a written row that policies refuse
     carried: tuple[str, ...] = ()  # the `columns` that are written only because a trigger may assign them
     sql_if_assigned: str = ""  # replaces `sql` once a trigger has assigned an ON UPDATE column, which then counts as a change
 

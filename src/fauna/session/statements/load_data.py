@@ -144,7 +144,7 @@ class _Load:
         if not isinstance(value, ast.Marker) or self.targets[value.index].column is not None:
             return value
         if column.generated or column.is_hashed or column.sql_type.kind is Kind.TIMESTAMP and not column.nullable:
-            return value  # INSERT turns NULL into the current time
+            return value  # INSERT converts these itself; for such a TIMESTAMP, NULL means the current time
         self.copies.append((value.index, column))
         return ast.Marker(len(self.targets) + len(self.copies) - 1)
 

@@ -84,6 +84,7 @@ def sources_read(tree: Any) -> set[str]:
 
 
 def derived_sources(source: Source) -> list[DerivedSource]:
+    """Return the views and derived tables of a FROM clause, from left to right."""
     if isinstance(source, JoinSource):
         return derived_sources(source.left) + derived_sources(source.right)
     return [source] if isinstance(source, DerivedSource) else []

@@ -38,8 +38,8 @@ def merge_columns(
 def expand_star(star: ast.Star, scope: Scope) -> list[tuple[str, Typed]]:
     """Return the columns of `*` or `t.*`."""
     if star.parts:
-        *schema, name = star.parts
-        named = [each for each in scope.sources if each.name == name and schema in ([], [each.schema])]  # of several databases
+        *schema, name = star.parts  # tables of several databases may have this name
+        named = [each for each in scope.sources if each.name == name and schema in ([], [each.schema])]
         if not named:
             raise error("BAD_TABLE", name)
         return [(n, c) for source in named for n, c in source.columns if n.lower() not in source.invisible]

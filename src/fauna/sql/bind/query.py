@@ -916,7 +916,7 @@ def _with_outputs(context: BindContext, query: BoundQuery, conversions: list[Cal
     exprs = [convert(o.expr) for convert, o in zip(conversions, query.outputs, strict=True)]
     if all(e is o.expr for e, o in zip(exprs, query.outputs, strict=True)):
         return query
-    # Group keys are recognized by their type too, and DISTINCT compares under the member's own type and collation.
+    # Converting in place would change the type that identifies a group key, and the values that DISTINCT compares.
     if isinstance(query, BoundSelect) and not query.group_by and not query.distinct:
         outputs = tuple(replace(o, expr=e) for o, e in zip(query.outputs, exprs, strict=True))
         return replace(
