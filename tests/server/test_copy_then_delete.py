@@ -27,20 +27,24 @@ def server(request):
         (OF_PARENTS, "INSERT INTO p VALUES (9, 1)", False),
     ],
 )
-def test_only_copied_rows_are_deleted(server, rows, between, conflicts):
+@pytest.mark.parametrize("first", ["DO 1", "SELECT * FROM archive"])
+@pytest.mark.parametrize("returning", ["", " RETURNING id"])
+@pytest.mark.parametrize("index", ["", ", KEY (st)"])
+def test_only_copied_rows_are_deleted(server, rows, between, conflicts, first, returning, index):
     with server.database("copies") as name, server.connect(database=name) as one, server.connect(database=name) as two:
         mine, other = one.cursor(), two.cursor()
         for table in ("t", "p", "archive"):
-            mine.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY, st INT)")
+            mine.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY, st INT{index})")
         mine.execute("INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)")
         mine.execute("INSERT INTO p VALUES (1, 1), (2, 1), (3, 0)")
         mine.execute("BEGIN")
+        mine.execute(first)
         assert mine.execute(f"INSERT INTO archive SELECT * FROM {rows}") == 2
         other.execute(between)
         if conflicts:
             with pytest.raises(pymysql.MySQLError, match="1213"):
-                mine.execute(f"DELETE FROM {rows}")
+                mine.execute(f"DELETE FROM {rows}{returning}")
         else:
-            assert mine.execute(f"DELETE FROM {rows}") == 2
+            assert mine.execute(f"DELETE FROM {rows}{returning}") == 2
         mine.execute("COMMIT")
         assert other.execute("SELECT 1 FROM t WHERE id = 3") == 1

@@ -10,7 +10,7 @@ from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.run import Args, Run
 from fauna.plan.writing import InsertPlan, RowQuery, SelectedRows
 from fauna.shard.shard import Rows, TableAccess
-from fauna.sqltypes import Row
+from fauna.sqltypes import Row, Stored
 
 
 def guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> bool:
@@ -30,7 +30,10 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
 
     def read(lock: bool) -> Rows:
         run.context.row = 0  # tick() counts
-        return run.read(selected.statement, selected.distribution, args, reads, lock)
+        rows = run.read(selected.statement, selected.distribution, args, reads, lock)
+        for snapshot in run.transaction.snapshots:
+            snapshot.note_copied([access.table for access in reads])
+        return rows
 
     if selected.per_row is not None:
         return _completed(run, selected.per_row, args, RowBuffer(read(False).fetch))
@@ -64,13 +67,13 @@ def _check_against_snapshot(run: Run, reads: Sequence[TableAccess], latest: RowB
         return
     muted, run.context.muted = run.context.muted, True
     try:
-        same = _digest(read_snapshot()) == _digest(latest)
+        same = unordered_digest(row[1:] for row in read_snapshot()) == unordered_digest(row[1:] for row in latest)
     finally:
         run.context.muted = muted
     if not same:
         outdated.conflict()
 
 
-def _digest(rows: Iterable[Row]) -> int:
+def unordered_digest(rows: Iterable[Sequence[Stored]]) -> int:
     """Return a sum of hashes, which does not depend on the order of the rows."""
-    return sum(int.from_bytes(blake2b(ascii(tuple(row[1:])).encode(), digest_size=16).digest()) for row in rows)
+    return sum(int.from_bytes(blake2b(ascii(tuple(row)).encode(), digest_size=16).digest()) for row in rows)

@@ -386,9 +386,8 @@ def _row_with(writer: Statements, target: TargetUpdate, values: Row) -> dict[str
 def _check_subquery_delete(run: Run, plan: DeletePlan, args: Args) -> None:
     """Check the rows of a DELETE whose subqueries read what the transaction has copied and others have changed since."""
     reads = plan.reads(args, run.supply)
-    if len(reads) < 2 or run.check_found is None:  # without a subquery it reads only its target
-        return
-    if any(each.has_outdated_copy([access.table for access in reads]) for each in run.transaction.snapshots):
+    tables = [access.table for access in reads]
+    if run.check_found is not None and any(each.has_outdated_copy(tables) for each in run.transaction.snapshots):
         if run.inline:
             raise MustMove
         found = RowBuffer(run.read(plan.match, None, args, reads, True).fetch)
@@ -404,7 +403,7 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
         writer.branch.lock()
         if plan.reads_others and not _is_worker(run):
             writer.lock_tables({access.table for access in plan.reads(args, run.supply)})
-        if plan.is_row_local and run.shards == 1:  # on several shards, a DELETE with a subquery is rowwise
+        if plan.has_pure_subquery:
             _check_subquery_delete(run, plan, args)
         try:
             match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)

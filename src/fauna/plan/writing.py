@@ -337,6 +337,7 @@ class DeletePlan:
     locks: tuple[InnerLock, ...] = ()
     is_row_local: bool = False  # as in `UpdatePlan`
     reads_others: bool = False  # as in `RowwiseUpdatePlan`
+    has_pure_subquery: bool = False  # the condition has a subquery, and can be evaluated again; only on one shard
     typed: Delete | None = None  # as in `UpdatePlan`
 
 

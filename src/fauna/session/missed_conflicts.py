@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from fauna.errors import SqlError
 from fauna.execute.run import Search
+from fauna.execute.source_rows import unordered_digest
 from fauna.session import reading
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Snapshot, Transaction
@@ -59,9 +60,9 @@ def _check_against_copy(
     outdated = next((each for each in transaction.snapshots if each.has_outdated_copy(tables)), None)
     if outdated is None:
         return
-    latest = _digest(targets, found)
+    latest = _digest_of_ids(targets, found)
     with reading.leaving_snapshot_provisional(session, transaction):
-        differs = _holds_in_snapshot(session, transaction, search, lambda rows: _digest(targets, rows) != latest)
+        differs = _holds_in_snapshot(session, transaction, search, lambda rows: _digest_of_ids(targets, rows) != latest)
     if differs:
         outdated.conflict()
 
@@ -82,9 +83,8 @@ def _holds_in_snapshot(session: State, transaction: Transaction, search: Search,
         session.variables.restore(variables)
 
 
-def _digest(targets: Sequence[tuple[str, int]], rows: Iterable[Row]) -> int:
-    """Return a sum of the hashes of the rows' ids, which does not depend on their order."""
-    return sum(hash(repr([row[at] for _, at in targets])) for row in rows)
+def _digest_of_ids(targets: Sequence[tuple[str, int]], rows: Iterable[Row]) -> int:
+    return unordered_digest([row[at] for _, at in targets] for row in rows)
 
 
 def _has_changed(snapshots: Sequence[Snapshot], targets: Sequence[tuple[str, int]], rows: Iterable[Row]) -> bool:

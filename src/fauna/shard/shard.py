@@ -507,6 +507,10 @@ class Snapshot(Protocol):
     conditions: list[MatchCheck]
     provisional: bool
 
+    def note_copied(self, tables: Iterable[str]) -> None:
+        """Record that INSERT … SELECT has read these tables."""
+        ...
+
     def has_outdated_copy(self, tables: Collection[str]) -> bool:
         """Return whether others have changed what INSERT … SELECT or a subquery has read of these tables."""
         ...

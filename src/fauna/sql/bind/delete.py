@@ -85,6 +85,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
                 source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route,
                 is_row_local=not returned and locks_found_alone(context, [source]) and not any_volatile([where]),
                 reads_others=has_query(where) and reads_others(context, BoundSelect((), source, where), [source]),
+                has_pure_subquery=has_query(where) and is_pure(context) and not any_volatile([where]),
                 typed=Delete(source, where) if context.remote else None,
             )  # fmt: skip
     order, limit = turns(queries, scope, statement)

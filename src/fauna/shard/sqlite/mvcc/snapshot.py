@@ -71,7 +71,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
-        "_deleted_from", "_skipped_phantoms", "_conditions_kept", "_unreadable", "_guards_gaps", "_refilled",
+        "_deleted_from", "_skipped_phantoms", "_conditions_kept", "_unreadable", "_guards_gaps", "_refilled", "_copied",
     )  # fmt: skip
 
     def __init__(
@@ -100,6 +100,7 @@ class Snapshot:
         self.conditions: list[MatchCheck] = []
         self._conditions_kept = 0  # those of finished statements
         self._unreadable = _NO_TABLES
+        self._copied = _NO_TABLES
         self.provisional = False
         self.queues = _NO_TABLES
         self._position = 0
@@ -170,12 +171,17 @@ class Snapshot:
         reads = self.reads
         return self.is_fixed and reads is not None and reads.touched_by({table: None})
 
+    def note_copied(self, tables: Iterable[str]) -> None:
+        self._copied = self._copied.union(tables)
+
     def has_outdated_copy(self, tables: Collection[str]) -> bool:
         """Return whether others have changed what INSERT … SELECT or a subquery has read of these tables.
 
-        InnoDB would have made them wait.  False once a plain read has fixed the snapshot."""
+        InnoDB would have made them wait.  Once a plain read has fixed the snapshot, only INSERT … SELECT counts."""
         reads = self.reads
-        if not self.provisional or self.overwrites or reads is None or not reads.touched_by(dict.fromkeys(tables)):
+        if not self.provisional:
+            tables = self._copied.intersection(tables)
+        if self.reader is None or self.overwrites or reads is None or not reads.touched_by(dict.fromkeys(tables)):
             return False
         return reads.touched_by({table: rows for table, rows in self.changed_by_others().items() if table in tables})
 
