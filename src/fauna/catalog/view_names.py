@@ -68,7 +68,7 @@ class _All:
     def homes(self, source: ast.TableRef | None) -> _Homes:
         """Return the databases of the tables in `source`.  An alias hides an outer table of the same name."""
         if isinstance(source, ast.Join):
-            return {**self.homes(source.left), **self.homes(source.right)}
+            return _merged(self.homes(source.left), self.homes(source.right))
         if isinstance(source, ast.NamedTable):
             table = self.table(source.table)
             home = table.schema or ""
@@ -88,6 +88,11 @@ class _All:
         return ast.Name((home, *name.parts)) if home else name
 
 
+def _merged(first: _Homes, second: _Homes) -> _Homes:
+    """Combine two scopes.  A name that two databases have stays unqualified, because only the column tells them apart."""
+    return {**first, **{name: home if first.get(name, home) == home else "" for name, home in second.items()}}
+
+
 def _rewritten(node: object, names: _Own | _All, homes: _Homes) -> object:
     if isinstance(node, tuple):
         return tuple([_rewritten(item, names, homes) for item in node])
@@ -98,7 +103,7 @@ def _rewritten(node: object, names: _Own | _All, homes: _Homes) -> object:
     if not is_dataclass(node) or isinstance(node, type):
         return node
     if isinstance(node, ast.Select):
-        homes = {**homes, **names.homes(node.source)}
+        homes = _merged(homes, names.homes(node.source))
     changes = {}
     for each in fields(node):
         before = getattr(node, each.name)

@@ -51,7 +51,7 @@ def _query_types(session: State, frame: Frame, query: ast.QueryStatement, slots:
     for column in plan.columns:
         if column.name.lower() in types:
             raise error("DUP_FIELDNAME", column.name)
-        types[column.name.lower()] = variable_type(column.sql_type)
+        types[column.name.lower()] = variable_type(column.sql_type, column.form)
     return types
 
 

@@ -25,7 +25,7 @@ _MADE_BY: Final = {
 _SHORT_STRINGS: Final = frozenset({Kind.CHAR, Kind.VARCHAR, Kind.BINARY, Kind.VARBINARY})
 _CHOOSERS: Final = frozenset({
     "COALESCE", "IF", "NULLIF", "NVL2", "CASE", "MAX", "MIN", "ANY_VALUE", "FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG",
-    "LEAD",
+    "LEAD", "LAST ARGUMENT", "PERCENTILE_DISC",
 })  # fmt: skip
 """Functions that return one of their arguments unchanged."""
 _UNIFIERS: Final = frozenset({"COALESCE", "IF", "CASE"})

@@ -34,7 +34,7 @@ from fauna.sql.bind.row_values import row_comparison
 from fauna.sql.bind.unify import unified_unrounded
 from fauna.sql.bind.volatile import evaluated_once
 from fauna.sql.bind.years import as_plain_number
-from fauna.sqltypes import CHARS, INT64_MAX, STRINGS, Kind, decimal_type, to_wide, varbinary
+from fauna.sqltypes import BYTES, CHARS, INT64_MAX, STRINGS, Kind, decimal_type, to_wide, varbinary
 
 _ARITHMETIC = frozenset({"+", "-", "*", "/", "DIV", "%"})
 _COMPARISON = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
@@ -140,6 +140,8 @@ def case(binder: Binder, node: ast.Case) -> Typed:
 def _in_common_collation(binder: Binder, operand: Typed, whens: list[Typed]) -> Typed:
     """Return the operand of CASE in the one collation in which it is compared with all texts after WHEN."""
     texts = [each for each in whens if each.type.kind in CHARS]
+    if texts and operand.type.kind in CHARS and not form_of(operand) and any(each.type.kind in BYTES for each in whens):
+        return to_bytes(operand)
     if operand.type.kind not in CHARS or len(texts) < 2 or any(form_of(each) for each in (operand, *texts)):
         return operand
     collation = aggregate_collation([operand, *texts], "case", binder.context.scope.collation)

@@ -407,7 +407,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     (READ, _rows_read, -1, False),
     (LEFT, _rows_left, -1, False),
     ("declared", _declared, 5, False),
-    ("declared_form", _declared_form, 3, False),
+    ("declared_form", _declared_form, 3, True),
     ("declared_bytes", _declared_bytes, 2, True),
     ("json_", _json, 4, True),
     ("json_stored", stored_text, 1, True),
