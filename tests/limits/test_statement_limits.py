@@ -179,6 +179,7 @@ def test_common_table_expressions_that_nest_too_deeply_are_a_clear_error(cursor:
         ("SUBSTRING_INDEX(BINARY CONCAT(REPEAT('a,', 40000), 'b,c'), ',', -2)", (b"b,c", [])),
         ("REPLACE(REPEAT('aaa', 100001), 'aa', 'b') = CONCAT(REPEAT('b', 150001), 'a')", (1, [])),
         ("BINARY LOWER(REPEAT('ÄΣ ', 100000)) = BINARY REPEAT('äσ ', 100000)", (1, [])),
+        ("LPAD('ä', 60000000) IS NULL", (1, [1301])),
         ("LPAD('x', 600003, 'abc') = CONCAT(REPEAT('abc', 200000), 'abx')", (1, [])),
         ("JSON_UNQUOTE(JSON_QUOTE(REPEAT('a\\n', 140000))) = REPEAT('a\\n', 140000)", (1, [])),
         ("RIGHT(NATURAL_SORT_KEY(CONCAT(REPEAT('x', 300000), '10')), 4)", ("x110", [])),

@@ -464,7 +464,8 @@ def _padder(name: str, *, left: bool) -> Callable[..., Text | None]:
     def call(text: Text, size: int, *pad: Text) -> Text | None:
         if size < 0:
             return None
-        if not fits(size * (1 if isinstance(text, bytes) else 4 if pad and not as_str(pad[0]).isascii() else 1), name):
+        is_narrow = isinstance(text, bytes) or text.isascii() and all(each.isascii() for each in pad)
+        if not fits(size if is_narrow else size * 4, name):
             return None
         text, fill = _same(text, pad[0] if pad else " ")
         missing = size - len(text)
