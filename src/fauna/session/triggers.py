@@ -58,8 +58,9 @@ class Firing:
         found = self._linked.get(key)
         if found is None:
             found = self._linked[key] = [_linked(self._session, table, trigger) for trigger in of(table.triggers, time, event)]
+        initial = dict(new or {}) if len(found) > 1 else new or {}
         for body, linked in found:
-            given = self._given(table, body, old or {}, new or {})
+            given = self._given(table, body, old or {}, new or {}, initial)
             over, _ = run_within(self._session, Frame(linked, list(given)), "trigger")
             for name, slot in body.sets:
                 column = table.by_name[name]
@@ -69,12 +70,14 @@ class Firing:
                         assigned.add(name)
         return assigned
 
-    def _given(self, table: Table, body: Body, old: RowValues, new: RowValues) -> list[Value]:
-        """Return the initial variables: the NEW and OLD columns that the body names, in their slots."""
+    def _given(self, table: Table, body: Body, old: RowValues, new: RowValues, initial: RowValues) -> list[Value]:
+        """Return the initial variables: the NEW and OLD columns that the body names, in their slots.
+
+        As in MariaDB, NEW's generated columns are those of `initial`, the row before the event's first trigger."""
         values: list[Value] = [(NULL_TYPE, None)] * len(body.code.names)
         for row, name, slot in body.given:
             column, known = table.by_name[name], new if row == "NEW" else old
-            value = known[name] if name in known else self._computed(table, column, dict(known))
+            value = known[name] if name in known else self._computed(table, column, dict(initial if row == "NEW" else old))
             values[slot] = _type_in_body(table, column), value
         return values
 

@@ -24,7 +24,9 @@ def column_types(session: State, schema: str, table: str, wanted: tuple[str, ...
         columns = relation.result_columns if isinstance(relation, View) else getattr(relation, "declared_columns", ())
         must_hold(session, (RequiredPrivilege("SELECT", schema, table, wanted or tuple([each.name for each in columns])),))
     if isinstance(relation, View):
-        return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in described_view(session, relation)}
+        return {
+            column.name.lower(): variable_type(column.sql_type, column.declared) for column in described_view(session, relation)
+        }
     if not isinstance(relation, Table):
         raise error("NO_SUCH_TABLE", schema, table)
     return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in relation.declared_columns}

@@ -73,7 +73,10 @@ def _full_name(node: ast.Name, scope: Scope) -> ast.Name:
     found: Scope | None = scope
     column = None
     while found is not None and column is None:
-        column = found.lookup_here(node.parts)
+        try:
+            column = found.lookup_here(node.parts)
+        except SqlError:  # ambiguous among the tables, but the binder has read it as an alias or in VALUES()
+            return node
         found = found.parent
     while isinstance(column, Op) and len(column.args) == 1:  # a TIMESTAMP in the session's zone
         column = column.args[0]

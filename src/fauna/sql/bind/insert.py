@@ -476,13 +476,12 @@ class InsertBinder:
             scope.add(ScopeSource(self.statement.row_alias, "", "excluded", alias_columns))
         elif self._query is not None:
             # Columns of the SELECT's tables may be named; their values come with each row.
-            unqualified = {parts[0].lower() for parts, _ in self._extras if len(parts) == 1}
             for qualifier in dict.fromkeys(parts[:-1] for parts, _ in self._extras):
                 of_source: list[tuple[str, Typed]] = [
                     (parts[-1], value) for parts, value in self._extras if parts[:-1] == qualifier
                 ]
                 schema = qualifier[-2] if len(qualifier) > 1 else ""
-                name, hidden = (qualifier[-1], unqualified) if qualifier else ("", set())
+                name, hidden = (qualifier[-1], {each.lower() for each, _ in of_source}) if qualifier else ("", set())
                 scope.add(ScopeSource(name, schema, "", of_source, hidden))
         source = TableSource(table, "a0", table.name)
         sets: list[tuple[Column, Typed]] = []
