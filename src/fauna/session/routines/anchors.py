@@ -23,13 +23,10 @@ def column_types(session: State, schema: str, table: str, wanted: tuple[str, ...
         must_hold(session, (RequiredPrivilege("SELECT", schema, table, ()),))
         columns = relation.result_columns if isinstance(relation, View) else getattr(relation, "declared_columns", ())
         must_hold(session, (RequiredPrivilege("SELECT", schema, table, wanted or tuple([each.name for each in columns])),))
-    if isinstance(relation, View):
-        return {
-            column.name.lower(): variable_type(column.sql_type, column.declared) for column in described_view(session, relation)
-        }
-    if not isinstance(relation, Table):
+    if not isinstance(relation, (Table, View)):
         raise error("NO_SUCH_TABLE", schema, table)
-    return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in relation.declared_columns}
+    described = described_view(session, relation) if isinstance(relation, View) else relation.declared_columns
+    return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in described}
 
 
 def column_type(session: State, database: str, name: tuple[str, ...]) -> SqlType:
