@@ -25,6 +25,7 @@ from fauna.shard.sqlite.chain.pruning import READ as READ_PRUNED
 from fauna.shard.sqlite.columns import read_columns
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.history.versions_file import versions_file
+from fauna.shard.statement_thread import leniently
 from fauna.verification import indexes, schema_objects
 from fauna.verification.defaults import defaults_of
 from fauna.verification.files import open_to_read
@@ -378,6 +379,7 @@ class Worker:
         return self._hashes
 
 
+@leniently()  # a VIRTUAL value that does not fit its column may have been accepted under IGNORE
 def _lines(found: Iterable[Any]) -> list[str]:
     """Collect messages. An error that ends the iteration becomes the last message."""
     lines: list[str] = []

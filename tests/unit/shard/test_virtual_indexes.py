@@ -77,3 +77,13 @@ def test_values_that_became_equal_are_kept_and_reported(tmp_path, shards, caplog
         with pytest.raises(SqlError, match="Duplicate entry '2'"):
             run("INSERT INTO t (id, s) VALUES (4, 'xaxxxxx')")
         run("DELETE FROM t WHERE id = 3")
+
+
+@pytest.mark.parametrize("kind", ["INT", "UUID"])
+def test_a_value_that_ignore_accepted_is_not_damage(tmp_path, kind):
+    with opened(tmp_path, 1) as run:
+        run(f"CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9), v {kind} AS (s), KEY (v))")
+        run("INSERT IGNORE INTO t (id, s) VALUES (1, 'junk')")
+        assert [row[0] for row in run("CALL fauna.verify('t')")] == ["ok"]
+        run("SET sql_mode = ''")
+        run("DELETE FROM t")
