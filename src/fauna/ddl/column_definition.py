@@ -14,7 +14,8 @@ from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.plan.context import current, using
 from fauna.sql.column_types import column_type
-from fauna.sql.runtime.declared import DECLARED
+from fauna.sql.convert import StoreLabel
+from fauna.sql.runtime.declared import DECLARED, TEXTUAL, checked, compared
 from fauna.sqltypes import FLOATS, INTEGERS, Kind, SqlType, Stored
 
 COMMENT_MAX: Final = 1024
@@ -109,6 +110,9 @@ def _without_default(column: Column) -> Column:
 
 
 def _constant(column: Column, default: ast.Expr, context: DdlContext) -> tuple[Stored, str]:
+    if column.declared:
+        stored = _declared_constant(column, context.evaluate(default)[1])
+        return stored, constant_text(stored, column.sql_type)
     if column.sql_type.kind is Kind.DECIMAL and isinstance(default, ast.Unary) and isinstance(default.operand, ast.Literal):
         if default.operand.kind in (ast.LiteralKind.INTEGER, ast.LiteralKind.DECIMAL):  # a wide negation is not folded
             default = ast.Literal(ast.LiteralKind.STRING, f"{default.op}{context.deparse(default.operand)}")
@@ -121,6 +125,16 @@ def _constant(column: Column, default: ast.Expr, context: DdlContext) -> tuple[S
     except SqlError:
         raise error("INVALID_DEFAULT", column.name) from None
     return stored, constant_text(shown, column.sql_type)
+
+
+def _declared_constant(column: Column, value: Stored) -> Stored:
+    """Return the default of a UUID, address or geometry column as the column stores it."""
+    if column.declared not in TEXTUAL:
+        return checked(column.declared, StoreLabel("", "", column.name))(value)
+    stored = compared(column.declared, quiet=True)(value) if isinstance(value, (str, bytes)) else None
+    if stored is None:
+        raise error("INVALID_DEFAULT", column.name)
+    return stored
 
 
 def is_now(expr: ast.Expr | None) -> bool:

@@ -210,7 +210,7 @@ def add_attributes(work: DdlWork, draft: Draft, definition: ast.ColumnDef) -> No
 def column_checks(work: DdlWork, definition: ast.ColumnDef) -> list[Check]:
     """Return a column's CHECK constraints.  A JSON column without one gets an implicit validity check."""
     checks = [Check(definition.name, work.context.deparse(c.expr), definition.name, c.enforced) for c in definition.checks]
-    if definition.type.name == "JSON" and not checks and definition.generated is None:
+    if definition.type.name == "JSON" and not checks:
         checks.append(Check(definition.name, json_check(definition.name), definition.name))
     return checks
 

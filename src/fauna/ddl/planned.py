@@ -79,9 +79,8 @@ class DdlContext:
     character_set_client, collation_connection  the settings that views and procedures record
     time_zone           the session's time zone
     auto_increment      the session's auto_increment_increment and auto_increment_offset
-    compile_instant     like compile_expression, for a TIMESTAMP column, whose values are in UTC
+    compile_for_column  like compile_expression, for a generated column, or for a default that fills existing rows
     compile_key_part    like compile_expression, for a functional index, whose values must suit every session
-    compile_default     (table, default, for a TIMESTAMP column) -> text that fills existing rows; NOW() becomes a constant
     now_utc, now_local  'YYYY-MM-DD HH:MM:SS.ffffff'
     temporaries         the session's temporary tables
     temporary_id        returns an id for a new temporary table from TEMPORARY_IDS, which no catalog contains
@@ -103,9 +102,8 @@ class DdlContext:
     sql_mode: frozenset[str] = STRICT_MODES
     time_zone: str = field(default="UTC", kw_only=True)
     auto_increment: tuple[int, int] = field(default=(1, 1), kw_only=True)
-    compile_instant: Callable[[Table, ast.Expr], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
+    compile_for_column: Callable[[Table, ast.Expr, Column], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
     compile_key_part: Callable[[Table, ast.Expr], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
-    compile_default: Callable[[Table, ast.Expr, bool], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
     now_utc: str = "1970-01-01 00:00:00.000000"
     now_local: str = ""
     foreign_key_checks: bool = True

@@ -26,7 +26,6 @@ from fauna.session.routines.nested_calls import run_within
 from fauna.sql.bind.forms import column_form
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines.triggers import Body, body_of, check_columns, columns_set
-from fauna.sql.runtime.declared import TEXTUAL
 from fauna.sqltypes import BYTES_MAX, NULL_TYPE, Kind, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -105,7 +104,7 @@ def _type_in_body(table: Table, column: Column) -> SqlType:
     form = column_form(table, column)
     if form == "json" and (column.declared_json or column.sql_type.with_(kind=Kind.JSON) == _JSON):
         return _JSON
-    return variable_type(column.sql_type, form) if form in TEXTUAL else column.sql_type
+    return variable_type(column.sql_type, column.declared)
 
 
 def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linked]:

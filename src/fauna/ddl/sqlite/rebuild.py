@@ -216,7 +216,8 @@ def added_checks(old: Table, new: Table) -> list[Check]:
     owned = [(check, new.by_name[check.column.lower()]) for check in new.checks if check.column]
     return [
         check for check, column in owned
-        if column.number not in numbers and (check.text != json_check(column.name) or column.default is not None)
+        if column.number not in numbers
+        and (check.text != json_check(column.name) or column.default is not None or column.generated)
     ]  # fmt: skip
 
 

@@ -25,17 +25,12 @@ def stored_value(context: DdlContext, source: SqlType, sql: str, column: Column)
 def stored_expression(context: DdlContext, table: Table, text: str, column: Column) -> str:
     """Compile a generated column's or a default's expression to the column's stored value."""
     expr = with_sequences_in(context.parse_expression(text), table.schema)
-    if not column.generated and context.compile_default is not None:
-        sql, source = context.compile_default(table, expr, column.sql_type.kind is Kind.TIMESTAMP)
-        if column.sql_type.kind is Kind.TIMESTAMP:
-            return stored_value(context, source, sql, column)
+    for_column = context.compile_for_column
+    sql, source = context.compile_expression(table, expr) if for_column is None else for_column(table, expr, column)
+    if column.sql_type.kind is not Kind.TIMESTAMP:
         return context.store_expression(source, column.sql_type, sql, column.name)
-    if column.sql_type.kind is Kind.TIMESTAMP and context.compile_instant is not None:
-        sql, source = context.compile_instant(table, expr)
-        return stored_value(replace(context, time_zone=table.time_zone or context.time_zone), source, sql, column)
-    compiled = context.compile_key_part if column.is_functional else None
-    sql, source = (compiled or context.compile_expression)(table, expr)
-    return context.store_expression(source, column.sql_type, sql, column.name)
+    zone = table.time_zone if column.generated else ""
+    return stored_value(replace(context, time_zone=zone or context.time_zone), source, sql, column)
 
 
 def with_time_zone(context: DdlContext, table: Table) -> Table:

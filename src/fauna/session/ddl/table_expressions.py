@@ -14,13 +14,12 @@ from fauna.parser.deparse import deparse
 from fauna.plan.context import DateModes, current, using
 from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context, with_wide_decimals
-from fauna.sql.bind.assignment import stored
+from fauna.sql.bind.assignment import for_definition, stored
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.generated_columns import scope_of_table
-from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.query_plan import may_overflow
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
@@ -45,14 +44,16 @@ def parse_expression(text: str) -> ast.Expr:
 
 
 def compile_expression(
-    session: State, table: Table, expr: ast.Expr, *, as_instant: bool = False, once: bool = False, of_index: bool = False
+    session: State, table: Table, expr: ast.Expr, column: Column | None = None, *, of_index: bool = False
 ) -> tuple[str, SqlType]:
-    """Compile a generated column or CHECK expression to SQLite text over the table's own columns.
+    """Compile an expression of a table's definition to SQLite text over the table's own columns.
 
-    as_instant  the value is for a TIMESTAMP column.  It is in UTC if its type is TIMESTAMP, and a local time otherwise.
-    once        only the running statement evaluates the text, so NOW() and the like become constants
-    of_index    the expression is a functional key part, which stands for its value in any session
+    column    the column that gets the value (see `for_definition`).  Unless it is generated, the expression is its default and
+              only the running statement evaluates the text, so NOW() and the like become constants.
+    of_index  the expression is a functional key part, which stands for its value in any session
     """
+    once = column is not None and not column.generated
+    of_index = of_index or column is not None and column.is_functional
 
     def fixed(node: object) -> Typed | None:
         return Const(node.type, node.nullable, value_of(node)((), session.supply)) if isinstance(node, SessionValue) else None
@@ -73,7 +74,7 @@ def compile_expression(
         bound = _bound(context, scope, expr)
         if may_overflow(bound):  # no statement could compile the table's definition again
             bound = _bound(with_wide_decimals(context), scope, expr)
-        bound = instant_or_datetime(context, bound) if as_instant else bound
+        bound = bound if column is None else for_definition(context, bound, column)
         bound = rewritten(bound, fixed) if once else bound
     text = context.compiler.expression(bound)
     if text is None:
@@ -91,8 +92,7 @@ def compile_generated(session: State, table: Table, column: Column) -> tuple[str
     The conversion is silent; writing the row reports values that do not fit.
     """
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
-    expr = parse_expression(column.generated)
-    text, source = compile_expression(session, table, expr, as_instant=is_timestamp, of_index=column.is_functional)
+    text, source = compile_expression(session, table, parse_expression(column.generated), column)
     zone = (table.time_zone or session.zone()) if is_timestamp and source.kind is not Kind.TIMESTAMP else "UTC"
     convert = store_conversion(source, column.sql_type, StoreLabel("", "", column.name))
 

@@ -18,7 +18,7 @@ from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.extracted import scalar_to_store
 from fauna.sql.bind.forms import is_column
 from fauna.sql.bind.hashed import stored_hash
-from fauna.sql.bind.instants import instant_to_store
+from fauna.sql.bind.instants import instant_or_datetime, instant_to_store
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, store_timestamp
@@ -66,6 +66,27 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
         node = in_bytes(node)
     elif target.kind is Kind.BIT and node.type.kind in CHARS and not is_utf8(node.type):
         node = to_bytes(node)
+    node = _in_column_type(node, column, label, "declared")
+    if node.type.kind is Kind.TIMESTAMP:
+        node = mapped(
+            node,
+            target,
+            lambda v: None if v is None else store_timestamp(str(v), zone, label),
+            "UTC",
+            CallbackFunction("ts_utc", (zone, label.schema, label.table, label.column)),
+        )
+    if not column.nullable and target.kind is Kind.TIMESTAMP:
+        node = _now_for_null(context, node, column)
+    elif not (column.nullable or column.auto_increment and insert):
+        node = _never_null(node, column, insert=insert)
+    if isinstance(given, Slot) and isinstance(node, Slot) and not given.convert:
+        return replace(node, unchanged=_unchanged(given.type, column, len(node.convert)))
+    return node
+
+
+def _in_column_type(node: Typed, column: Column, label: StoreLabel, check_function: str) -> Typed:
+    """Convert to the column's type.  A UUID, an address or a geometry is also validated and normalized."""
+    target = column.sql_type
     if column.declared in TEXTUAL and node.type.kind in BYTES:
         node = retyped(node, target)  # the type's binary form, not its text
     elif node.type.kind is not Kind.NULL:
@@ -74,24 +95,25 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
             node = mapped(node, target, convert, "STORE", Converted(spec(node.type, target, Mode.STORE, label)))
         else:
             node = retyped(node, target)
-        if target.kind is Kind.TIMESTAMP:
-            node = mapped(
-                node,
-                target,
-                lambda v: None if v is None else store_timestamp(str(v), zone, label),
-                "UTC",
-                CallbackFunction("ts_utc", (zone, label.schema, label.table, label.column)),
-            )
-    if column.declared:
-        check = CallbackFunction("declared", (column.declared, label.schema, label.table, label.column))
-        node = mapped(node, target, checked(column.declared, label), "DECLARED", check)
-    if not column.nullable and target.kind is Kind.TIMESTAMP:
-        node = _now_for_null(context, node, column)
-    elif not (column.nullable or column.auto_increment and insert):
-        node = _never_null(node, column, insert=insert)
-    if isinstance(given, Slot) and isinstance(node, Slot) and not given.convert:
-        return replace(node, unchanged=_unchanged(given.type, column, len(node.convert)))
-    return node
+    if not column.declared:
+        return node
+    check = CallbackFunction(check_function, (column.declared, label.schema, label.table, label.column))
+    return mapped(node, target, checked(column.declared, label), "DECLARED", check)
+
+
+def for_definition(context: BindContext, node: Typed, column: Column) -> Typed:
+    """Apply the rules of an assignment that go beyond types to a generated column's or an added column's expression.
+
+    The caller converts the result to the column's type.  For a TIMESTAMP column, the result is in UTC if its own type is
+    TIMESTAMP, and a local time otherwise."""
+    target = column.sql_type
+    if target.kind is Kind.TIMESTAMP:
+        return instant_or_datetime(context, node)
+    if is_hex(node) and holds_numbers(target):
+        return hex_to_store(node)
+    if target.kind in BYTES:
+        node = in_bytes(node)
+    return _in_column_type(node, column, StoreLabel("", "", column.name), "declared_") if column.declared else node
 
 
 def as_selected(value: Typed, origin: Typed) -> Typed:

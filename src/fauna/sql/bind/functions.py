@@ -423,7 +423,7 @@ def _library_op(
     context.needed.has_side_effects |= entry.name in _NAMED_LOCKS
     nullable = _may_be_null(entry, bound)
     all_args: list[Typed] = list(bound)
-    if entry.name == "EXTRACT" and bound[-1].type.kind in (Kind.DATE, Kind.DATETIME):
+    if entry.name in _DATED_ARGUMENT and bound[_DATED_ARGUMENT[entry.name]].type.kind in DATETIMES:
         all_args.append(Const(varchar(64), False, ""))  # today is the date of a TIME alone, so a table may compute this
     elif entry.name != "WEEK" or len(bound) == 1:  # with a mode, WEEK needs no setting
         for name in entry.session:
@@ -453,6 +453,7 @@ def _library_op(
     return Op(result, nullable, entry.name, tuple(all_args), operation, deterministic=entry.deterministic)
 
 
+_DATED_ARGUMENT: Final = {"EXTRACT": -1, "TIMESTAMP": 0}  # the position of an argument that gets today's date if it is a TIME
 _SESSION_TYPES: dict[str, SqlType] = {
     "now": datetime_type(6),
     "utc_now": datetime_type(6),

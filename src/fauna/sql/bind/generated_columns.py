@@ -11,10 +11,10 @@ from fauna.errors import error
 from fauna.ir.expressions import Op, Typed
 from fauna.ir.operations import CallbackFunction, Generated
 from fauna.parser import ast
+from fauna.sql.bind.assignment import for_definition
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext, SessionScope
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
@@ -57,7 +57,7 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
     with rounding_fractions(False):
         node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
-    node = instant_or_datetime(own, node) if is_timestamp else node
+    node = for_definition(own, node, column)
     label = StoreLabel("", "", column.name)
     fits = store_conversion(node.type, column.sql_type, label) is None
     rule = "" if fits else spec(node.type, column.sql_type, Mode.STORE, label)

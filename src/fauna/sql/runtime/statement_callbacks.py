@@ -407,6 +407,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     (READ, _rows_read, -1, False),
     (LEFT, _rows_left, -1, False),
     ("declared", _declared, 5, False),
+    ("declared_", _declared, 5, True),  # for generated columns
     ("declared_form", _declared_form, 3, True),
     ("declared_bytes", _declared_bytes, 2, True),
     ("json_", _json, 4, True),
