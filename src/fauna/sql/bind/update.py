@@ -399,7 +399,8 @@ def _rowwise_update(
         triggered = meets_triggers(table, "UPDATE")
         check = written[alias].check(add)
         target = TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later)
-        carried = tuple([column.name.lower() for column, value in chosen if triggered and _is_unchanged(alias, column, value)])
+        changing = {column.name.lower() for column, value in chosen if not _is_unchanged(alias, column, value)}
+        carried = tuple([name for name in names if triggered and name not in changing])
         targets.append(replace(target, carried=carried, sql_if_assigned=update_if_assigned(context, table, chosen)))
     targets = sorted(targets, key=lambda each: not _is_renumbered(each, targets))
     select = replace(rows, outputs=tuple(outputs))
