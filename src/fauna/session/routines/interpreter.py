@@ -20,6 +20,7 @@ from fauna.session.routines.cursors import OpenCursor, read_to_end
 from fauna.session.routines.execution_context import ExecutionContext, exchange, inside
 from fauna.session.routines.expression_warnings import ExpressionWarnings
 from fauna.session.routines.frame import Frame, Handling, Value
+from fauna.session.routines.linked import result_type
 from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.shard.postponed import Postponed
@@ -430,7 +431,7 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
         rows.fill_row(run.session, frame, into, result.columns, row, "WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
     else:
         for target, column, value in zip(into, result.columns, row, strict=True):
-            assign(session, frame, target, _name(frame, target), (column.sql_type, value))
+            assign(session, frame, target, _name(frame, target), (result_type(column), value))
     if another is not None:
         raise error("TOO_MANY_ROWS")
     session.diagnostics.row_count = 1
@@ -495,7 +496,7 @@ def _fetch(run: Running, frame: Frame, it: code.Fetch) -> int | None:
         rows.fill_row(run.session, frame, it.row, cursor.columns, row)
         return None
     for slot, column, value in zip(it.into, cursor.columns, row, strict=True):
-        assign(run.session, frame, slot, frame.code.names[slot], (column.sql_type, value))
+        assign(run.session, frame, slot, frame.code.names[slot], (result_type(column), value))
     return None
 
 

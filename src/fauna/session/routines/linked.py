@@ -6,10 +6,12 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
+from fauna.catalog.charsets import string_codec
 from fauna.catalog.values import text_of
 from fauna.ddl.column_definition import define_type
 from fauna.ddl.planned import Notes
 from fauna.parser import ast
+from fauna.parser.raw_text import raw
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.sql.bind.assignment import is_stored_as_shown
@@ -18,8 +20,8 @@ from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import as_local_time, store_timestamp
 from fauna.sql.routines.code import Code, Expression
-from fauna.sql.runtime.declared import checked, word_of_variable
-from fauna.sqltypes import BYTES, CHARS, Kind, SqlType, Stored, varchar
+from fauna.sql.runtime.declared import TEXTUAL, bytes_of, checked, word_of_variable
+from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, Kind, ResultColumn, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -28,6 +30,7 @@ _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # explicit, so
 _BITS: Final = SqlType(Kind.VARBINARY, 8, collation="binary")
 _SHOWN: Final = varchar(64)
 _CONVERSIONS_MAX: Final = 1024  # bounded, because a function result's label includes its arguments
+_BYTES: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB])
 _AS_IT_IS: Final = BYTES | CHARS
 Convert = Callable[[Any], Any] | None
 
@@ -101,7 +104,11 @@ class Linked:
         word = word_of_variable(target)
         if word:
             return checked(word, StoreLabel("", "", name))(value if source.kind in _AS_IT_IS else text_of(source)(value))
-        if is_stored_as_shown(source, target):
+        if target.kind in BYTES and (word := word_of_variable(source)) in TEXTUAL:
+            source, value = _BYTES, bytes_of(value, word)
+        elif target.kind is Kind.BIT and source.kind in CHARS:
+            source, value = _BYTES, raw(str(value), string_codec(source.collation))
+        elif is_stored_as_shown(source, target):
             source, value = _BITS if source.kind is Kind.BIT else _SHOWN, text_of(source)(value)
         elif is_hex_type(source) and holds_numbers(target):
             source, value = HEX_NUMBER, all_bytes_number(value)
@@ -111,6 +118,11 @@ class Linked:
             cached = self._conversions.put(key, (store_conversion(source, target, StoreLabel("", "", name)),))
         convert = cached[0]
         return value if convert is None else convert(value)
+
+
+def result_type(column: ResultColumn) -> SqlType:
+    """Return the type that a query's column has as the source of an assignment.  A computed UUID or address is a text."""
+    return variable_type(column.sql_type, column.form if column.org_name else "")
 
 
 def types_of(values: Sequence[tuple[SqlType, Stored]]) -> tuple[SqlType, ...]:

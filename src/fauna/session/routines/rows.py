@@ -10,7 +10,7 @@ from fauna.parser import ast
 from fauna.plan.query import QueryPlan
 from fauna.session.routines.anchors import column_types
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.linked import types_of
+from fauna.session.routines.linked import result_type, types_of
 from fauna.session.routines.values import arguments, assign, begin_statement, evaluated
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines import code
@@ -74,7 +74,7 @@ def fill_row(
     mismatch: str = "SP_WRONG_NO_OF_FETCH_ARGS",
 ) -> None:  # fmt: skip
     """Fill a row variable in field order; a variable without its own fields takes the columns as fields."""
-    given = [(column.sql_type, value) for column, value in zip(columns, values, strict=True)]
+    given = [(result_type(column), value) for column, value in zip(columns, values, strict=True)]
     if not row.fixed and row not in frame.typed:
         _give_fields(frame, row, {column.name.lower(): value for column, value in zip(columns, given, strict=True)})
     elif len(given) != len(_fields(frame, row)):

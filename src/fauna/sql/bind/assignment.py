@@ -16,7 +16,7 @@ from fauna.sql.bind.coerce import hex_to_store, holds_numbers, is_hex, is_utf8, 
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.extracted import scalar_to_store
-from fauna.sql.bind.forms import is_column
+from fauna.sql.bind.forms import form_of, in_form, is_column
 from fauna.sql.bind.hashed import stored_hash
 from fauna.sql.bind.instants import instant_or_datetime, instant_to_store
 from fauna.sql.bind.long_decimals import with_all_decimals
@@ -59,14 +59,10 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
         node = scalar_to_store(node)
     if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
         node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)
-    node = as_selected(node, node)
+    node = as_selected(node, node, target)
     if isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.type.kind is Kind.INT:
         node = retyped(node, BIGINT_TYPE)  # a function such as ORD is reported as INT, as in MariaDB, but may exceed it
-    if target.kind in BYTES:
-        node = in_bytes(node)
-    elif target.kind is Kind.BIT and node.type.kind in CHARS and not is_utf8(node.type):
-        node = to_bytes(node)
-    node = _in_column_type(node, column, label, "declared")
+    node = _in_column_type(_as_bytes_for(node, target), column, label, "declared")
     if node.type.kind is Kind.TIMESTAMP:
         node = mapped(
             node,
@@ -82,6 +78,13 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if isinstance(given, Slot) and isinstance(node, Slot) and not given.convert:
         return replace(node, unchanged=_unchanged(given.type, column, len(node.convert)))
     return node
+
+
+def _as_bytes_for(node: Typed, target: SqlType) -> Typed:
+    """Return the value's own bytes if the column stores those, and they are not the UTF-8 of its text."""
+    if target.kind in BYTES:
+        return in_bytes(node)
+    return to_bytes(node) if target.kind is Kind.BIT and node.type.kind in CHARS and not is_utf8(node.type) else node
 
 
 def _in_column_type(node: Typed, column: Column, label: StoreLabel, check_function: str) -> Typed:
@@ -111,13 +114,17 @@ def for_definition(context: BindContext, node: Typed, column: Column) -> Typed:
         return instant_or_datetime(context, node)
     if is_hex(node) and holds_numbers(target):
         return hex_to_store(node)
-    if target.kind in BYTES:
-        node = in_bytes(node)
+    node = _as_bytes_for(as_selected(node, node, target), target)
     return _in_column_type(node, column, StoreLabel("", "", column.name), "declared_") if column.declared else node
 
 
-def as_selected(value: Typed, origin: Typed) -> Typed:
-    """Return an ENUM or SET as its text if `origin` is a subquery: only a column gives a number column its index."""
+def as_selected(value: Typed, origin: Typed, target: SqlType) -> Typed:
+    """Return a value as its text where MariaDB stores another form only from a column.  origin: the expression of `value`.
+
+    That applies to a subquery's ENUM or SET, and to a computed UUID or address in a binary column with room for its text."""
+    if target.kind in BYTES and form_of(value) in TEXTUAL and not is_column(origin):
+        room = BYTES_MAX[target.kind] if target.kind in BLOBS else target.length
+        return in_form(value, "") if room >= value.type.length else value
     is_text = isinstance(origin, QueryOp) and value.type.kind in (Kind.ENUM, Kind.SET)
     return to_text(value, value.type.collation) if is_text else value
 

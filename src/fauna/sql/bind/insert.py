@@ -367,7 +367,8 @@ class InsertBinder:
                 continue
             ref = ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output))
             given = as_given(self.table, column, "INSERT")
-            value = as_selected(loaded(self.context, ref), output.expr)
+            origin = output.expr if isinstance(source, ast.Select) else ref
+            value = as_selected(loaded(self.context, ref), origin, column.sql_type)
             if ref.form == HASHED and not column.is_hashed:
                 value = carried(ref, output.expr)  # DECRYPT on the source column decides
             values[column.name] = stored(self.context, value, self.table, given, insert=True)
