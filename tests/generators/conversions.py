@@ -1,4 +1,4 @@
-"""Differential test of type conversions: every column type to every other, by ALTER TABLE, INSERT … SELECT and UPDATE.
+"""Differential test of type conversions: every column type to every other, in each way that assigns a value.
 
 Each conversion of one value must be refused by both servers, or store the same value.  `is_left_out` lists the exceptions.
 """
@@ -41,7 +41,8 @@ VALUES = {
     "INET6": ("'::1'",),
 }
 """Column types, each with the values that are converted from it."""
-WAYS = ("ALTER", "INSERT", "UPDATE")
+WAYS = ("ALTER", "INSERT", "UPDATE", "TRIGGER", "GENERATED", "DEFAULT", "ADDED")
+UNDEFINED = "the definition is refused"  # MariaDB refuses a stored generated column whose conversion depends on sql_mode
 
 
 class Conversion(NamedTuple):
@@ -54,18 +55,22 @@ class Conversion(NamedTuple):
     def script(self) -> list[str]:
         """Return the statements; the last but one converts, and the last reads the result."""
         target = self.target.removesuffix(" NULL") + " NOT NULL" if self.value == "NULL" else self.target
-        other = "" if self.way == "ALTER" else f", b {target}"
-        converting = {
-            "ALTER": f"ALTER TABLE t CHANGE a b {target}",
-            "INSERT": "INSERT INTO t (id, b) SELECT 2, a FROM t",
-            "UPDATE": "UPDATE t SET b = a",
-        }
+        inserting = f"INSERT INTO t (id, a) VALUES (2, {self.value})"
+        other, *converting = {
+            "ALTER": ("", f"ALTER TABLE t CHANGE a b {target}"),
+            "INSERT": (f", b {target}", "INSERT INTO t (id, b) SELECT 2, a FROM t"),
+            "UPDATE": (f", b {target}", "UPDATE t SET b = a"),
+            "TRIGGER": (f", b {target}", "CREATE TRIGGER x BEFORE INSERT ON t FOR EACH ROW SET NEW.b = NEW.a", inserting),
+            "GENERATED": (f", b {target.removesuffix(' NULL')} AS (a) STORED", inserting),
+            "DEFAULT": (f", b {target} DEFAULT (a)", inserting),
+            "ADDED": ("", f"ALTER TABLE t ADD b {target} DEFAULT (a)"),
+        }[self.way]
         return [
             "SET sql_mode = '', timestamp = 1700000000",
             f"CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, a {self.source}{other})",
             f"INSERT INTO t (id, a) VALUES (1, {self.value})",
             f"SET sql_mode = '{'STRICT_TRANS_TABLES' if self.strict else ''}'",
-            converting[self.way],
+            *converting,
             "SELECT HEX(CONCAT(b)) FROM t ORDER BY id DESC LIMIT 1",
         ]
 
@@ -81,6 +86,8 @@ def conversions() -> Iterator[Conversion]:
 def is_left_out(conversion: Conversion) -> bool:
     """Tell whether the value means nothing in the target type, and the servers are known to make something else of it."""
     source, value, target, way, strict = conversion
+    if value == "NULL" and way == "GENERATED":  # it cannot be NOT NULL
+        return True
     is_string = source.startswith(("CHAR", "VARCHAR", "TEXT", "BINARY", "VARBINARY", "UUID", "INET6"))
     if target in ("UUID", "INET6"):
         return not strict and not is_string  # with a warning: NULL here, zero in MariaDB
@@ -88,15 +95,14 @@ def is_left_out(conversion: Conversion) -> bool:
         return way == "ALTER" and (value == "0.1" or (source, value) == ("YEAR", "0"))  # the zero date
     if source in ("UUID", "INET6") and ("INT" in target or target == "BIT(8)"):
         return not strict  # with a warning: the leading digits here, the largest number in MariaDB
-    if target == "BIT(8)":
-        return way != "ALTER" and "latin1" in source  # the text's bytes are taken in UTF-8
     return way == "ALTER" and not strict and value == "1e20"  # MariaDB clamps to a signed integer first
 
 
 def result(client: Client, conversion: Conversion) -> str:
     *prepared, converting, reading = conversion.script()
     for sql in prepared:
-        client.outcome(sql)
+        if client.outcome(sql).startswith("error") and sql.startswith("CREATE"):
+            return UNDEFINED
     outcome = client.outcome(converting)
     return client.outcome(reading) if outcome.endswith("affected") else outcome if outcome == "error 1105" else "refused"
 
@@ -107,5 +113,5 @@ def differences(ports: Sequence[int], chosen: Sequence[Conversion]) -> Iterator[
         ours.reset()
         for conversion in chosen:
             expected, found = result(oracle, conversion), result(ours, conversion)
-            if expected != found:
+            if expected not in (found, UNDEFINED):
                 yield conversion, expected, found

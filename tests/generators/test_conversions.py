@@ -6,7 +6,7 @@ import pytest
 
 from tests.generators.conversions import conversions, differences
 
-LONG = [pytest.mark.long, pytest.mark.timeout(1800)]
+LONG = [pytest.mark.long, pytest.mark.timeout(3600)]
 
 
 @pytest.mark.parametrize("count", [pytest.param(400, id="sample"), pytest.param(None, id="all", marks=LONG)])

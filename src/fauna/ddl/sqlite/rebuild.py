@@ -438,10 +438,17 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
         text = f"declared({text}, {place})"
     if column.auto_increment and not previous.auto_increment:
         return _numbered(work, old, text)
-    if previous.nullable and not column.nullable and column.sql_type.kind is Kind.TIMESTAMP:
+    if column.nullable or not previous.nullable:
+        return text
+    zero = 0 if column.sql_type.kind is Kind.ENUM else implicit_default(column)  # the empty value, not the first member
+    return _without_null(work, column, text, zero)
+
+
+def _without_null(work: DdlWork, column: Column, text: str, zero: Stored) -> str:
+    """Replace NULL for a NOT NULL column: by the current time in a TIMESTAMP, and outside strict mode by `zero`."""
+    if column.sql_type.kind is Kind.TIMESTAMP:
         return f"coalesce({text}, {sqlite_literal(_now(work, column))})"
-    if previous.nullable and not column.nullable and not work.context.strict:
-        zero = 0 if column.sql_type.kind is Kind.ENUM else implicit_default(column)  # the empty value, not the first member
+    if not work.context.strict:
         return f"coalesce({text}, null_for({sqlite_literal(column.name)}, {sqlite_literal(_hashed(column, zero))}))"
     return text
 
@@ -479,7 +486,8 @@ def _added_value(work: DdlWork, old: Table, new: Table, column: Column) -> str:
         step, offset, skipped = _series(work)
         return f"{offset} + {step} * (row_number() OVER ({_order(old).strip()}) - 1 + {skipped})"
     if column.default_expr and not _is_now(column):
-        return _over_new_row(work, old, new, column.default_expr, column)
+        text = _over_new_row(work, old, new, column.default_expr, column)
+        return text if column.nullable else _without_null(work, column, text, implicit_default(column))
     return sqlite_literal(_value_for_old_rows(work, column))
 
 

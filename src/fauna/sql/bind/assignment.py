@@ -53,16 +53,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if target.kind is Kind.TIMESTAMP and (instant := instant_to_store(context, node)) is not None:
         given = node = instant
         zone = "UTC"
-    if is_hex(node) and holds_numbers(column.sql_type):
-        node = hex_to_store(node)
-    if target.kind in NUMERIC | TEMPORAL:
-        node = scalar_to_store(node)
-    if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
-        node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)
-    node = as_selected(node, node, target)
-    if isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.type.kind is Kind.INT:
-        node = retyped(node, BIGINT_TYPE)  # a function such as ORD is reported as INT, as in MariaDB, but may exceed it
-    node = _in_column_type(_as_bytes_for(node, target), column, label, "declared")
+    node = _in_column_type(_as_read_for(context, node, target), column, label, "declared")
     if node.type.kind is Kind.TIMESTAMP:
         node = mapped(
             node,
@@ -80,8 +71,17 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     return node
 
 
-def _as_bytes_for(node: Typed, target: SqlType) -> Typed:
-    """Return the value's own bytes if the column stores those, and they are not the UTF-8 of its text."""
+def _as_read_for(context: BindContext, node: Typed, target: SqlType) -> Typed:
+    """Return the form of the value that a column of this type takes: its number, its text or its bytes."""
+    if is_hex(node) and holds_numbers(target):
+        node = hex_to_store(node)
+    if target.kind in NUMERIC | TEMPORAL:
+        node = scalar_to_store(node)
+    if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
+        node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)
+    node = as_selected(node, node, target)
+    if isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.type.kind is Kind.INT:
+        node = retyped(node, BIGINT_TYPE)  # a function such as ORD is reported as INT, as in MariaDB, but may exceed it
     if target.kind in BYTES:
         return in_bytes(node)
     return to_bytes(node) if target.kind is Kind.BIT and node.type.kind in CHARS and not is_utf8(node.type) else node
@@ -112,9 +112,7 @@ def for_definition(context: BindContext, node: Typed, column: Column) -> Typed:
     target = column.sql_type
     if target.kind is Kind.TIMESTAMP:
         return instant_or_datetime(context, node)
-    if is_hex(node) and holds_numbers(target):
-        return hex_to_store(node)
-    node = _as_bytes_for(as_selected(node, node, target), target)
+    node = _as_read_for(context, node, target)
     return _in_column_type(node, column, StoreLabel("", "", column.name), "declared_") if column.declared else node
 
 
