@@ -18,6 +18,7 @@ from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.binder import Binder, BindQuery
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import with_overflow_text
+from fauna.sql.bind.forms import in_form_of
 from fauna.sql.bind.fulltext import match
 from fauna.sql.bind.functional_indexes import SEARCHING_CLAUSES, indexed_expression
 from fauna.sql.bind.grouping import grouping
@@ -122,18 +123,18 @@ def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
         raise error("NO_DEFAULT_FOR_FIELD", column.column.name)
     if column.column.auto_increment:
         return Const(column.type, False, 0)
-    if column.column.default_expr:
-        if column.table is None and reads_row(binder.context, column.column):
-            raise unsupported("DEFAULT() of a view's column whose default names other columns (assign DEFAULT instead)")
-        table = column.table or Table("", column.source_name, 0, ())  # of a view, whose row has other columns
-        row: list[tuple[str, Typed]] = [
-            (c.name, replace(column, type=c.sql_type, nullable=True, physical=c.physical, name=c.name, column=c))
-            for c in table.columns
-        ]
-        value = default_value(binder.context, table, column.column, assigned if assigned and column.table else row)
-        assert value is not None
-        return value
-    return Const(column.type, True, column.column.default)
+    if not column.column.default_expr:
+        return in_form_of(Const(column.type, True, column.column.default), column.table, column.column)
+    if column.table is None and reads_row(binder.context, column.column):
+        raise unsupported("DEFAULT() of a view's column whose default names other columns (assign DEFAULT instead)")
+    table = column.table or Table("", column.source_name, 0, ())  # of a view, whose row has other columns
+    row: list[tuple[str, Typed]] = [
+        (c.name, replace(column, type=c.sql_type, nullable=True, physical=c.physical, name=c.name, column=c))
+        for c in table.columns
+    ]
+    value = default_value(binder.context, table, column.column, assigned if assigned and column.table else row)
+    assert value is not None
+    return in_form_of(value, column.table, column.column)
 
 
 def _cast(binder: Binder, node: ast.Cast) -> Typed:

@@ -77,6 +77,11 @@ def in_form(node: Typed, form: str) -> Typed:
     return Op(node.type, node.nullable, IN_FORM + form, (node,), SAME)
 
 
+def in_form_of(node: Typed, table: Table | None, column: Column) -> Typed:
+    """Return a value of the column's type, such as its default, in the column's form.  A hash is left to `bind.hashed`."""
+    return node if column.is_hashed else in_form(node, column_form(table, column))
+
+
 def read_as_column(node: Typed, table: Table, column: Column) -> Typed:
     """Return a value that was converted for `column` as an expression reads that column, whatever made the value.
 

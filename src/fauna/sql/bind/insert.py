@@ -45,7 +45,7 @@ from fauna.sql.bind.calls_per_row import split_calls
 from fauna.sql.bind.coerce import hex_to_store, holds_numbers, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder, reads_row
-from fauna.sql.bind.forms import HASH, HASHED, column_value, exact_form, in_form, output_form, read_as_column
+from fauna.sql.bind.forms import HASH, HASHED, column_value, exact_form, in_form, in_form_of, output_form, read_as_column
 from fauna.sql.bind.hashed import as_hash, carried, kept
 from fauna.sql.bind.insert_target import InsertTarget
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
@@ -274,7 +274,9 @@ class InsertBinder:
         if column is None:
             raise error("BAD_FIELD", name, "VALUES")
         self.target.written.require(privilege, column)
-        return Const(column.sql_type, False, 0) if column.auto_increment else self._default(column, asked=True, row=row)
+        if column.auto_increment:
+            return Const(column.sql_type, False, 0)
+        return in_form_of(self._default(column, asked=True, row=row), self.table, column)
 
     def _placeholder(self, column: Column) -> Typed:
         """Return the value of a column that VALUES names before assigning it: its default."""
