@@ -60,6 +60,15 @@ SCRIPTS = {
         ann: SELECT ST_AsText(ST_GeomFromText('POINT(1 2)')) FROM mine => [('POINT(1 2)',)]
         DROP VIEW nested
     """,
+    "searches that MariaDB would not interrupt": """
+        CREATE VIEW lengthy AS SELECT REPEAT('a', 2000000) a, CONCAT('%', LPAD('b%', 1000000, 'a_')) b FROM mine
+        ann: SET max_statement_time = 0.3
+        ann: SELECT a LIKE b FROM lengthy => 1969
+        ann: SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 500000), 'b%') => 1969
+        ann: SET max_statement_time = 0
+        ann: SELECT LOCATE('b', LPAD('b', 3, 'a')) FROM mine => [(3,)]
+        DROP VIEW lengthy
+    """,
     "grants on system tables": """
         GRANT SELECT (User, Host) ON mysql.user TO dp_nob
         nob: SELECT User FROM mysql.user WHERE User = 'dp_nob' => [('dp_nob',)]

@@ -12,6 +12,7 @@ from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.router.backend.outcome import FINDS, INSERTS, MAY_GIVE_IDS, RAN
 from fauna.router.backend.session import COMMIT, READ, ROLLBACK, WRITE, Command
+from fauna.router.hazards import Hazard
 from fauna.router.references import Name, StatementReferences
 
 
@@ -35,7 +36,7 @@ class Route:
     confirms       in the local session it needs the latest catalog and accounts
     asks           the functions by which it asks about earlier statements
     reads_local_time  a function in it turns a local time into an instant
-    recurses       it calls an XML or spatial function, with which an argument could crash MariaDB
+    hazards        what in it could crash or stall MariaDB
     digest         its key in the plan cache, if it has one
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
     """
@@ -60,7 +61,7 @@ class Route:
     digest: str = ""
     shard: int = -1
     reads_local_time: bool = False
-    recurses: bool = False
+    hazards: Hazard = Hazard.NONE
 
 
 LOCAL: Final = Route()
@@ -104,7 +105,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         confirms=bool(used.relations or used.functions) or not isinstance(statement, (ast.QueryStatement, ast.Do, ast.Kill)),
         asks=frozenset(used.asks),
         reads_local_time=used.reads_local_time,
-        recurses=used.recurses,
+        hazards=used.hazards,
     )
     if not route.passes:
         return route

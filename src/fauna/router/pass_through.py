@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import reduce
+from operator import or_
 from typing import NamedTuple
 
 from fauna.catalog.mariadb import is_alias, is_on_server
@@ -9,6 +11,7 @@ from fauna.catalog.schema import Catalog, Sequence, Table, View, is_reserved
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression
 from fauna.router.classify import Route
+from fauna.router.hazards import Hazard
 from fauna.router.references import StatementReferences
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
@@ -24,7 +27,7 @@ class _Verdict(NamedTuple):
     secured  the table, if it has row policies: only statements of accounts that are exempt pass through
     below    the relation and all that it reads
     zoned    a statement on it can turn a local time into an instant
-    recurses  it is a view that calls an XML or spatial function
+    hazards  those of a view's expressions
     """
 
     reads: bool = False
@@ -32,7 +35,7 @@ class _Verdict(NamedTuple):
     secured: Table | None = None
     below: frozenset[Key] = frozenset()
     zoned: bool = False
-    recurses: bool = False
+    hazards: Hazard = Hazard.NONE
 
 
 class PassThrough:
@@ -47,9 +50,9 @@ class PassThrough:
         cluster = session.instance.cluster
         # In SYSTEM, MariaDB's choice between the two instants of a repeated hour depends on the season in which it started.
         is_ambiguous = system_zone_repeats_hours() and session.zone() == "SYSTEM" and not (route.functions or route.procedure)
-        is_ordinary = session.security.granted_privileges is not None
-        if is_ambiguous and route.reads_local_time or is_ordinary and route.recurses:
+        if is_ambiguous and route.reads_local_time:
             return False
+        hazards = route.hazards
         for schema, name in route.relations:
             key = schema or database, name
             if session.temporaries.by_name and key in session.temporaries.by_name:
@@ -61,12 +64,16 @@ class PassThrough:
             verdict = self._verdict(catalog, key)
             if not (verdict.writes if (schema, name) in route.written else verdict.reads):
                 return False
-            if is_ambiguous and verdict.zoned or is_ordinary and verdict.recurses:
+            if is_ambiguous and verdict.zoned:
                 return False
+            if verdict.hazards:
+                hazards |= verdict.hazards
             if verdict.secured is not None and is_held(session.security.subject(), verdict.secured):
                 return False
             if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
                 return False
+        if hazards and hazards.endangers_server and session.security.granted_privileges is not None:
+            return False
         return not (route.functions or route.procedure) or _are_only_on_server(session, route)
 
     def _verdict(self, catalog: Catalog, key: Key) -> _Verdict:
@@ -99,8 +106,8 @@ class PassThrough:
         reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
         below = own.union(*[each.below for each in verdicts])
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
-        recurses = used.recurses or any(each.recurses for each in verdicts)
-        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, recurses)
+        hazards = reduce(or_, [each.hazards for each in verdicts], used.hazards)
+        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards)
 
 
 def _of_table(table: Table) -> _Verdict:

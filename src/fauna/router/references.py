@@ -7,8 +7,8 @@ from typing import Final
 from fauna.catalog.mariadb import ROW_KEY
 from fauna.parser import ast
 from fauna.parser.trees import walk
+from fauna.router.hazards import Hazard, hazard_of
 from fauna.sql.bind.functions import is_native
-from fauna.sql.functions.registry import FUNCTIONS
 
 Name = tuple[str | None, str]
 """A database, or None for the session's, and a name in it."""
@@ -23,8 +23,6 @@ _OF_THE_SERVER: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
     "WSREP_SYNC_WAIT_UPTO_GTID", "LOAD_FILE",
 })  # fmt: skip
-_OF_XML: Final = frozenset({"EXTRACTVALUE", "UPDATEXML"})
-_OF_POINTS: Final = frozenset({"POINT", "ST_X", "ST_Y", "ST_DISTANCE_SPHERE"})
 _STATE_NODES: Final = (ast.SystemVariable, ast.UserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue, ast.SystemTime)
 
 
@@ -36,6 +34,7 @@ class StatementReferences:
     calls       the built-in functions, by name
     asks        those that read the previous statement's outcome; LAST_INSERT_ID(n) only sets it
     functions   the other functions
+    hazards     those of its expressions
     locks       it has a locking read
     reads_local_time  a function turns a local time into an instant
     refused     what it uses that a cluster does not have, or ""
@@ -49,9 +48,12 @@ class StatementReferences:
         self.asks: set[str] = set()
         self.functions: dict[Name, None] = {}
         self.refused = ""
+        self.hazards = Hazard.NONE
         self.locks = self.reads_local_time = self._has_state = self._differs = False
         for node in walk(tree):
             self._use(node)
+            if hazard := hazard_of(node):
+                self.hazards |= hazard
 
     def _use(self, node: object) -> None:
         if isinstance(node, ast.TableName):
@@ -79,12 +81,6 @@ class StatementReferences:
             self._has_state = True
         elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
             self._differs |= bool(node.order_by) or any(isinstance(each, ast.WindowCall) for each in walk(node.items))
-
-    @property
-    def recurses(self) -> bool:
-        """Tell whether it calls a function whose deeply nested argument overflows MariaDB's stack, which ends that server."""
-        functions = [FUNCTIONS[name] for name in self.calls if name in FUNCTIONS]
-        return any(each.name in _OF_XML or each.of_shapes and each.name not in _OF_POINTS for each in functions)
 
     @property
     def uses_session(self) -> bool:
