@@ -35,26 +35,24 @@ def supervise_planning() -> None:
 
 def bound(session: State, bind: Callable[..., Result], *arguments: Any) -> Result:
     """Call the binder.  Whatever it calls back that takes a lock or changes the session must be `shielded`."""
-    return _limited(session, bind, arguments, session.statement.inline)
+    if not (_IN_SERVER.is_set() and session.statement.runs):
+        return bind(*arguments)
+    result: Result = supervised_after(_GRACE_S, session.watch, bind, arguments, session.statement.inline)
+    return result
 
 
 def scanned(session: State, scan: Callable[..., Result], text: str, *others: Any) -> Result:
     """Call a pure function that parses or normalizes `text`."""
-    return _limited(session, scan, (text, *others), False) if len(text) > LONG_CHARACTERS else scan(text, *others)
+    if len(text) <= LONG_CHARACTERS or not session.statement.runs:
+        return scan(text, *others)
+    return scanned_under(session.watch, scan, text, *others)
 
 
 def scanned_under(watch: Watch, scan: Callable[..., Result], text: str, *others: Any) -> Result:
-    """Do as `scanned` for a query node, which parses a text before any session runs it."""
+    """Call such a function under the limits of `watch`.  A query node parses a text before any session runs it."""
     if len(text) <= LONG_CHARACTERS or not _IN_SERVER.is_set():
         return scan(text, *others)
     result: Result = supervised_after(_GRACE_S, watch, scan, (text, *others), False)
-    return result
-
-
-def _limited(session: State, function: Callable[..., Result], arguments: tuple[Any, ...], moves: bool) -> Result:
-    if not (_IN_SERVER.is_set() and session.statement.runs):
-        return function(*arguments)
-    result: Result = supervised_after(_GRACE_S, session.watch, function, arguments, moves)
     return result
 
 
