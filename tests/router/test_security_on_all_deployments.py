@@ -86,7 +86,8 @@ SCRIPTS = {
         ann: CREATE VIEW v AS WITH hid AS (SELECT 1 s) SELECT * FROM (WITH w AS (SELECT s FROM hid) SELECT s FROM w) d
         ann: SELECT * FROM v => [(1,)]
         GRANT SELECT (code) ON dp_far.hid TO dp_ann
-        ann: CREATE OR REPLACE VIEW v AS SELECT code AS s FROM hid HAVING (SELECT s) = 'HIDDEN'
+        ann: CREATE OR REPLACE VIEW v AS SELECT code AS s FROM hid HAVING (SELECT s) = 'HIDDEN' => 1143
+        ann: CREATE OR REPLACE VIEW v AS SELECT code AS s FROM hid GROUP BY code HAVING (SELECT s) = 'HIDDEN'
         ann: SELECT * FROM v => []
         ann: USE dp
         DROP VIEW dp_far.v

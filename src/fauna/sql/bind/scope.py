@@ -160,6 +160,14 @@ class Scope:
             raise error("NON_UNIQ", ".".join(parts), clause_name(self.clause))
         return found[0] if found else None
 
+    def _for_subquery(self, parts: tuple[str, ...], clause: str) -> Typed | None:
+        """Look up a name from a subquery's `clause`.  In a query without groups, a column hides an alias except in HAVING."""
+        if self.narrowed is None or self.grouped:
+            return self.lookup_here(parts)
+        if clause == "HAVING" or self.select is not None and self.select.aggregates:
+            return self.lookup_here(parts) or self._among_sources(parts)
+        return self._among_sources(parts) or self.lookup_here(parts)
+
     def resolve(self, parts: tuple[str, ...]) -> Typed:
         """Return the column from this scope or the nearest enclosing one; raise error 1054 if there is none."""
         node = self.lookup_here(parts)
@@ -167,9 +175,7 @@ class Scope:
             return node
         scope = self.parent
         while scope is not None:
-            node = scope.lookup_here(parts)
-            if node is None and not scope.grouped:
-                node = scope._among_sources(parts)
+            node = scope._for_subquery(parts, self.clause)
             if isinstance(node, ColumnRef):
                 return replace(node, outer=True)
             if len(parts) == 1 and scope.selected is not None and (node is None or has_aggregate(node)):
