@@ -401,7 +401,7 @@ def _quoted(member: str) -> str:
 
 def has_own_text(sql_type: SqlType) -> bool:
     """Tell whether a number of this type is shown otherwise than as its plain value: rounded, or with leading zeros."""
-    return sql_type.kind in FLOATS or sql_type.kind is Kind.YEAR or sql_type.zerofill and sql_type.kind in INTEGERS
+    return sql_type.kind in FLOATS or sql_type.kind is Kind.YEAR or sql_type.zerofill
 
 
 def keeps_values(old: SqlType, new: SqlType) -> bool:

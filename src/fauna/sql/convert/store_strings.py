@@ -174,7 +174,7 @@ def _shape(source: SqlType) -> Converter | None:
     """Return the text that a value is stored as; None when it is a string already.  Numbers go without ZEROFILL."""
     if source.kind in INTEGERS or source.kind in (Kind.YEAR, Kind.BIT):
         return str if not source.is_big_unsigned else _unsigned_text
-    return format_double if is_float(source) else text_form(source)
+    return format_double if is_float(source) else text_form(source.with_(zerofill=False))
 
 
 def _unsigned_text(value: int | bytes) -> str:
