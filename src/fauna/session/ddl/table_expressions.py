@@ -60,7 +60,9 @@ def compile_expression(
 
     context = fresh_context(session)
     if once:
-        context = replace(context, scope=replace(context.scope, time_zone=lasting_name(context.scope.time_zone)))
+        context = replace(
+            context, scope=replace(context.scope.for_stored_text(), time_zone=lasting_name(context.scope.time_zone))
+        )
     else:
         context = replace(context, scope=scope_of_table(context.scope, table, of_index=of_index))
     scope = Scope(clause=STORED_CLAUSE)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from fauna.access.subjects import Subject
 from fauna.catalog.schema import Catalog, Table
@@ -46,6 +46,10 @@ class SessionScope:
     subject: Subject | None = None
     functions: FunctionSettings = DEFAULT_SETTINGS
     max_allowed_packet: int = 1 << 30
+
+    def for_stored_text(self, collation: str = DEFAULT_COLLATION) -> SessionScope:
+        """Return the scope for the text of a view or a default, whose literals and patterns mean the same in every session."""
+        return replace(self, collation=collation, sql_mode=self.sql_mode - {"NO_BACKSLASH_ESCAPES"})
 
 
 class ListOutOfPlace(Exception):

@@ -35,7 +35,7 @@ from fauna.sql.bind.sequences import next_value, set_value
 from fauna.sql.bind.subqueries import exists, in_query, quantified, subquery
 from fauna.sql.bind.variables import assign_variable, body_variable, system_variable, user_variable
 from fauna.sql.bind.windows import aggregate, window
-from fauna.sqltypes import DEFAULT_COLLATION, Kind, Stored
+from fauna.sqltypes import Kind, Stored
 
 
 class ExpressionBinder:
@@ -227,8 +227,7 @@ def default_value(context: BindContext, table: Table, column: Column, row: Seque
     if column.default_expr:
         query = context.parse_view(f"SELECT {column.default_expr}")
         assert isinstance(query, ast.Select)
-        # The literals of a definition do not change with the connection that inserts.
-        own = replace(context, slots=type(context.slots)(), scope=replace(context.scope, collation=DEFAULT_COLLATION))
+        own = replace(context, slots=type(context.slots)(), scope=context.scope.for_stored_text())
         scope = Scope([ScopeSource(table.name, table.schema, "", list(row))])
         value = ExpressionBinder(own, scope, _no_subquery).scalar(with_sequences_in(query.items[0].expr, table.schema))
         return stored(context, value, table, column)

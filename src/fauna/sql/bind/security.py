@@ -27,8 +27,7 @@ VIEW_DEPTH_MAX: Final = 32
 def in_view(context: BindContext, view: View, period: Period | None, *, locked: bool = False) -> BindContext:
     """Return the context for a view's text: its database and collation, and its definer's privileges and row policies."""
     collation = current_revision(view.collation_connection) or context.scope.collation
-    modes = context.scope.sql_mode - {"NO_BACKSLASH_ESCAPES"}  # the reader must not change what the view's patterns match
-    scope = replace(context.scope, database=view.schema, collation=collation, sql_mode=modes)
+    scope = replace(context.scope.for_stored_text(collation), database=view.schema)
     return replace(
         context, scope=scope, slots=SlotTypes(), view_depth=context.view_depth + 1, notes=[],
         times=replace(context.times, period=period, of_session=False), needed=context.needed.inside(view),
