@@ -70,6 +70,7 @@ def store_enum(source: SqlType, target: SqlType, reporter: Reporter) -> Converte
                 return found + 1
             if text == "" and source.kind is Kind.ENUM:
                 return 0
+            text = text.rstrip(" ")
             return position(int(text) if text.isascii() and text.removeprefix("+").isdigit() and len(text) < 6 else 0)
 
         return of_text
