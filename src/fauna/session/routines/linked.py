@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.bounded_cache import BoundedCache
 from fauna.catalog.charsets import string_codec
 from fauna.catalog.values import text_of
 from fauna.ddl.column_definition import define_type
@@ -29,10 +28,8 @@ if TYPE_CHECKING:
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # explicit, so that sql_select_limit does not apply
 _BITS: Final = SqlType(Kind.VARBINARY, 8, collation="binary")
 _SHOWN: Final = varchar(64)
-_CONVERSIONS_MAX: Final = 1024  # bounded, because a function result's label includes its arguments
 _BYTES: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB])
 _AS_IT_IS: Final = BYTES | CHARS
-Convert = Callable[[Any], Any] | None
 
 
 class RoutineEnvironment(NamedTuple):
@@ -54,7 +51,7 @@ class RoutineEnvironment(NamedTuple):
 class Linked:
     """A body linked for one session.  `name` is the routine's name in errors; `returns` is a function's type."""
 
-    __slots__ = ("_conversions", "_prepared", "_types", "code", "name", "quick", "returns", "surroundings")
+    __slots__ = ("_prepared", "_types", "code", "name", "quick", "returns", "surroundings")
 
     def __init__(self, code: Code, surroundings: RoutineEnvironment, name: str, returns: SqlType | None = None) -> None:
         self.code = code
@@ -64,7 +61,6 @@ class Linked:
         self.quick: dict[int, Any] = {}
         self._prepared: dict[int, PreparedStatement] = {}
         self._types: dict[int, SqlType] = {}
-        self._conversions: BoundedCache[tuple[SqlType, SqlType, str], tuple[Convert]] = BoundedCache(_CONVERSIONS_MAX)
 
     def statement(self, node: ast.Statement, parameters: int) -> PreparedStatement:
         """Return the prepared statement that caches a node's plans.  The code keeps the node alive, so its id is stable."""
@@ -112,11 +108,7 @@ class Linked:
             source, value = _BITS if source.kind is Kind.BIT else _SHOWN, text_of(source)(value)
         elif is_hex_type(source) and holds_numbers(target):
             source, value = HEX_NUMBER, all_bytes_number(value)
-        key = source, target, name
-        cached = self._conversions.get(key)
-        if cached is None:
-            cached = self._conversions.put(key, (store_conversion(source, target, StoreLabel("", "", name)),))
-        convert = cached[0]
+        convert = store_conversion(source, target, StoreLabel("", "", name))
         return value if convert is None else convert(value)
 
 
