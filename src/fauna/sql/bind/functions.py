@@ -362,12 +362,14 @@ def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
 def _interval_amount(value: Typed, unit: Typed | None) -> Typed:
     """Return the amount of an INTERVAL.
 
-    A time, ENUM or SET gives its text for a unit such as HOUR_SECOND, else its number. A quotient of whole units keeps all its
-    digits, so that it is rounded once.
+    A time, ENUM, SET or floating-point number gives its text for a unit such as HOUR_SECOND, else its number. A quotient of
+    whole units keeps all its digits, so that it is rounded once.
     """
     name = str(unit.value) if isinstance(unit, Const) else "DAY"
     if value.type.kind in TEMPORAL or value.type.kind in (Kind.ENUM, Kind.SET):
         return to_text(value, "utf8mb4_bin") if "_" in name else numeric_operand(value)
+    if value.type.kind in FLOATS and "_" in name:
+        return to_text(value, "utf8mb4_bin")
     if is_hex(value) and "_" not in name:
         return exact_number(value)
     if has_json_number(value) and "_" not in name:

@@ -188,3 +188,14 @@ def time_number(digits: int) -> Callable[[int], int]:
         return -size if value < 0 else size
 
     return number
+
+
+_NO_FRACTION: Final = 2.0**53  # doubles from here on are whole
+
+
+def round_real(value: float, digits: int) -> float:
+    """Round a DOUBLE for ROUND and FORMAT.  Halves are decided on the scaled binary value, as by rint() in MariaDB."""
+    if digits < 0:
+        return float(round(value / 10.0**-digits)) * 10.0**-digits if digits > -300 else 0.0
+    scaled = value * 10.0**digits if digits < 300 else math.inf
+    return round(scaled) / 10.0**digits if abs(scaled) < _NO_FRACTION else value

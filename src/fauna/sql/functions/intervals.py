@@ -7,6 +7,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from itertools import islice
 from typing import Any, Final
 
+from fauna.catalog.values import format_double
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.calendar import (
     US_PER_DAY,
@@ -61,8 +62,7 @@ def interval_of(value: Any, letter: str, unit: str) -> tuple[int, int] | None:
 
 
 def _text_of(value: Any) -> str:
-    value = as_text(value)
-    return value if isinstance(value, str) else str(value)
+    return format_double(value) if isinstance(value, float) else str(as_text(value))
 
 
 def integer_of(value: Any, letter: str) -> int:
@@ -108,11 +108,9 @@ def _parts(text: str, count: int, *, fraction: bool) -> tuple[int, list[int]] | 
     found = [*islice((match[1] for match in _DIGITS.finditer(stripped) if match[1]), count + 1)]
     if len(found) > count:
         return None
+    if fraction and found:
+        found[-1] = found[-1][:6].ljust(6, "0")
     numbers = [int(number[:_INTEGER_DIGITS_MAX]) for number in found]
-    if fraction and numbers:
-        short = 6 - len(found[-1])
-        if short > 0:
-            numbers[-1] *= 10**short
     return sign, [0] * (count - len(numbers)) + numbers
 
 

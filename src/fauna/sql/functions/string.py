@@ -11,7 +11,7 @@ import binascii
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Context, Decimal
+from decimal import ROUND_HALF_UP, Context, Decimal
 from typing import Any, Final
 
 from fauna.catalog.charsets import CHARSETS, Charset, find_charset
@@ -20,6 +20,7 @@ from fauna.ir.operations import Joined, Native
 from fauna.long_strings import PIECE, replaced
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
+from fauna.sql.convert.numbers import round_real
 from fauna.sql.functions.collate import compare_key, fold
 from fauna.sql.functions.intervals import integer_of
 from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
@@ -721,10 +722,8 @@ def _format(value: Any, digits: int | None, *rest: Any) -> str | None:
         return None
     digits = min(max(digits, 0), _FORMAT_DIGITS_MAX)
     locale = locale_or_english(given[0]) if given else ENGLISH
-    number, rounding = (
-        (Decimal(value), ROUND_HALF_UP) if letters[0] in "idb" else (Decimal(repr(to_float(value))), ROUND_HALF_EVEN)
-    )
-    text = f"{number.quantize(Decimal(1).scaleb(-digits), rounding, _CONTEXT):f}"
+    number = Decimal(value if letters[0] in "idb" else repr(round_real(to_float(value), digits)))
+    text = f"{number.quantize(Decimal(1).scaleb(-digits), ROUND_HALF_UP, _CONTEXT):f}"
     body = text.removeprefix("-")
     sign = "-" if body != text and body.strip("0.") else ""
     whole, _, fraction = body.partition(".")
@@ -763,6 +762,7 @@ register(Function("FORMAT", (Arg.ANY, Arg.INTEGER, Arg.STRING), 2, 3, _format_ru
 
 _WIDE_FIELD = re.compile(r"\d{5}")  # a width or a precision that asks for too much memory
 _PLACEHOLDER = re.compile(r"\{\{|\}\}|\{(\d{0,16}+)(?::([^{}]{0,256}+))?\}|[{}]|[^{}]{1,65536}+")
+_NO_PRECISION = re.compile(r"(?:.?[<>^])?[-+ ]?\d*")
 
 
 class _BadFormat(Exception):  # noqa: N818
@@ -789,6 +789,8 @@ def _sformat(pattern: str, *rest: Any) -> str | None:
             value = float(value)
         elif letters[index + 1] == "t":
             value = format_time(value, 6 if value % 1_000_000 else 0)
+        if isinstance(value, float) and value.is_integer() and abs(value) < 1e16 and _NO_PRECISION.fullmatch(match[2] or ""):
+            value = int(value)  # fmt writes no ".0"
         text = format(as_str(value) if isinstance(value, bytes) else value, match[2] or "")
         size += len(text)
         return text if size <= limit else ""

@@ -79,8 +79,9 @@ from fauna.sqltypes import CHARS, DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind,
 _PLAIN_MAX: Final = 10_000_000  # interval quantities that Python's dates take without a thought
 FRACTION_UNITS: Final = (1_000_000, 100_000, 10_000, 1_000, 100, 10, 1)  # microseconds of the last digit of DATETIME(n)
 _STAMPS: Final = (Kind.DATETIME, Kind.TIMESTAMP)
-_LOOKS_LIKE_DATE = re.compile(r"\s*(?:\d+[^\w\s:.]\d|\d+:\d+:\d+(?:T|\s+\d)|\d{12})")
+_LOOKS_LIKE_DATE = re.compile(r"\s*(?:\d+[^\w\s:.]\d|\d+[._]\d+[._]\d|\d+:\d+:\d+(?:T|\s+\d)|\d{12}|\d{6,8}T\d)")
 _DIGITS_ALONE = re.compile(r"\s*\d+\s*$")
+_UNITS_OF_DAYS: Final = frozenset({"DAY", "DAY_HOUR", "DAY_MINUTE", "DAY_SECOND"})  # these read digits alone as a date
 _INTERVAL_MAX_US: Final = 87_649_416 * 3600 * US_PER_SECOND - 1  # 10,000 years
 
 # --- the current time -------------------------------------------------------------------------------------------
@@ -629,6 +630,15 @@ def datetime_like(text: str) -> Fields | None:
     return found if found is not None and found.has_time else None
 
 
+def _datetime_among_times(value: Any, letter: str) -> Fields | None:
+    """Return an argument that may also be a time as a datetime, or None if it is none."""
+    if letter in "DT":
+        return fields_of(value)
+    if letter in "sxj":
+        return datetime_like(as_text(value))
+    return fields_from_number(*split_number(value)) if letter != "t" and abs(float(value)) > 9_999_999_999 else None
+
+
 def _add_time(sign: int) -> Callable[..., Any]:
     def call(base: Any, quantity: Any, scale: int, letters: str) -> Any:
         added = interval_time(quantity, letters[1])
@@ -636,10 +646,7 @@ def _add_time(sign: int) -> Callable[..., Any]:
             return None
         if letters[0] in "DT":
             return _add_to_datetime(fields_of(base), sign * added, scale)
-        if letters[0] in "sxj":
-            fields = datetime_like(as_text(base))
-        else:
-            fields = fields_from_number(*split_number(base)) if letters[0] != "t" and abs(float(base)) > 9_999_999_999 else None
+        fields = _datetime_among_times(base, letters[0])
         if fields is not None:
             return _add_to_datetime(fields, sign * added, None)
         found = as_time(base, letters[0])
@@ -670,12 +677,9 @@ def _timediff_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 def _moment(value: Any, letter: str) -> tuple[bool, int] | None:
     """Return (is a datetime, microseconds)."""
-    if letter in "DT":
-        return True, microseconds_of(fields_of(value))
-    if letter in "sxj":
-        fields = datetime_like(as_text(value))
-        if fields is not None:
-            return True, microseconds_of(fields)
+    fields = _datetime_among_times(value, letter)
+    if fields is not None:
+        return True, microseconds_of(fields)
     found = as_time(value, letter)
     return None if found is None else (False, found)
 
@@ -791,7 +795,7 @@ def _extract(unit: str, value: Any, now: str, letters: str, week_format: int = 0
     negative = False
     fields: Fields | None
     text = shortened(as_text(value)) if letter in "sxj" else ""
-    looks_like_date = _LOOKS_LIKE_DATE.match(text) or unit.startswith("DAY") and _DIGITS_ALONE.match(text)
+    looks_like_date = _LOOKS_LIKE_DATE.match(text) or unit in _UNITS_OF_DAYS and _DIGITS_ALONE.match(text)
     if looks_like_date and unit not in _CALENDAR_UNITS and datetime_fields(text) is None:
         warn_incorrect("interval", value)
         return None

@@ -30,7 +30,7 @@ import itertools
 import math
 import re
 from collections.abc import Callable
-from decimal import ROUND_HALF_EVEN, Decimal
+from decimal import Decimal
 from functools import partial
 from typing import Any, Final
 
@@ -47,7 +47,7 @@ from fauna.sql import user_variables
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
 from fauna.sql.convert.altered_text import leading_integer, shortened
 from fauna.sql.convert.modes import report
-from fauna.sql.convert.numbers import double_prefix, text_of_bytes
+from fauna.sql.convert.numbers import double_prefix, round_real, text_of_bytes
 from fauna.sql.convert.operand import decoded, text_bound
 from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.convert.timestamp import zone as session_zone
@@ -319,25 +319,8 @@ def _d_arg(value: Any, scale: int) -> Any:
     return ("-" if number < 0 else "") + digits[:-scale] + "." + digits[-scale:]
 
 
-_NO_FRACTION = 2.0**53  # doubles from here on are whole
-
-
 def _r_round(value: Any, digits: Any) -> Any:
-    if value is None or digits is None:
-        return None
-    digits = _integer(digits)
-    if abs(value) >= _NO_FRACTION and digits >= 0:
-        return value
-    if digits >= 0:
-        # Halves are decided on the binary value, as the C library's rint() does for MariaDB.
-        scaled = value * 10.0**digits if digits < 300 else math.inf
-        return (
-            value
-            if not math.isfinite(scaled) or abs(scaled) >= _NO_FRACTION
-            else float(Decimal(scaled).quantize(Decimal(1), ROUND_HALF_EVEN)) / 10.0**digits + 0.0  # not -0
-        )
-    factor = 10.0**-digits if digits > -300 else math.inf
-    return 0.0 if factor == math.inf else float(round(value / factor)) * factor
+    return None if value is None or digits is None else round_real(value, _integer(digits))
 
 
 def _r_truncate(value: Any, digits: Any) -> Any:
