@@ -7,7 +7,7 @@ import pytest
 
 from fauna.shard.sqlite.compile.arithmetic import ARITHMETIC
 from fauna.shard.sqlite.compile.functions import NATIVE, OF_TIME
-from tests.generators import inferred_types, lateral, nesting
+from tests.generators import function_arguments, inferred_types, lateral, nesting
 from tests.generators.queries import differences
 from tests.harness import faunadb, other_releases
 
@@ -27,6 +27,12 @@ def test_nested_queries_agree(mariadb_server, faunadb_server, count):
 def test_computed_numbers_keep_their_values(mariadb_server, faunadb_server, count):
     found = inferred_types.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
+
+
+@pytest.mark.parametrize("count", [6000, pytest.param(200_000, marks=pytest.mark.long)])
+def test_functions_agree_on_every_spelling(mariadb_server, faunadb_server, count):
+    found = function_arguments.differences([mariadb_server.port, faunadb_server.port], 1, count)
+    assert list(itertools.islice(found, 3)) == []
 
 
 def test_lateral_statements_agree_on_one_and_four_shards(faunadb_server):
