@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
@@ -22,7 +21,8 @@ from fauna.ddl.placement_clause import place
 from fauna.ddl.sqlite import tables
 from fauna.ddl.sqlite.stored_expressions import with_time_zone
 from fauna.errors import error, unsupported
-from fauna.parser import ast
+from fauna.ir.expressions import RANDOM_FUNCTIONS
+from fauna.parser import ast, parse_expression
 from fauna.parser.ast.partitions import PartitionBy
 from fauna.parser.trees import walk
 from fauna.sql.bind.forms import HASH, HASHED
@@ -35,7 +35,6 @@ from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, DEFAULT_COLLATION, Kind, Sql
 # Accepted engine names.  They do not affect storage; SHOW CREATE TABLE prints the one that was specified.
 ENGINES: Final = {"innodb": "InnoDB", "myisam": "MyISAM", "aria": "Aria", "memory": "MEMORY", "heap": "MEMORY"}
 TABLE_COMMENT_MAX: Final = 2048
-_CURRENT_TIME: Final = re.compile(r"current_timestamp\(\d?\)")
 
 
 def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
@@ -258,20 +257,27 @@ def _add_selected(work: DdlWork, draft: Draft, statement: ast.CreateTable) -> No
 def inheriting(column: Column, origin: Column | None) -> Column:
     """Give a selected column the default and the comment of the table's column that it copies.
 
-    AUTO_INCREMENT becomes DEFAULT 0.  A default expression other than the current time may name other columns, and is dropped."""
+    AUTO_INCREMENT becomes DEFAULT 0."""
     if origin is None or origin.secret or origin.sql_type != column.sql_type:
         return column
-    column = replace(column, comment=origin.comment)
+    column = replace(column, comment=origin.comment, on_update_now=origin.on_update_now)
     if origin.auto_increment:
         return with_implicit_default(column)
-    if origin.generated or origin.default_expr and not _CURRENT_TIME.fullmatch(origin.default_expr):
+    if origin.generated or origin.default_expr and not _is_copied(origin.default_expr):
         return column
     if origin.default is None and not origin.default_expr:
         return column
     return replace(
-        column, has_default=True, default=origin.default, default_expr=origin.default_expr, default_text=origin.default_text,
-        on_update_now=origin.on_update_now,
-    )  # fmt: skip
+        column, has_default=True, default=origin.default, default_expr=origin.default_expr, default_text=origin.default_text
+    )
+
+
+def _is_copied(default_expr: str) -> bool:
+    """Tell whether a selected column keeps this default.  As in MariaDB, not one that is random or names an object."""
+    return not any(
+        isinstance(node, (ast.Name, ast.TableName)) or isinstance(node, ast.Call) and node.name in RANDOM_FUNCTIONS
+        for node in walk(parse_expression(default_expr))
+    )
 
 
 def with_implicit_default(column: Column) -> Column:
