@@ -81,6 +81,7 @@ from fauna.sql.bind.merge import (
 )
 from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, bitwise, comparable, compare, integer_of
+from fauna.sql.bind.random_seed import random_sequence
 from fauna.sql.bind.rounding_digits import constant_digits
 from fauna.sql.bind.secret_values import check_kept
 from fauna.sql.bind.security import session_value
@@ -182,6 +183,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
             raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "NULL")
     if node.name == "FIND_IN_SET" and (position := _position_in_set(binder, node, args[0], args[1])) is not None:
         return position
+    if node.name == "RAND" and args and (sequence := random_sequence(args[0])) is not None:
+        return sequence
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):

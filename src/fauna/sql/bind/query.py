@@ -92,7 +92,7 @@ from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
 from fauna.sql.bind.view_order import inherited_order
 from fauna.sql.bind.volatile import any_volatile, has_random_column
-from fauna.sql.bind.windows import check_unused_windows, named_windows
+from fauna.sql.bind.windows import check_unused_windows, named_windows, select_item
 from fauna.sql.functions.letters import is_merged_boolean
 from fauna.sql.information_schema.performance_schema import no_rows
 from fauna.sql.runtime.declared import DECLARED, TEXTUAL
@@ -313,7 +313,7 @@ class QueryBinder:
                 continue
             if item.alias is None and isinstance(item.expr, (ast.Literal, ast.Unary, ast.Binary, ast.Call, ast.Case, ast.Cast)):
                 pin_all(item.expr, binder)
-            bound = binder.scalar(item.expr)
+            bound = select_item(binder, item.expr)
             expr = self._item(items, bound)
             name = item.alias if item.alias is not None else _headed(scope, bound) or _column_name(item)
             outputs.append(OutputColumn(name, f"k{len(outputs) + 1}", expr))

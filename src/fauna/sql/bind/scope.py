@@ -59,6 +59,7 @@ class SelectState:
 
     items            its select list
     outputs          the items that are bound so far
+    random_items     the values of items such as RAND(), by the id of their expression, which window keys share
     aggregates       its own, wherever they are written
     in_aggregate     the arguments of one of them are being bound
     groups           the stage that finishes its groups, if a subquery needs their values
@@ -74,6 +75,7 @@ class SelectState:
     groups: Stage | None = None
     anchor: str = ""
     rownum: str = ""
+    random_items: dict[int, Typed] = field(default_factory=dict)
 
     def stage(self, new_alias: Callable[[], str]) -> Stage:
         """Return `groups`, which is needed from now on."""

@@ -12,7 +12,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.grouping import needs_finished_totals
 from fauna.sql.bind.rownum import OF_RESULT, OF_ROW, numbered
 from fauna.sql.bind.scope import Scope
-from fauna.sql.bind.stages import Stage, reused_random_columns, split_after_groups, split_after_where
+from fauna.sql.bind.stages import Stage, reused_group_columns, reused_random_columns, split_after_groups, split_after_where
 
 
 def in_stages(
@@ -24,7 +24,7 @@ def in_stages(
     once = reused_random_columns(select)
     is_grouped, rownum = select.aggregate, state.rownum
     groups = state.groups
-    if groups is None and is_grouped and (rownum or select.rollup and needs_finished_totals(select)):
+    if groups is None and is_grouped and (rownum or _needs_finished_groups(select)):
         groups = Stage(context.new_alias())
     if not once and not rownum and groups is None:
         return None
@@ -49,6 +49,10 @@ def in_stages(
     if not select.aggregate and select.having is not None:
         select = replace(select, where=all_of([each for each in (select.where, select.having) if each is not None]), having=None)
     return _with_first(select, depth, finish_first)
+
+
+def _needs_finished_groups(select: BoundSelect) -> bool:
+    return select.rollup and needs_finished_totals(select) or bool(reused_group_columns(select, None))
 
 
 def _with_first(select: BoundSelect, depth: int, change: Callable[[BoundSelect], BoundSelect]) -> BoundSelect:

@@ -26,10 +26,11 @@ from fauna.ir.expressions import (
     extra_scale,
     has_aggregate,
     is_random_call,
+    is_volatile_call,
     same_value,
 )
 from fauna.ir.operations import SAME, FullTextRelevance, Near
-from fauna.sql.bind.bound_trees import contains, rewritten, with_outer, with_parts
+from fauna.sql.bind.bound_trees import contains, everything, rewritten, with_outer, with_parts
 from fauna.sql.bind.forms import exact_form, output_form
 from fauna.sql.bind.hashed import hidden
 from fauna.sql.bind.instants import converted_instant
@@ -105,11 +106,12 @@ def _searches_ciphertext(node: Any, own: Container[str]) -> bool:
 def split_after_groups(stage: Stage, select: BoundSelect, own: Container[str]) -> BoundSelect:
     """Split a grouping `select` behind its GROUP BY: subqueries, window functions and ORDER BY then see finished groups."""
     keys = [key.expr for key in select.group_by if key.expr is not None]
+    once = reused_group_columns(select, stage)
 
     def in_subquery(node: Any) -> Any:
         if isinstance(node, ColumnRef) and node.source in own:
             return stage.carry(replace(node, outer=False), outer=True)
-        return None
+        return stage.carry(node, outer=True) if any(node is each for each in once) else None
 
     def is_of_second(node: Any) -> bool:
         return isinstance(node, (QueryOp, WindowOp)) or isinstance(node, ColumnRef) and node.source == stage.alias
@@ -120,7 +122,7 @@ def split_after_groups(stage: Stage, select: BoundSelect, own: Container[str]) -
     def change(node: Any) -> Any:
         if not isinstance(node, Typed):
             return None
-        if isinstance(node, AggregateOp) or any(same_value(node, key) for key in keys):
+        if isinstance(node, AggregateOp) or any(same_value(node, key) for key in keys) or any(node is each for each in once):
             return stage.carry(node)
         if isinstance(node, WindowOp):
             function = with_parts(node.function, lambda part: rewritten(part, change))
@@ -134,6 +136,7 @@ def split_after_groups(stage: Stage, select: BoundSelect, own: Container[str]) -
         return stage.carry(node) if contains(node, is_of_group) or contains(node, _is_grouping) else node
 
     early = not contains(select.having, lambda part: is_of_second(part) or is_random_call(part) or _is_foreign(part, own))
+    early = early and not any(_has(select.having, node) for node in once)
     select = _with_forms(select)
     outputs, where, order = rewritten((select.outputs, None if early else select.having, select.order_by), change)
     source = stage.source(replace(select, having=select.having if early else None))
@@ -159,6 +162,18 @@ def reused_random_columns(select: BoundSelect) -> list[Typed]:
         or not select.aggregate
         and sum(_has(output.expr, node) for output in select.outputs) > 1
     ]
+
+
+def reused_group_columns(select: BoundSelect, stage: Stage | None) -> list[Typed]:
+    """Return the volatile expressions in the select list of a grouping query that another item or clause names."""
+
+    def needs_groups(node: Any) -> bool:
+        return isinstance(node, WindowOp) or stage is not None and isinstance(node, ColumnRef) and node.source == stage.alias
+
+    readers = [select.having, *[key.expr for key in select.order_by], *[output.expr for output in select.outputs]]
+    volatile = [output.expr for output in select.outputs if contains(output.expr, is_volatile_call)]
+    reused = [node for node in volatile if sum(_has(each, node) for each in readers) > 1]
+    return [node for node in reused if not any(map(needs_groups, everything(node)))]
 
 
 def _has(tree: Typed | None, node: Typed) -> bool:

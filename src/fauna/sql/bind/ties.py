@@ -19,8 +19,10 @@ from fauna.ir.expressions import (
     OutputColumn,
     Typed,
     WindowOp,
+    is_volatile_call,
 )
 from fauna.ir.operations import Window, WithTiesTest
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH
 from fauna.sql.bind.hashed import refused
@@ -44,7 +46,8 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
     order = tuple(replace(key, expr=_column(inner, output), position=0) for key, output in zip(query.order_by, keys, strict=True))
     places = (OutputColumn("", "rank", _window("RANK", order)), OutputColumn("", "number", _window("ROW_NUMBER", order)))
     columns = tuple(replace(o, expr=_column(inner, o)) for o in query.outputs)
-    ranked = BoundSelect((*columns, *places), DerivedSource(plain, inner))
+    is_volatile = any(map(is_volatile_call, everything(plain)))  # the windows and the result must see the same values
+    ranked = BoundSelect((*columns, *places), DerivedSource(plain, inner, materialized=is_volatile))
     outer = context.new_alias()
     rank, number = (_column(outer, place) for place in places)
     first = query.offset if query.offset is not None else Const(_NUMBER, False, 0)

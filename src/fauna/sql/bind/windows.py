@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.errors import error, unsupported
-from fauna.ir.expressions import AggregateOp, Op, OrderKey, Typed, WindowOp, has_window_call, is_volatile_call
+from fauna.ir.expressions import AggregateOp, Op, OrderKey, Typed, WindowOp, has_window_call, is_random_call, is_volatile_call
 from fauna.ir.operations import CallbackFunction, Case, LibraryAggregate
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -119,6 +119,15 @@ def window(binder: Binder, node: ast.WindowCall) -> Typed:
     return _uncut(binder, node.function, chosen)
 
 
+def select_item(binder: Binder, node: ast.Expr) -> Typed:
+    """Bind an item of the select list.  A random item is bound once, so that `stages` finds all its mentions."""
+    known = binder.scope.select.random_items if binder.scope.select is not None else {}
+    value = known.get(id(node)) or binder.scalar(node)
+    if contains(value, is_random_call):
+        known[id(node)] = value
+    return value
+
+
 class _SelectItems(SelectNames):
     """The aliases of a select list that is still being bound, for the window specifications in it."""
 
@@ -127,10 +136,12 @@ class _SelectItems(SelectNames):
         self._binder = binder
         self._items = {item.alias.lower(): item.expr for item in reversed(list(items)) if item.alias is not None}
 
-    def key(self, node: ast.Expr) -> ast.Expr:
-        """Resolve a key that is just a name: as in ORDER BY, an alias comes before a column of FROM."""
+    def key(self, node: ast.Expr) -> Typed:
+        """Bind a sort key.  If it is just a name, then as in ORDER BY an alias comes before a column of FROM."""
         expr = self._items.get(node.parts[0].lower()) if isinstance(node, ast.Name) and len(node.parts) == 1 else None
-        return node if expr is None or any(isinstance(part, ast.WindowCall) for part in walk(expr)) else expr
+        if expr is None or any(isinstance(part, ast.WindowCall) for part in walk(expr)):
+            return self._binder.scalar(node)
+        return select_item(self._binder, expr)
 
     def find(self, name: str, clause: str) -> Typed | None:
         expr = self._items.get(name.lower())
@@ -138,7 +149,7 @@ class _SelectItems(SelectNames):
             return None
         self._binder.aliases = SelectNames()  # an item cannot name another one
         try:
-            return self._binder.scalar(expr)
+            return select_item(self._binder, expr)
         finally:
             self._binder.aliases = self
 
@@ -151,7 +162,7 @@ def _keys(binder: Binder, spec: ast.WindowSpec) -> tuple[tuple[Typed, ...], tupl
     binder.aliases = items = _SelectItems(binder, scope.select.items if scope.select is not None else ())
     try:
         partition = tuple([distinct_value(shown(binder.scalar(key))) for key in spec.partition_by])
-        return partition, tuple([order_key(binder, replace(item, expr=items.key(item.expr))) for item in spec.order_by])
+        return partition, tuple([_sort_key(shown(items.key(item.expr)), item.descending) for item in spec.order_by])
     finally:
         scope.clause, binder.aliases = clause, aliases
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import math
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from decimal import Decimal
 from typing import Any, Final
 
@@ -16,7 +16,7 @@ from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import double_rule, fixed, int_type, text_of
-from fauna.sqltypes import INTEGERS, Kind, SqlType
+from fauna.sqltypes import Kind, SqlType
 
 _R: Final = (Arg.REAL,)
 _UINT64: Final = 0xFFFF_FFFF_FFFF_FFFF
@@ -215,13 +215,11 @@ def _rand_sequence(seed: int | None, site: int) -> float:
 _sites = itertools.count(1)
 
 
-def _rand_native(types: Sequence[SqlType]) -> Operation | None:
-    """Give each RAND(n) of a statement a number, because each has its own sequence."""
-    if not types or types[0].kind not in INTEGERS:
-        return None
+def new_random_sequence() -> Operation:
+    """Return the operation for one RAND(constant) of a statement, because each has its own sequence."""
     return CallbackFunction("f_rand_sequence", (next(_sites),))
 
 
 _RANDOM: Final[dict[str, Any]] = {"null_aware": True, "nullable": False, "deterministic": False}
-register(Function("RAND", (Arg.INTEGER,), 0, 1, double_rule, _rand, native_for=_rand_native, **_RANDOM))
+register(Function("RAND", (Arg.INTEGER,), 0, 1, double_rule, _rand, **_RANDOM))
 register(Function("RAND_SEQUENCE", (Arg.INTEGER, Arg.INTEGER), 2, 2, double_rule, _rand_sequence, **_RANDOM))
