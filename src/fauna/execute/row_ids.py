@@ -6,17 +6,16 @@ The engine by itself would number the rows of each file from 1.
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Sequence
 
 from fauna.catalog.schema import Table
-from fauna.shard.shard import Shard
+from fauna.txn.storage import Storage
 
 
 class RowIds:
     """The next id of each table, by table id, in memory; what a transaction does not use is a gap."""
 
-    def __init__(self, shards: Callable[[], Sequence[Shard]]) -> None:
-        self._shards = shards
+    def __init__(self, storage: Storage) -> None:
+        self._storage = storage
         self._lock = threading.Lock()
         self._next: dict[int, int] = {}
 
@@ -33,7 +32,7 @@ class RowIds:
         most = max(self._asked(f"SELECT count(*) FROM {of.physical}"))
         with self._lock:
             first = self._next.get(table.id) or self._highest(table) + 1
-            self._next[table.id] = first + (most + 1) * len(self._shards())
+            self._next[table.id] = first + (most + 1) * len(self._storage.shards)
         return first if most else None
 
     def go_past(self, table: Table, other: Table) -> None:
@@ -51,4 +50,7 @@ class RowIds:
 
     def _asked(self, sql: str) -> list[int]:
         """Run a query that gives one number on each shard."""
-        return [int(row[0]) for shard in self._shards() for row in list(shard.autocommit_query(sql, (), inline=False))]  # type: ignore[arg-type]
+        gate, shards = self._storage.gate, self._storage.shards
+        if gate is not None:  # the catalog has a rebuilt table before every shard shows it
+            gate.pass_through(inline=False)
+        return [int(row[0]) for shard in shards for row in list(shard.autocommit_query(sql, (), inline=False))]  # type: ignore[arg-type]

@@ -78,7 +78,7 @@ class Numbers:
 
     def __init__(self, storage: Storage) -> None:
         self.auto_increments = AutoIncrement()
-        self.row_ids = RowIds(lambda: storage.shards)
+        self.row_ids = RowIds(storage)
         self.sequences: Sequences = Sequences(storage.shards[0], lambda: storage.catalog)
 
 
