@@ -1,5 +1,8 @@
 """Transactions that stay open while another client alters, rebuilds or truncates a table."""
 
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
 import pymysql
 import pytest
 
@@ -71,3 +74,25 @@ def test_a_transaction_whose_reads_are_unchanged_writes_the_new_table(server, cl
     run(other, ddl, "UPDATE t SET v = 70 WHERE id = 1")
     run(client, write, "COMMIT")
     assert server.query("SELECT v FROM d.t WHERE id = 1")[0][0] == 71
+
+
+def test_inserts_without_a_primary_key_go_on_beside_rebuilds(server, clients):
+    _, other = clients
+    run(other, "CREATE TABLE heap (n INT)")
+    ended = threading.Event()
+
+    def insert():
+        with server.connect(database="d") as client:
+            count = 0
+            while not ended.is_set():
+                run(client, "INSERT INTO heap VALUES (1)")
+                count += 1
+            return count
+
+    with ThreadPoolExecutor() as pool:
+        writers = [pool.submit(insert) for _ in range(3)]
+        try:
+            run(other, *["ALTER TABLE heap FORCE"] * 15)
+        finally:
+            ended.set()
+    assert run(other, "SELECT COUNT(*) FROM heap") == [(sum(each.result() for each in writers),)]
