@@ -7,7 +7,7 @@ import contextlib
 import socket
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NoReturn
 
 from fauna.errors import StartError
 from fauna.settings import Settings
@@ -25,15 +25,18 @@ class Port:
     def __init__(self, host: str, port: int, purpose: str = "", hint: str = MYSQL_HINT) -> None:
         self._sockets: list[socket.socket] = []
         self._servers: list[asyncio.Server] = []
+        self._where, self._hint = f"{host}:{port}{purpose}", hint
         try:
             found = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
             for family, _, _, _, address in dict.fromkeys(found):
                 self._bind(family, address)
         except OSError as problem:
-            self.close()
-            where = f"{host}:{port}{purpose}"
-            raise StartError(f"cannot listen on {where}: {problem.strerror or problem}", hint) from None
+            self._fail(problem)
         self.number = int(self._sockets[0].getsockname()[1])
+
+    def _fail(self, problem: OSError) -> NoReturn:
+        self.close()
+        raise StartError(f"cannot listen on {self._where}: {problem.strerror or problem}", self._hint) from None
 
     def _bind(self, family: int, address: tuple[object, ...]) -> None:
         bound = socket.socket(family, socket.SOCK_STREAM)
@@ -44,7 +47,14 @@ class Port:
         bound.bind(address)
 
     async def listen(self, accept: Callable[[], asyncio.BaseProtocol], backlog: int) -> None:
-        """Start accepting clients; `accept` creates the protocol object for each."""
+        """Start accepting clients; `accept` creates the protocol object for each.
+
+        Raise StartError if another process has bound the port too and listens first.  uvloop would hide that error."""
+        try:
+            for bound in self._sockets:
+                bound.listen(backlog)
+        except OSError as problem:
+            self._fail(problem)
         loop = asyncio.get_running_loop()
         self._servers = [await loop.create_server(accept, sock=bound, backlog=backlog) for bound in self._sockets]
 
