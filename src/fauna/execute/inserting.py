@@ -434,8 +434,8 @@ class Inserter:
         finally:
             if nested:
                 transaction.end_statement(keep=kept)
-        self._return(written.rows, written.last_rowid)
         self._after_insert(shards[0], written.last_rowid)
+        self._return(written.rows, written.last_rowid)
         self.counts.affected += written.changes
         self.numbering.inserted()
 

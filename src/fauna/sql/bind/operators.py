@@ -208,7 +208,8 @@ def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: i
     # MariaDB computes in words of nine digits: as many as both operands have together, and enough for the shown digits.
     words = -(-runtime_scale(left) // 9) - (-runtime_scale(right) // 9)
     needed = -(-(runtime_scale(left) + runtime_scale(right) + scale - _scale(left)) // 9)
-    run = max(-(-scale // 9), min(max(words, needed), 2)) * 9
+    is_chained = runtime_scale(left) > _scale(left) or runtime_scale(right) > _scale(right)
+    run = max(-(-scale // 9), min(max(words, needed), 2 if is_chained else 3)) * 9
     big = left.type.is_big_unsigned or right.type.is_big_unsigned
     wide = left.type.wide or right.type.wide or b.again.wide or big or run >= 18
     unsigned = left.type.unsigned and right.type.unsigned
