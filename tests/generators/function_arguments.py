@@ -2,8 +2,8 @@
 
 python -m tests.generators.function_arguments --ports MARIADB ONE --seed 1 --calls 50000
 
-Where `queries` combines few values in many ways, this generator gives one function many values: numbers at the halves where
-rounding decides, dates with every separator, and intervals with every number of parts.  The values leave out what
+Where `queries` combines few values in many ways, this generator gives one function many values: rounding ties such as
+9.575, dates with every separator, and intervals with every number of parts.  The values leave out what
 docs/reference/differences.md lists, and trailing zeros of a fraction are not compared.
 """
 

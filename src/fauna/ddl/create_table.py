@@ -273,7 +273,7 @@ def inheriting(column: Column, origin: Column | None) -> Column:
 
 
 def _is_copied(default_expr: str) -> bool:
-    """Tell whether a selected column keeps this default.  As in MariaDB, not one that is random or names an object."""
+    """Tell whether a selected column keeps this default.  MariaDB drops one that is random or names a column or sequence."""
     return not any(
         isinstance(node, (ast.Name, ast.TableName)) or isinstance(node, ast.Call) and node.name in RANDOM_FUNCTIONS
         for node in walk(parse_expression(default_expr))

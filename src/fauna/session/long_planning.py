@@ -49,7 +49,7 @@ def scanned(session: State, scan: Callable[..., Result], text: str, *others: Any
 
 
 def scanned_under(watch: Watch, scan: Callable[..., Result], text: str, *others: Any) -> Result:
-    """Call such a function under the limits of `watch`.  A query node parses a text before any session runs it."""
+    """Parse or normalize `text` under the limits of `watch`.  A query node does so before any session runs the text."""
     if len(text) <= LONG_CHARACTERS or not _IN_SERVER.is_set():
         return scan(text, *others)
     result: Result = supervised_after(_GRACE_S, watch, scan, (text, *others), False)

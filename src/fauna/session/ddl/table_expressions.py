@@ -60,11 +60,10 @@ def compile_expression(
 
     context = fresh_context(session)
     if once:
-        context = replace(
-            context, scope=replace(context.scope.for_stored_text(), time_zone=lasting_name(context.scope.time_zone))
-        )
+        settings = replace(context.scope.for_stored_text(), time_zone=lasting_name(context.scope.time_zone))
     else:
-        context = replace(context, scope=scope_of_table(context.scope, table, of_index=of_index))
+        settings = scope_of_table(context.scope, table, of_index=of_index)
+    context = replace(context, scope=settings)
     scope = Scope(clause=STORED_CLAUSE)
     columns: list[tuple[str, Typed]] = [
         (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c, unmasked=True))

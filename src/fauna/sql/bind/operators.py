@@ -208,6 +208,7 @@ def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: i
     # MariaDB computes in words of nine digits: as many as both operands have together, and enough for the shown digits.
     words = -(-runtime_scale(left) // 9) - (-runtime_scale(right) // 9)
     needed = -(-(runtime_scale(left) + runtime_scale(right) + scale - _scale(left)) // 9)
+    # Each division of a chain would add a word, so a chain is limited to two words and a single division to three.
     is_chained = runtime_scale(left) > _scale(left) or runtime_scale(right) > _scale(right)
     run = max(-(-scale // 9), min(max(words, needed), 2 if is_chained else 3)) * 9
     big = left.type.is_big_unsigned or right.type.is_big_unsigned

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import cast
 
 from fauna.catalog.schema import Column, Table
-from fauna.ir.expressions import ColumnRef, Op, SessionValue, Slot, Typed, has_query, is_stored_call
+from fauna.ir.expressions import ColumnRef, SessionValue, Slot, Typed, has_query, is_stored_call
 from fauna.parser import ast
 from fauna.parser.trees import rebuilt
 from fauna.sql.bind.bound_trees import contains
@@ -21,12 +21,12 @@ from fauna.sqltypes import ResultColumn, SqlType
 def needs_query(values: tuple[Typed, ...]) -> bool:
     """Return whether the values are beyond the engine's own RETURNING, which takes neither subqueries nor parameters.
 
-    It would also call a stored function in the middle of the write: after a row's deletion, and before its AFTER triggers."""
+    The engine would also call a stored function in the middle of the write: after a deletion, and before AFTER triggers."""
 
-    def is_beyond(part: object) -> bool:
-        return isinstance(part, (Slot, SessionValue)) or isinstance(part, Op) and is_stored_call(part)
+    def needs_own_query(part: object) -> bool:
+        return isinstance(part, (Slot, SessionValue)) or is_stored_call(part)
 
-    return any(has_query(value) or contains(value, is_beyond) for value in values)
+    return any(has_query(value) or contains(value, needs_own_query) for value in values)
 
 
 def unqualified(values: tuple[Typed, ...]) -> tuple[Typed, ...]:
