@@ -31,6 +31,7 @@ DIFFERENT = {
     ("session/flush", 35): _GLOBAL_READ_LOCK,
     **{("transactions/lock_tables", line): _TABLE_LOCKS for line in (39, 45)},
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
+    **{("transactions/lock_tables_and_functions", line): _GLOBAL_READ_LOCK for line in (28, 30, 34)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
     ("write/ignored_generated_values", 50): _GENERATED_WARNINGS,

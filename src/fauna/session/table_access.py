@@ -122,10 +122,19 @@ def _check(session: State, wanted: dict[TableKey, bool], named: TableKey | None 
     if not locks.active:
         return
     held = locks.held_by(session.client.connection_id)
-    if held is not None and not session.transactions.within:  # a trigger's tables need not be named
-        _must_be_held(held, {key: written for key, written in wanted.items() if named in (None, key)})
+    if held is not None:
+        _must_be_held(held, {key: wanted[key] for key in wanted if named in (None, key) and _is_bound(session, held, key)})
     _add_children(session, wanted, writes)
     request(session, wanted, is_ddl=is_ddl)
+
+
+def _is_bound(session: State, held: Accesses, key: TableKey) -> bool:
+    """Tell whether the session's own locks restrict its use of a table.
+
+    The tables of a function need not be locked, and a trigger may write even one that is locked for reading."""
+    if not session.transactions.within or EVERYTHING in held:
+        return True
+    return key in held and not any(body.surroundings.of_write for body in session.bodies.running)
 
 
 def _must_be_held(held: Accesses, wanted: Accesses) -> None:
