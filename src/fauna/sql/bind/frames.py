@@ -16,16 +16,12 @@ from fauna.ir.operations import PLAIN, CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_real
+from fauna.sql.functions.intervals import interval_of
 from fauna.sql.runtime.frame_keys import DAY, MONTH
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, DATETIMES, DOUBLE_TYPE, FLOATS, INTEGERS, Kind
 
 _RANKS: Final = {"UNBOUNDED PRECEDING": 0, "PRECEDING": 1, "CURRENT ROW": 2, "FOLLOWING": 3, "UNBOUNDED FOLLOWING": 4}
 _DISTANCE_MAX: Final = 1 << 62
-_MICROSECONDS: Final = {
-    "WEEK": 7 * DAY, "DAY": DAY, "HOUR": 3_600_000_000, "MINUTE": 60_000_000, "SECOND": 1_000_000, "MICROSECOND": 1,
-}  # fmt: skip
-_MONTHS: Final = {"YEAR": 12, "QUARTER": 3, "MONTH": 1}
-_FIELDS: Final = ("YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND", "MICROSECOND")
 _DAYS_CUT_MAX: Final = 3  # from the 31st to February 28
 
 
@@ -166,19 +162,8 @@ def _interval(binder: Binder, bound: ast.FrameBound) -> tuple[int, int]:
     if not isinstance(value, (int, float, str)):
         raise unsupported("a frame bound that is not a literal")
     text = str(value).strip()
-    first, _, last = bound.unit.partition("_")
-    amounts: dict[str, Decimal]
-    if last:
-        units = _FIELDS[_FIELDS.index(first) : _FIELDS.index(last) + 1]
-        numbers = re.findall(r"[0-9]{1,18}", text)
-        if text.startswith("-") or not 0 < len(numbers) <= len(units):
-            raise error("WRONG_TYPE_FOR_RANGE_FRAME")
-        if last == "MICROSECOND":
-            numbers[-1] = numbers[-1].ljust(6, "0")
-        amounts = dict(zip(reversed(units), map(Decimal, reversed(numbers)), strict=False))
-    elif re.fullmatch(r"[0-9]{1,18}(\.[0-9]*)?", text):
-        amounts = {first: Decimal(text) if first == "SECOND" else Decimal(text).to_integral_value(ROUND_HALF_UP)}
-    else:
+    is_valid = re.fullmatch(r"(?!-)\D*[0-9].*" if "_" in bound.unit else r"[0-9]+(\.[0-9]*)?", text, re.DOTALL)
+    length = interval_of(text, "d", bound.unit) if is_valid else None
+    if length is None:
         raise error("WRONG_TYPE_FOR_RANGE_FRAME")
-    months = sum(amount * _MONTHS.get(unit, 0) for unit, amount in amounts.items())
-    return int(months), int(sum(amount * _MICROSECONDS.get(unit, 0) for unit, amount in amounts.items()))
+    return length
