@@ -55,8 +55,12 @@ def insert(p: Stream) -> Insert:
             names = [item.column.parts for item in assigned]
             rows = (tuple(item.value for item in assigned),)
         elif p.token.key in ("VALUES", "VALUE"):
+            start = p.mark()
             p.advance()
             rows = _rows(p)
+            if p.token.key in ("UNION", "EXCEPT", "INTERSECT"):  # the rows begin a query
+                p.back_to(start)
+                rows, source = (), query(p)
         elif p.token.key in ("SELECT", "WITH", "TABLE", "("):
             source = query(p)
         else:
