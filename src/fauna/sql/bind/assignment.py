@@ -10,7 +10,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
-from fauna.ir.operations import SAME, CallbackFunction, Converted, Native, NeverNull
+from fauna.ir.operations import SAME, SAME, CallbackFunction, Converted, Native, NeverNull
 from fauna.plan.context import current
 from fauna.sql.bind.coerce import hex_to_store, holds_numbers, is_hex, is_utf8, mapped, retyped, to_bytes, to_text, unrounded
 from fauna.sql.bind.context import BindContext
@@ -119,7 +119,10 @@ def for_definition(context: BindContext, node: Typed, column: Column) -> Typed:
 def as_selected(value: Typed, origin: Typed, target: SqlType) -> Typed:
     """Return a value as its text where MariaDB stores another form only from a column.  origin: the expression of `value`.
 
-    That applies to a subquery's ENUM or SET, and to a computed UUID or address in a binary column with room for its text."""
+    That applies to a subquery's ENUM or SET, and to a computed UUID or address in a binary column with room for its text.
+    A computed number is the reverse: only a column's is stored as it is shown."""
+    if is_stored_as_shown(value.type, target) and is_column(value) and not is_column(origin):
+        return Op(value.type, value.nullable, "VALUE", (value,), SAME)
     if target.kind in BYTES and form_of(value) in TEXTUAL and not is_column(origin):
         room = BYTES_MAX[target.kind] if target.kind in BLOBS else target.length
         return in_form(value, "") if room >= value.type.length else value

@@ -12,6 +12,7 @@ from fauna.catalog.values import has_implicit_member, implicit_default
 from fauna.errors import SqlError, error
 from fauna.ir import statements
 from fauna.ir.expressions import (
+    AggregateOp,
     BoundQuery,
     BoundSelect,
     ColumnRef,
@@ -24,6 +25,7 @@ from fauna.ir.expressions import (
     Slot,
     TableSource,
     Typed,
+    has_aggregate,
     has_query,
     is_random_call,
     is_volatile_call,
@@ -369,7 +371,7 @@ class InsertBinder:
                 continue
             ref = ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output))
             given = as_given(self.table, column, "INSERT")
-            origin = output.expr if isinstance(source, ast.Select) else ref
+            origin = output.expr if isinstance(source, ast.Select) and not _is_materialized(source, output.expr) else ref
             value = as_selected(loaded(self.context, ref), origin, column.sql_type)
             if ref.form == HASHED and not column.is_hashed:
                 value = carried(ref, output.expr)  # DECRYPT on the source column decides
@@ -628,6 +630,11 @@ class InsertBinder:
                 compiler.row_statement(DeleteDuplicates(table, keys, given, False)), tuple(used), self._finds(), identical
             )
         return Replacement(compiler.row_statement(DeleteDuplicates(table, keys, given, compares)), tuple(used), self._finds())
+
+
+def _is_materialized(select: ast.Select, item: Typed) -> bool:
+    """Tell whether MariaDB usually stores the item in a temporary table first, which makes it a column."""
+    return select.distinct or bool(select.group_by) and (isinstance(item, AggregateOp) or not has_aggregate(item))
 
 
 def _hex_as_numbers(query: BoundQuery, columns: list[Column]) -> BoundQuery:
