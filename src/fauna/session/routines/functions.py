@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from fauna.catalog.schema import Procedure
 from fauna.errors import SqlError, error
 from fauna.parser.ast import call_name
+from fauna.plan.context import current
 from fauna.session.privileges.definers import must_exist
 from fauna.session.routines import python_functions
 from fauna.session.routines.frame import Frame, Value
@@ -113,10 +114,16 @@ def _stored_value(session: State, schema: str, name: str, label: str, call: _Sig
 def _parameters(
     session: State, found: Linked, function: Procedure, types: Sequence[SqlType], values: Sequence[Stored]
 ) -> list[Value]:
-    return [
-        parameter_value(session, found, parameter, (sql_type, value))
-        for parameter, sql_type, value in zip(function.parameters, types, values, strict=True)
-    ]
+    """Convert the arguments under the caller's sql_mode, which the IGNORE of its statement does not relax."""
+    context = current()
+    was_strict, context.strict = context.strict, session.scope.strict
+    try:
+        return [
+            parameter_value(session, found, parameter, (sql_type, value))
+            for parameter, sql_type, value in zip(function.parameters, types, values, strict=True)
+        ]
+    finally:
+        context.strict = was_strict
 
 
 def _of_group(
