@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fauna.ir.expressions import Op, Typed, is_fixed
 from fauna.ir.operations import SAME, CallbackFunction, Generated
-from fauna.sql.bind.coerce import mapped, to_datetime, to_integer, to_real
+from fauna.sql.bind.coerce import hex_number, is_hex, mapped, to_datetime, to_integer, to_real
 from fauna.sql.bind.forms import is_column
 from fauna.sql.runtime.value_callbacks import full_year, year_of_date
 from fauna.sqltypes import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, STRINGS, TEMPORAL, Kind, SqlType
@@ -40,8 +40,9 @@ def cast_to_year(node: Typed, target: SqlType) -> Typed:
 def _as_year(node: Typed) -> Typed:
     if node.type.kind in DATETIMES:
         return mapped(node, BIGINT_TYPE, year_of_date, "YEAR", CallbackFunction("year_of_date"))
-    if node.type.kind in CHARS | INTEGERS and not node.type.is_big_unsigned:
-        return mapped(
-            node, node.type if node.type.kind in CHARS else BIGINT_TYPE, full_year, "YEAR", CallbackFunction("full_year")
-        )
+    if is_hex(node):
+        node = hex_number(node)
+    if node.type.kind in CHARS | INTEGERS:
+        result = node.type if node.type.kind in CHARS or node.type.is_big_unsigned else BIGINT_TYPE
+        return mapped(node, result, full_year, "YEAR", CallbackFunction("full_year"))
     return node
