@@ -26,7 +26,7 @@ class RoutineCache:
     __slots__ = ("_kept", "frame", "hops", "nested", "overwritten", "running")
 
     def __init__(self) -> None:
-        self.running: list[object] = []
+        self.running: list[Any] = []  # of Linked, untyped like `frame`
         self.frame: Any = None  # a Frame; untyped because Frame depends on the session
         self.nested = 0
         self.overwritten: dict[str, Any] = {}

@@ -10,7 +10,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
-from fauna.ir.operations import SAME, SAME, CallbackFunction, Converted, Native, NeverNull
+from fauna.ir.operations import SAME, CallbackFunction, Converted, Native, NeverNull
 from fauna.plan.context import current
 from fauna.sql.bind.coerce import hex_to_store, holds_numbers, is_hex, is_utf8, mapped, retyped, to_bytes, to_text, unrounded
 from fauna.sql.bind.context import BindContext
