@@ -314,7 +314,7 @@ def _json_arrow(p: Stream, left: Expr, floor: int) -> Expr | None:
     arrow = p.advance().key
     if p.token.kind != STRING:
         p.fail()
-    value = Call("JSON_EXTRACT", (left, literal(p)), None, arrow)
+    value = Call("JSON_EXTRACT", (left, literal(p, joins=False)), None, arrow)
     return value if arrow == "->" else Call("JSON_UNQUOTE", (value,))
 
 
@@ -419,14 +419,14 @@ def primary(p: Stream) -> Expr:
     return operator(p)
 
 
-def literal(p: Stream) -> Literal:
-    """Parse a number, a string (with those that follow it), a hex or bit literal."""
+def literal(p: Stream, *, joins: bool = True) -> Literal:
+    """Parse a number, a string, a hex or bit literal.  joins: the strings that follow a string are part of it."""
     token = p.advance()
     charset = "utf8" if token.kind == NSTRING else None
     as_sent = charset is not None and bool(p.flags & AS_SENT)
     if token.kind == FLOAT:
         read_float(p.text[token.start : token.end])
-    if p.token.kind == STRING and token.kind in (STRING, NSTRING):
+    if joins and p.token.kind == STRING and token.kind in (STRING, NSTRING):
         return Literal(LiteralKind.STRING, _joined(p, str(token.value)), None, charset, as_sent)
     index = token.literal_index
     assert index is not None
@@ -614,7 +614,7 @@ def _temporal(kind: LiteralKind) -> Callable[[Stream], Expr | None]:
         if p.peek().kind != STRING:
             return None
         p.advance()
-        return Literal(kind, p.string())
+        return Literal(kind, str(p.advance().value))  # a second string is an alias
 
     return parse
 

@@ -144,3 +144,8 @@ def test_a_random_column_has_one_value_in_all_clauses(cursor: Cursor) -> None:
     assert answer(cursor, f"SELECT COUNT(*) FROM (SELECT RAND() r FROM {many} HAVING r < 0.5) d WHERE r >= 0.5") == "0"
     assert answer(cursor, f"SELECT COUNT(*) FROM (SELECT RAND() r FROM {many}) d WHERE r < 0.5 OR r >= 0.5") == "300"
     assert answer(cursor, f"SELECT COUNT(*) BETWEEN 1 AND 299 FROM {many} WHERE RAND() > ALL (SELECT 0.5)") == "1"
+
+
+def test_a_string_after_a_json_arrow_is_an_alias(cursor: Cursor) -> None:
+    assert answer(cursor, """SELECT j->>'$.a' 'name', j->'$.a' 'x' FROM (SELECT '{"a": 1}' AS j) AS q""") == "1 1"
+    assert [column[0] for column in cursor.description] == ["name", "x"]
