@@ -171,6 +171,11 @@ class Numbers:
             self._left = counter.next
 
 
+def counted_as(value: int | float | str | bytes) -> int:
+    """Return the integer that a stored value of the column stands for; a DOUBLE is rounded."""
+    return from_unsigned(value) if isinstance(value, bytes) else round(value) if isinstance(value, float) else int(value)
+
+
 def limit_of(column: Column) -> int:
     return integer_range(column.sql_type)[1] if column.sql_type.kind in INTEGERS else DOUBLE_LIMIT
 
@@ -241,7 +246,7 @@ class AutoIncrement:
         assert column is not None
         rows = list(writer.query(f"SELECT max({column.physical}) FROM {table.physical}", (), (), inline=False))
         top = rows[0][0]
-        return 0 if top is None else from_unsigned(top) if isinstance(top, bytes) else int(top)
+        return 0 if top is None else counted_as(top)
 
     def updated(self, table: Table, transaction: Transaction, shards: int) -> None:
         """Advance the counter after an UPDATE that may have set the column above it."""

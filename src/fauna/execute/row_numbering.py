@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.execute.auto_increment import Counter, Mark, Numbers, limit_of
+from fauna.execute.auto_increment import Counter, Mark, Numbers, counted_as, limit_of
 from fauna.execute.run import Counts, Run
 from fauna.plan.writing import InsertPlan
 from fauna.shard.engine_errors import CheckViolation, EngineError, NotNullViolation, TypeViolation
 from fauna.shard.shard import Statements
-from fauna.sqltypes import UINT64_MAX, Stored, from_unsigned, to_unsigned
+from fauna.sqltypes import UINT64_MAX, Stored, to_unsigned
 
 
 class RowNumbering:
@@ -68,7 +68,8 @@ class RowNumbering:
             return row
         numbers.row_begins()
         value = row[self._at]
-        if value is None or value == 0 and not self._run.zero_is_value:
+        number = 0 if value is None else counted_as(value)
+        if not number and (value is None or not self._run.zero_is_value):
             place = self._counts.records + 1 if self._by_row else self._run.context.row  # IGNORE reads rows in batches
             number = self.generated = self.own_id = numbers.take(place)
             if not self._by_row and not self._counts.generated_id:
@@ -77,7 +78,6 @@ class RowNumbering:
             changed[self._at] = None if not number else to_unsigned(number) if self._unsigned else number
             self.last = changed
             return changed
-        number = from_unsigned(value) if isinstance(value, bytes) else int(value)
         self.generated = 0
         self.own_id = number & UINT64_MAX
         if self._by_row:

@@ -6,12 +6,13 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fauna.catalog.schema import Table
+from fauna.execute.auto_increment import counted_as
 from fauna.plan.context import current
 from fauna.rowstore.layout import Key, Layout, row_key_of
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import Reply
 from fauna.shard.engine_errors import CheckViolation, NotNullViolation, RaisedByTrigger, UniqueViolation
-from fauna.sqltypes import Kind, Stored, from_unsigned
+from fauna.sqltypes import Kind, Stored
 
 Send = Callable[[Layout, Sequence[str], bool], list[Reply]]
 """A function that runs statements on a table and raises the first error. The flag allows an ENUM's error value."""
@@ -99,8 +100,7 @@ class RowWriter:
 
     def _note_id(self, layout: Layout, value: Stored) -> None:
         if value is not None:
-            number = from_unsigned(value) if isinstance(value, bytes) else int(value)
-            self.highest_id = layout.table, max(number, self.highest_id[1] if self.highest_id is not None else 0)
+            self.highest_id = layout.table, max(counted_as(value), self.highest_id[1] if self.highest_id is not None else 0)
 
     def _check(self, layout: Layout, values: Mapping[int, Stored]) -> None:
         """Refuse NULL in a NOT NULL column, for which MariaDB might store a default instead."""
