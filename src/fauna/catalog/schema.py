@@ -219,6 +219,14 @@ class Table:
         return None
 
     @property
+    def clustered_key(self) -> Index | None:
+        """The key that InnoDB orders rows by: the primary key, or else the first unique key of whole NOT NULL columns."""
+        return self.primary_key or next((index for index in self.indexes if self._can_cluster(index)), None)
+
+    def _can_cluster(self, index: Index) -> bool:
+        return index.unique and not any(p.length is not None or self.by_name[p.column.lower()].nullable for p in index.parts)
+
+    @property
     def rowid_column(self) -> Column | None:
         """The column that is SQLite's rowid: a primary key of one integer column that is not BIGINT UNSIGNED."""
         key = self.primary_key

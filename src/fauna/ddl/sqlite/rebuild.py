@@ -350,8 +350,8 @@ def _copy(work: DdlWork, old: Table, new: Table, *, ignore: bool) -> None:
 
 
 def _order(old: Table) -> str:
-    """Return ORDER BY the primary key, so that rows are numbered and checked in InnoDB's order."""
-    key = old.primary_key
+    """Return ORDER BY the clustered key, so that rows are numbered and checked in InnoDB's order."""
+    key = old.clustered_key
     if key is None:
         return " ORDER BY rowid"
     names = ["rowid"] if old.rowid_column is not None else [old.by_name[part.column.lower()].physical for part in key.parts]

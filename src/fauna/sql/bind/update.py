@@ -143,12 +143,12 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
 
 
 def _key_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> tuple[OrderKey, ...]:
-    """Return InnoDB's row order for an UPDATE that shifts the primary key, as `pos = pos - 1` does; otherwise ().
+    """Return InnoDB's row order for an UPDATE that shifts the clustered key, as `pos = pos - 1` does; otherwise ().
 
     The order decides whether a row meets the old key of its neighbour.  The engine would follow the rowids of each shard."""
-    if not isinstance(source, TableSource) or source.table.primary_key is None:
+    if not isinstance(source, TableSource) or (key := source.table.clustered_key) is None:
         return ()
-    parts = [(source.table.by_name[part.column.lower()], part.descending) for part in source.table.primary_key.parts]
+    parts = [(source.table.by_name[part.column.lower()], part.descending) for part in key.parts]
     keyed = {column.physical for column, _ in parts}
     values = [value for column, value in sets[source.alias] if column.physical in keyed and not isinstance(value, ColumnRef)]
     shifts = any(isinstance(node, ColumnRef) and node.physical in keyed for value in values for node in everything(value))

@@ -68,12 +68,8 @@ def _spread_key(compiler: Compiler, table: Table, index: Index) -> CrossShardKey
         tuple([column_collation(column).removeprefix(" COLLATE ") for column in columns]),
         compiler.row_statement(ReadKey(table, index)),
         tuple([part.length or 0 for part in index.parts]),
-        index is (table.primary_key or next((each for each in table.indexes if _is_unique_without_nulls(table, each)), None)),
+        index is table.clustered_key,
     )
-
-
-def _is_unique_without_nulls(table: Table, index: Index) -> bool:
-    return index.unique and not any(table.by_name[part.column.lower()].nullable for part in index.parts)
 
 
 def row_place(catalog: Catalog, table: Table, written: Sequence[Column]) -> RowPlace | None:

@@ -325,7 +325,7 @@ def _numbers(sql_type: SqlType) -> tuple[int | None, int | None]:
 def column_keys(table: Table) -> dict[str, str]:
     """Return COLUMN_KEY by column: PRI, UNI or MUL."""
     keys: dict[str, str] = {}
-    primary = table.primary_key or _promoted(table)
+    primary = table.clustered_key
     for index in table.indexes:
         first = index.parts[0].column
         if index is not primary:
@@ -335,14 +335,6 @@ def column_keys(table: Table) -> dict[str, str]:
     if primary is not None:
         keys |= {part.column: "PRI" for part in primary.parts}
     return keys
-
-
-def _promoted(table: Table) -> Index | None:
-    """Return the unique key that stands in for a missing primary key: the first with no nullable and no partial column."""
-    for index in table.indexes:
-        if index.kind == "UNIQUE" and not any(part.length is not None or _nullable(table, part.column) for part in index.parts):
-            return index
-    return None
 
 
 def _nullable(table: Table, name: str) -> bool:
