@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from operator import is_not
 from typing import Final
 
 from fauna.catalog.charsets import find_collation
@@ -99,15 +100,17 @@ def with_index_conditions(context: BindContext, condition: Typed, *, of_outer_jo
         return _like(context, condition, operation)
     if isinstance(operation, Is):
         return _is_test(condition, operation, of_outer_join=of_outer_join)
-    return _negation(context, condition) if condition.name == "NOT" else condition
+    return _negation(context, condition, of_outer_join=of_outer_join) if condition.name == "NOT" else condition
 
 
-def _negation(context: BindContext, test: Op) -> Typed:
+def _negation(context: BindContext, test: Op, *, of_outer_join: bool) -> Typed:
     (operand,) = test.args
     if isinstance(operand, Op) and isinstance(operand.operation, Comparison) and operand.operation.operator in _NEGATED:
         opposite = replace(operand.operation, operator=_NEGATED[operand.operation.operator])
         return _comparison(context, replace(operand, name=opposite.operator, operation=opposite), opposite)
-    return _compared(operand, "=", Const(BIGINT_TYPE, False, 0)) if _is_indexed_integer(operand) else test
+    if _is_indexed_integer(operand):
+        return _compared(operand, "=", Const(BIGINT_TYPE, False, 0))
+    return test if of_outer_join else with_zero_dates_as_null(test)
 
 
 # ── inverses of conversions ──────────────────────────────────────────────────────────────────────────────────────
@@ -394,19 +397,24 @@ def _is_test(test: Op, operation: Is, *, of_outer_join: bool) -> Typed:
     return test if of_outer_join else with_zero_dates_as_null(test)
 
 
-def with_zero_dates_as_null(test: Typed) -> Typed:
-    """Make IS NULL in a condition find the zero date of a NOT NULL column, because ODBC drivers show that date as NULL."""
-    if isinstance(test, Op) and test.name in ("AND", "OR"):
-        return replace(test, args=tuple([with_zero_dates_as_null(arg) for arg in test.args]))
-    if not isinstance(test, Op) or not isinstance(test.operation, Is) or test.operation.what != "NULL" or test.operation.negated:
+def with_zero_dates_as_null(test: Typed, under_not: bool = False) -> Typed:
+    """Make IS NULL in a condition find the zero date of a NOT NULL column, because ODBC drivers show that date as NULL.
+
+    MariaDB first removes NOT, so under an odd number of them the rule applies to IS NOT NULL instead."""
+    if not isinstance(test, Op):
+        return test
+    if test.name in ("AND", "OR", "NOT"):
+        args = [with_zero_dates_as_null(arg, under_not != (test.name == "NOT")) for arg in test.args]
+        return replace(test, args=tuple(args)) if any(map(is_not, args, test.args)) else test
+    if not isinstance(test.operation, Is) or test.operation.what != "NULL" or test.operation.negated != under_not:
         return test
     (operand,) = test.args
     if not isinstance(operand, ColumnRef) or operand.column is None:
         return test
     if operand.column.nullable or operand.type.kind not in (Kind.DATE, Kind.DATETIME):
         return test
-    zero = _compared(operand, "=", Const(operand.type, False, implicit_default(operand.column)))
-    return any_of([test, zero]) if operand.nullable or operand.table is None else zero
+    zero = _compared(operand, "<>" if under_not else "=", Const(operand.type, False, implicit_default(operand.column)))
+    return (all_of if under_not else any_of)([test, zero]) if operand.nullable or operand.table is None else zero
 
 
 # ── OR over several tables ───────────────────────────────────────────────────────────────────────────────────────
