@@ -855,9 +855,7 @@ def _value_name(query: ast.ValuesQuery, place: int, binder: ExpressionBinder) ->
     if query.row_keyword or not isinstance(first, ast.Literal):
         return f"column_{place}" if query.row_keyword else f"col{place + 1}"
     binder.pin(first)
-    if first.kind in (ast.LiteralKind.NULL, ast.LiteralKind.TRUE, ast.LiteralKind.FALSE):
-        return first.kind.name
-    return "0x" + first.value.hex().upper() if isinstance(first.value, bytes) else str(first.value)
+    return str(first.value)
 
 
 def _as_union(query: ast.ValuesQuery, names: list[str]) -> ast.Query:
