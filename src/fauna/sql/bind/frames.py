@@ -162,7 +162,7 @@ def _interval(binder: Binder, bound: ast.FrameBound) -> tuple[int, int]:
     if not isinstance(value, (int, float, str)):
         raise unsupported("a frame bound that is not a literal")
     text = str(value).strip()
-    is_valid = re.fullmatch(r"(?!-)\D*[0-9].*" if "_" in bound.unit else r"[0-9]+(\.[0-9]*)?", text, re.DOTALL)
+    is_valid = re.fullmatch(r"(?!-)\D*[0-9].*" if "_" in bound.unit else r"[0-9]{1,18}(\.[0-9]*)?", text, re.DOTALL)
     length = interval_of(text, "d", bound.unit) if is_valid else None
     if length is None:
         raise error("WRONG_TYPE_FOR_RANGE_FRAME")
