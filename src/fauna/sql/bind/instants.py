@@ -159,9 +159,9 @@ def ordered_by_instants(context: BindContext, query: BoundQuery) -> BoundQuery:
         select = _keys_from_instants(context, select)
     select = replace(
         select,
-        outputs=tuple([replace(output, expr=_aggregated(context, output.expr)) for output in select.outputs]),
+        outputs=tuple([replace(output, expr=aggregated_by_instants(context, output.expr)) for output in select.outputs]),
         group_by=instant_keys(context, select.group_by),
-        having=None if select.having is None else _aggregated(context, select.having),
+        having=None if select.having is None else aggregated_by_instants(context, select.having),
         order_by=select.order_by if select.distinct else instant_keys(context, select.order_by),
     )
     return _distinct_instants(context, select, query.outputs) if select.distinct else select
@@ -203,7 +203,7 @@ def instant_keys(context: BindContext, keys: Sequence[OrderKey]) -> tuple[OrderK
         instant = None if key.expr is None else instant_of(context, key.expr)
         if instant is not None:
             key = replace(key, expr=instant, position=0)
-        out.append(key if key.expr is None else replace(key, expr=_aggregated(context, key.expr)))
+        out.append(key if key.expr is None else replace(key, expr=aggregated_by_instants(context, key.expr)))
     return tuple(out)
 
 
@@ -218,10 +218,10 @@ def _distinct_as_groups(context: BindContext, select: BoundSelect) -> BoundSelec
     return replace(select, distinct=False, aggregate=True, group_by=keys)
 
 
-def _aggregated(context: BindContext, node: Typed) -> Typed:
+def aggregated_by_instants(context: BindContext, node: Typed) -> Typed:
     """Make the aggregates and window functions in `node` work on instants."""
     if isinstance(node, Op):
-        args = tuple([_aggregated(context, arg) for arg in node.args])
+        args = tuple([aggregated_by_instants(context, arg) for arg in node.args])
         return node if all(new is old for new, old in zip(args, node.args, strict=True)) else replace(node, args=args)
     if isinstance(node, WindowOp):
         partition = tuple([instant_of(context, each) or each for each in node.partition_by])

@@ -29,6 +29,7 @@ from fauna.ir.expressions import (
 from fauna.ir.operations import Native
 from fauna.sql.bind.bound_trees import contains, rewritten, sources_read, with_outer
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.instants import aggregated_by_instants
 from fauna.sql.bind.quotients import item_quotient
 from fauna.sql.bind.scope import Scope, SelectState
 from fauna.sqltypes import BOOL_TYPE
@@ -79,7 +80,7 @@ def as_outer_aggregate(context: BindContext, scope: Scope, node: Typed, *, may_s
         raise error("INVALID_GROUP_FUNC_USE")
     node = with_outer(node, owner.aliases(), False)
     state.aggregates.append(node)
-    return state.stage(context.new_alias).carry(node, outer=True)
+    return state.stage(context.new_alias).carry(aggregated_by_instants(context, node), outer=True)
 
 
 def _aliases(scope: Scope) -> set[str]:
@@ -129,7 +130,7 @@ def selected_column(context: BindContext, scope: Scope, name: str, clause: str) 
 
     def carried(part: Any) -> Any:
         if isinstance(part, AggregateOp):
-            return stage.carry(part, outer=True)
+            return stage.carry(aggregated_by_instants(context, part), outer=True)
         return None if isinstance(part, (Op, tuple)) else part
 
     return rewritten(node, carried)  # type: ignore[no-any-return]

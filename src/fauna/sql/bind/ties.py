@@ -24,8 +24,9 @@ from fauna.ir.expressions import (
 from fauna.ir.operations import Window, WithTiesTest
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.forms import HASH
+from fauna.sql.bind.forms import HASH, output_form
 from fauna.sql.bind.hashed import refused
+from fauna.sql.bind.instants import in_session_zone, with_instants
 from fauna.sql.bind.sorted_first import already_decrypted
 from fauna.sqltypes import BOOL_TYPE, Kind, SqlType
 
@@ -39,6 +40,7 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
         return replace(query, source=replace(query.source, query=with_ties(context, query.source.query)))
     if not query.order_by:
         raise error("WITH_TIES_NEEDS_ORDER")
+    written, query = query.outputs, with_instants(context, query)
     assert query.limit is not None
     keys, hidden = _keys(query)
     inner = context.new_alias()
@@ -52,7 +54,10 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
     rank, number = (_column(outer, place) for place in places)
     first = query.offset if query.offset is not None else Const(_NUMBER, False, 0)
     stays = Op(BOOL_TYPE, False, "TIES", (query.limit, first, rank, number), WithTiesTest())
-    shown = tuple(replace(o, expr=_column(outer, o)) for o in query.outputs)
+    shown = tuple(
+        replace(o, expr=_column(outer, o) if read is o else in_session_zone(context, _column(outer, read)))
+        for o, read in zip(written, query.outputs, strict=True)
+    )
     context.limited[outer] = query
     return BoundSelect(shown, DerivedSource(ranked, outer), stays, order_by=(OrderKey(number),))
 
@@ -81,4 +86,6 @@ def _column(source: str, output: OutputColumn) -> Typed:
     expr = output.expr
     if isinstance(expr, ColumnRef):
         return replace(already_decrypted(expr), source=source, physical=output.alias, outer=False)
-    return ColumnRef(expr.type, expr.nullable, source, output.alias, output.name, form=HASH if refused(expr) else "")
+    return ColumnRef(
+        expr.type, expr.nullable, source, output.alias, output.name, form=HASH if refused(expr) else output_form(output)
+    )
