@@ -123,12 +123,12 @@ def _check(session: State, wanted: dict[TableKey, bool], named: TableKey | None 
         return
     held = locks.held_by(session.client.connection_id)
     if held is not None:
-        _must_be_held(held, {key: wanted[key] for key in wanted if named in (None, key) and _is_bound(session, held, key)})
+        _must_be_held(held, {key: wanted[key] for key in wanted if named in (None, key) and _obeys_locks(session, held, key)})
     _add_children(session, wanted, writes)
     request(session, wanted, is_ddl=is_ddl)
 
 
-def _is_bound(session: State, held: Accesses, key: TableKey) -> bool:
+def _obeys_locks(session: State, held: Accesses, key: TableKey) -> bool:
     """Tell whether the session's own locks restrict its use of a table.
 
     The tables of a function need not be locked, and a trigger may write even one that is locked for reading."""

@@ -117,10 +117,10 @@ def for_definition(context: BindContext, node: Typed, column: Column) -> Typed:
 
 
 def as_selected(value: Typed, origin: Typed, target: SqlType) -> Typed:
-    """Return a value as its text where MariaDB stores another form only from a column.  origin: the expression of `value`.
+    """Return a value in the form that MariaDB stores if `origin`, the expression that computed it, is not a column.
 
-    That applies to a subquery's ENUM or SET, and to a computed UUID or address in a binary column with room for its text.
-    A computed number is the reverse: only a column's is stored as it is shown."""
+    A computed number is stored in TEXT or BLOB as its plain value, not as displayed.  A subquery's ENUM or SET is stored as
+    its text, and so is a computed UUID or address in a binary column with room for that text."""
     if is_stored_as_shown(value.type, target) and is_column(value) and not is_column(origin):
         return Op(value.type, value.nullable, "VALUE", (value,), SAME)
     if target.kind in BYTES and form_of(value) in TEXTUAL and not is_column(origin):

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from operator import is_not
 from typing import Final
 
 from fauna.catalog.charsets import find_collation
@@ -51,7 +50,7 @@ from fauna.ir.operations import (
 )
 from fauna.parser import ast
 from fauna.plan.parameters import ConstantRefused
-from fauna.sql.bind.bound_trees import sources_read
+from fauna.sql.bind.bound_trees import sources_read, with_parts
 from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.coerce import is_utf8, mapped
 from fauna.sql.bind.context import BindContext
@@ -400,12 +399,12 @@ def _is_test(test: Op, operation: Is, *, of_outer_join: bool) -> Typed:
 def with_zero_dates_as_null(test: Typed, under_not: bool = False) -> Typed:
     """Make IS NULL in a condition find the zero date of a NOT NULL column, because ODBC drivers show that date as NULL.
 
-    MariaDB first removes NOT, so under an odd number of them the rule applies to IS NOT NULL instead."""
+    under_not  an odd number of NOTs encloses the test.  MariaDB removes them first, so the rule then applies to IS NOT NULL."""
     if not isinstance(test, Op):
         return test
     if test.name in ("AND", "OR", "NOT"):
-        args = [with_zero_dates_as_null(arg, under_not != (test.name == "NOT")) for arg in test.args]
-        return replace(test, args=tuple(args)) if any(map(is_not, args, test.args)) else test
+        args = with_parts(test.args, partial(with_zero_dates_as_null, under_not=under_not != (test.name == "NOT")))
+        return test if args is test.args else replace(test, args=args)
     if not isinstance(test.operation, Is) or test.operation.what != "NULL" or test.operation.negated != under_not:
         return test
     (operand,) = test.args

@@ -40,7 +40,8 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
         return replace(query, source=replace(query.source, query=with_ties(context, query.source.query)))
     if not query.order_by:
         raise error("WITH_TIES_NEEDS_ORDER")
-    written, query = query.outputs, with_instants(context, query)
+    original_outputs = query.outputs
+    query = with_instants(context, query)  # TIMESTAMPs pass through the derived tables in UTC
     assert query.limit is not None
     keys, hidden = _keys(query)
     inner = context.new_alias()
@@ -55,8 +56,8 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
     first = query.offset if query.offset is not None else Const(_NUMBER, False, 0)
     stays = Op(BOOL_TYPE, False, "TIES", (query.limit, first, rank, number), WithTiesTest())
     shown = tuple(
-        replace(o, expr=_column(outer, o) if read is o else in_session_zone(context, _column(outer, read)))
-        for o, read in zip(written, query.outputs, strict=True)
+        replace(original, expr=_column(outer, output) if output is original else in_session_zone(context, _column(outer, output)))
+        for original, output in zip(original_outputs, query.outputs, strict=True)
     )
     context.limited[outer] = query
     return BoundSelect(shown, DerivedSource(ranked, outer), stays, order_by=(OrderKey(number),))
