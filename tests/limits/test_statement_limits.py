@@ -229,6 +229,23 @@ def test_what_the_geometry_library_refuses_is_no_internal_error(cursor: Any) -> 
     assert answer(cursor, f"SELECT ST_RELATE({line}, {line}, 'ab')") == (None, [])
 
 
+@pytest.mark.parametrize("form", ["{}", "CONCAT({})", "ELT(id, {})", "GREATEST({})"])
+@pytest.mark.parametrize("pair", ["@large, @large", "a, b", "IF(id, a, b), COALESCE(b, a)"])
+def test_a_list_of_long_values_is_stopped_before_it_is_copied(server: Server, cursor: Any, form: str, pair: str) -> None:
+    cursor.execute("SET @large = REPEAT('a', 2000000)")
+    cursor.execute("CREATE TEMPORARY TABLE long_values SELECT 1 AS id, @large AS a, @large AS b")
+    peak_bytes(server)
+    before = peak_bytes(server)
+    assert answer(cursor, f"SELECT {form.format(', '.join([pair] * 90))} FROM long_values") == (1041, [])
+    assert peak_bytes(server) - before < 2 * MEMORY_MAX
+
+
+def test_a_list_of_long_values_is_counted_for_each_row(cursor: Any) -> None:
+    cursor.execute("SET @large = REPEAT('a', 100000)")
+    items = ", ".join(["IF(i < 0, '', @large)"] * 12)
+    assert answer(cursor, f"SELECT SUM(LENGTH(CONCAT({items}))) FROM n WHERE i < 50") == (50 * 12 * 100_000, [])
+
+
 def test_an_aggregate_that_needs_too_much_is_stopped(cursor: Any) -> None:
     text = "SELECT GROUP_CONCAT(REPEAT('x', 1000000 + i)) OVER () FROM n WHERE i < 70"
     assert answer(cursor, text) == (1041, [])

@@ -13,6 +13,7 @@ from fauna.shard.process_memory import used_bytes
 
 _MEASURED_BYTES: Final = 4 << 20  # handled between two measurements of the process
 _GROWTH_PER_BYTE: Final = 8  # at most; growth beyond that is another statement's
+_COPIES_OF_LISTED: Final = 4  # of a value in a select list or an argument list, on its way from SQLite to a function or a client
 
 
 class Watch:
@@ -27,12 +28,13 @@ class Watch:
 
     __slots__ = (
         "_adding", "counts_stats", "deadline_s", "stats", "functions", "interrupted", "stop_waiting", "waited", "worked",
-        "_held", "_unmeasured", "_used", "memory_max",
+        "_held", "_lists", "_unmeasured", "_used", "memory_max",
     )  # fmt: skip
 
     def __init__(self, memory_max: int = 0) -> None:
         self.memory_max = memory_max
         self._held = 0  # bytes held by the running statement
+        self._lists: dict[tuple[int, int], tuple[int, int]] | None = None  # (thread, list) -> (last position, bytes so far)
         self._unmeasured = 0
         self._used = 0  # process memory at the last measurement; 0: none in this statement
         self.interrupted = False
@@ -63,6 +65,7 @@ class Watch:
         self.interrupted = False
         self.stop_waiting = None
         self._held = self._unmeasured = self._used = 0
+        self._lists = None
         self.deadline_s = time.monotonic() + max_statement_time_s if max_statement_time_s else 0.0
 
     def add_stats(self, more: StatementStats) -> None:
@@ -98,6 +101,20 @@ class Watch:
                 self._held = max(self._held + min(self._used - before, self._unmeasured * _GROWTH_PER_BYTE), 0)
             self._unmeasured = 0
             reason = self.memory_error(0)
+        if reason is not None:
+            raise reason
+
+    def listed(self, number: int, place: int, size: int) -> None:
+        """Count a long item of a select list or an argument list.  Raise error 1041 if copying the list needs too much memory.
+
+        Items arrive in their order, so a position that does not increase starts the next row or call."""
+        if self._lists is None:
+            self._lists = {}
+        key = threading.get_ident(), number
+        last, total = self._lists.get(key, (-1, 0))
+        total = total + size if place > last else size
+        self._lists[key] = place, total
+        reason = self.memory_error(total * _COPIES_OF_LISTED - self._held)  # `_held` may already include the items
         if reason is not None:
             raise reason
 

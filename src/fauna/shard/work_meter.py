@@ -42,6 +42,14 @@ class WorkMeter:
                     time.sleep(_PAUSE_S)
                 watch.handled(spent)
 
+    def tally(self, value: object, number: int, place: int) -> object:
+        """Implement `tally_`: count the item at `place` in the statement's list `number`, and return it unchanged."""
+        size = len(value) if isinstance(value, (str, bytes)) else 0
+        if size > SMALL_BYTES and self.watch is not None:
+            self.spend(size)
+            self.watch.listed(number, place, size)
+        return value
+
 
 _PACES: Final[weakref.WeakKeyDictionary[object, WorkMeter]] = weakref.WeakKeyDictionary()
 

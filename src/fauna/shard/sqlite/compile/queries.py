@@ -62,6 +62,7 @@ from fauna.ir.operations import (
     Case,
     Comparison,
     Count,
+    GreatestOrLeast,
     Is,
     Named,
     Native,
@@ -81,6 +82,7 @@ from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in
 from fauna.shard.sqlite.compile.short_circuit import as_value
 from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.sqlite.compile.text import sql_literal
+from fauna.shard.sqlite.compile.wide_lists import UNCOUNTED_MAX, counted_places
 from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 
 _WHOLE: Final = INTEGERS | {Kind.YEAR, Kind.BIT}
@@ -148,6 +150,7 @@ class Emitter:
         self._unindexed_ctes: set[str] = set()
         self._cte_columns: dict[str, tuple[str, ...]] = {}
         self._has_sorted = False  # a query with ORDER BY has been written
+        self._tallied = 0  # how many lists have been written with memory accounting
         self._volatile = 0  # how many volatile calls have been written
 
     def place(self, source: ParamSource) -> str:
@@ -234,7 +237,10 @@ class Emitter:
                 return pair
             column = searched(operation, node.args)
             before = self._volatile
-            args = [self.expr(a) for a in node.args] if column is None else self._looked_for(column, node.args)
+            operands = node.args
+            if len(operands) > UNCOUNTED_MAX and self._searches and isinstance(operation, (CallbackFunction, GreatestOrLeast)):
+                operands = self._with_tallies(operands)
+            args = [self.expr(a) for a in operands] if column is None else self._looked_for(column, operands)
             if column is not None:
                 operation = by_column(operation)
             elif args:
@@ -267,6 +273,18 @@ class Emitter:
             lookup = exists_as_in(node, self._unindexed_ctes)
             return self._query_op(node) if lookup is None else self._expr(lookup, "")
         raise AssertionError(type(node).__name__)
+
+    def _with_tallies(self, items: tuple[Typed, ...]) -> tuple[Typed, ...]:
+        """Return a list's items, with memory accounting where `wide_lists` requires it."""
+        places = counted_places(items)
+        if not places:
+            return items
+        self._tallied += 1
+        found = list(items)
+        for place in places:
+            item, tally = items[place], CallbackFunction("tally_", last=(self._tallied, place))
+            found[place] = Op(item.type, item.nullable, "TALLY", (item,), tally)
+        return tuple(found)
 
     def _once(self, node: Op, operation: Operation, args: list[str]) -> str:
         """Write an operation over volatile operands.  One that the operation's text repeats is evaluated once, before it."""
@@ -445,7 +463,7 @@ class Emitter:
             if None not in places:
                 return self._sorted_distinct_texts(select, places)
         distinct = select.distinct and not grouped
-        outputs = ", ".join(self._output(o, distinct) for o in self._first_of_group(select))
+        outputs = ", ".join(self._outputs(self._first_of_group(select), distinct))
         one_group = not select.group_by and (select.aggregate or select.having is not None)
         if one_group and not any(has_aggregate(o.expr) for o in select.outputs):
             outputs = self._made_aggregate(select)
@@ -500,7 +518,7 @@ class Emitter:
         """
         first, *rest = select.outputs
         texts = [f"iif(count(*) IS NULL, NULL, {self.expr(first.expr)}) AS {first.alias}"]
-        return ", ".join(texts + [self._output(o, False) for o in rest])
+        return ", ".join(texts + self._outputs(tuple(rest), False))
 
     def _first_of_group(self, select: BoundSelect) -> tuple[OutputColumn, ...]:
         """Make a group's key text come from its first row. Beside MIN or MAX, SQLite would take it from the row of the
@@ -555,9 +573,10 @@ class Emitter:
                 text += " OFFSET 0"  # or SQLite merges the query into an outer one, whose ORDER BY would then choose the rows
         return text
 
-    def _output(self, output: OutputColumn, distinct: bool) -> str:
-        text = self._collated(as_value(output.expr)) if distinct else self.value(output.expr)
-        return f"{text} AS {output.alias}"
+    def _outputs(self, outputs: tuple[OutputColumn, ...], distinct: bool) -> list[str]:
+        values = self._with_tallies(tuple([as_value(output.expr) for output in outputs]))
+        texts = [self._collated(value) if distinct else self.expr(value) for value in values]
+        return [f"{text} AS {output.alias}" for text, output in zip(texts, outputs, strict=True)]
 
     def _member(self, query: BoundQuery) -> str:
         """Write one side of a UNION ALL."""
