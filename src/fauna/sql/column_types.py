@@ -11,6 +11,7 @@ from fauna.errors import error, unsupported
 from fauna.parser import ast
 from fauna.parser.raw_text import is_text, raw
 from fauna.sql.collation_clause import bytes_per_character, resolve
+from fauna.sql.runtime.collation import casefold_key
 from fauna.sql.runtime.declared import DECLARED
 from fauna.sqltypes import BLOBS, BYTES_MAX, CHARS, FLOATS, INT_WIDTHS, INTEGERS, TEXTS, Kind, SqlType, decimal_type
 
@@ -166,9 +167,10 @@ def _members(kind: Kind, name: ast.TypeName, column: str, collation: str) -> Sql
     if collation == "binary" and not all(map(is_text, name.members)):
         raise unsupported(f"a member of the binary {kind.name} column '{column}' that is not valid UTF-8; use VARBINARY")
     members = tuple(_in_charset(member.rstrip(" "), charset_of(collation)) for member in name.members)
-    seen: dict[str, str] = {}
+    seen: dict[tuple[str, str], str] = {}
+    key = str if collation == "binary" else casefold_key(collation)
     for member in members:
-        folded = member if collation.endswith("_bin") or collation == "binary" else member.casefold()
+        folded = key(member), member.casefold()  # unlike MariaDB, accept members that differ by an accent
         if folded in seen:
             raise error("DUPLICATED_VALUE_IN_TYPE", column, seen[folded], kind.name)
         if kind is Kind.SET and "," in member:
