@@ -79,12 +79,12 @@ def define_column(definition: ast.ColumnDef, number: int, table_collation: str, 
 def with_default(column: Column, default: ast.Expr | None, context: DdlContext) -> Column:
     """Return the column with a new DEFAULT clause, or without one if `default` is None."""
     if column.auto_increment:
-        if default is not None and not _is_null(default):
+        if default is not None and not is_null(default):
             raise error("INVALID_DEFAULT", column.name)
         return replace(column, has_default=False, default=None, default_expr="", default_text="")
     if default is None:
         return _without_default(column)
-    if _is_null(default):
+    if is_null(default):
         if not column.nullable:
             raise error("INVALID_DEFAULT", column.name)
         return replace(column, has_default=True, default=None, default_expr="", default_text="NULL")
@@ -159,5 +159,5 @@ def is_constant(expr: ast.Expr) -> bool:
     return isinstance(expr, ast.Literal)
 
 
-def _is_null(expr: ast.Expr) -> bool:
+def is_null(expr: ast.Expr) -> bool:
     return isinstance(expr, ast.Literal) and expr.kind is ast.LiteralKind.NULL

@@ -29,6 +29,7 @@ from fauna.session.audit import hooks
 from fauna.session.binding import bind, bind_context
 from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
+from fauna.session.ddl.early_errors import is_early
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.session.ddl.stored_expressions import independent_of_session
 from fauna.session.ddl.transaction_pause import RowWaits
@@ -63,13 +64,13 @@ def run(session: State, statement: ast.Statement) -> Result:
     temporary = _temporary(session, statement)
     ends_transaction = commits_first(session, statement)
     if ends_transaction:
-        _commit_open_transaction(session, temporary=temporary)
+        _commit_open_transaction(session, statement, temporary=temporary)
     if not temporary and session.instance.cluster is not None:
-        on_cluster = session.instance.cluster.define(session, statement, partial(_plan_on_cluster, session))
+        on_cluster = session.instance.cluster.define(session, statement, partial(_plan_without_rows, session))
         if on_cluster.commits:
             return _finish_on_cluster(session, statement, on_cluster)
     if temporary and _changes_nothing(session, statement):  # so it needs no lock, and leaves the transaction as it is
-        _plan(session, statement, session.storage.catalog, session.new_context(storing=True), lambda table: False)
+        _plan_without_rows(session, statement, session.storage.catalog)
         return session.done()
     if isinstance(statement, ast.CreateTable) and statement.query is not None and session.table_locks.active:
         table_access.check_plan(session, bind(session, ast.QueryStatement(statement.query)).requirements)
@@ -196,14 +197,24 @@ def _altered_sequence(session: State, statement: ast.Statement) -> SqlSequence |
     return found if isinstance(found, SqlSequence) else None
 
 
-def _commit_open_transaction(session: State, *, temporary: bool) -> None:
+def _commit_open_transaction(session: State, statement: ast.Statement, *, temporary: bool) -> None:
     session.transactions.must_be_ordinary()
     if session.transactions.explicit:
+        _refuse_early(session, statement)
         ended = session.transactions.commit()
         if ended is not None:
             ended.wait()
-    elif session.transactions.next.is_read_only and not temporary:
+    if session.transactions.next.is_read_only and not temporary:
         raise error("READ_ONLY_TRANSACTION")
+
+
+def _refuse_early(session: State, statement: ast.Statement) -> None:
+    """Raise the errors that precede the implicit commit.  Any other error recurs when the statement is planned under its locks."""
+    try:
+        _plan_without_rows(session, statement, session.storage.catalog)
+    except SqlError as problem:
+        if is_early(problem, statement):
+            raise
 
 
 def _lock_shards(session: State, transaction: Transaction, *, temporary: bool) -> None:
@@ -220,7 +231,7 @@ def _lock_shards(session: State, transaction: Transaction, *, temporary: bool) -
             transaction.writer(shard).release_rows()
 
 
-def _plan_on_cluster(session: State, statement: ast.Statement, draft: Catalog) -> DdlPlan:
+def _plan_without_rows(session: State, statement: ast.Statement, draft: Catalog) -> DdlPlan:
     return _plan(session, statement, draft, session.new_context(storing=True), lambda table: False)
 
 
