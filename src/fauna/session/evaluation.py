@@ -7,6 +7,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from fauna.catalog.charsets import string_codec
+from fauna.catalog.values import text_of, to_python
 from fauna.errors import error
 from fauna.execute.executor import RowsMoved
 from fauna.parser import ast
@@ -18,7 +19,7 @@ from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
 from fauna.session.privileges.check import must_hold
 from fauna.shard.postponed import Postponed
-from fauna.sqltypes import Kind, MustMove, MustWait, Row, SqlType, Stored
+from fauna.sqltypes import FLOATS, INT64_MAX, INTEGERS, Kind, MustMove, MustWait, Row, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -67,9 +68,21 @@ def argument_value(session: State, expr: ast.Expr, *, in_utc: bool = False) -> t
     return evaluate(session, expr, in_utc=in_utc)
 
 
+def plain_value(sql_type: SqlType, value: Stored) -> Stored:
+    """Return a value for code that ignores its type.  The stored form of a DECIMAL, TIME, ENUM or SET would be misread there.
+
+    A whole number becomes an integer, another number a float, and any other value its text."""
+    if value is None:
+        return None
+    if sql_type.kind in INTEGERS or sql_type.kind in FLOATS or sql_type.kind is Kind.DECIMAL:
+        number = to_python(sql_type)(value)
+        return int(number) if number == int(number) and abs(number) <= INT64_MAX else float(number)
+    return text_of(sql_type)(value) if sql_type.kind in (Kind.TIME, Kind.ENUM, Kind.SET) else value
+
+
 def evaluated_text(session: State, expr: ast.Expr) -> str:
     """Return an expression's value as text, or 'NULL'.  Bytes are decoded in the connection's character set."""
-    _, value = evaluate(session, expr)
+    value = plain_value(*evaluate(session, expr))
     if isinstance(value, bytes):
         return of_statement(value, string_codec(session.current_scope().settings.collation))
     return "NULL" if value is None else str(value)

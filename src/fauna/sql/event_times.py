@@ -16,12 +16,13 @@ INTERVAL_MAX: Final = timedelta(days=366 * 999)
 def interval_text(value: object, letter: str, unit: str) -> str:
     """Format an interval as SHOW CREATE EVENT does; return "" if it is not positive or is too long."""
     months, microseconds = interval_of(value, letter, unit) or (0, 0)
+    microseconds -= microseconds % 1_000_000  # a schedule counts whole seconds
     if not (0 < months <= INTERVAL_MONTHS_MAX or 0 < microseconds <= INTERVAL_MAX // timedelta(microseconds=1)):
         return ""
     if unit == "YEAR_MONTH":
         return f"'{months // 12}-{months % 12}'"
     if unit not in COMPOUND:
-        return str(value if isinstance(value, int) else _whole(months, microseconds, unit))
+        return str(_whole(months, microseconds, unit))
     text = ""
     for size in COMPOUND[unit]:
         part, microseconds = divmod(microseconds, size)

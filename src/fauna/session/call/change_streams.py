@@ -26,6 +26,7 @@ from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.result import Result
 from fauna.session.audit import hooks
+from fauna.session.evaluation import plain_value
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import RowVisibility, must_read_past
 from fauna.sql.convert.timestamp import timestamp_from_utc
@@ -99,11 +100,11 @@ def changes(session: State, args: Args) -> Result:
     """CALL fauna.changes."""
     if not 3 <= len(args) <= 4:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 or 4", len(args))
-    begin = args[0][1]
+    begin = plain_value(*args[0])
     begin = None if begin is None else text_argument(begin)
-    limit = _number("limit", args[1][1], 1, LIMIT_MAX)
-    wait_ms = _number("wait_ms", args[2][1], 0, WAIT_MS_MAX)
-    tables = _tables(args[3][1] if len(args) == 4 else None)
+    limit = _number("limit", plain_value(*args[1]), 1, LIMIT_MAX)
+    wait_ms = _number("wait_ms", plain_value(*args[2]), 0, WAIT_MS_MAX)
+    tables = _tables(plain_value(*args[3]) if len(args) == 4 else None)
     must_hold(session, required_for_stream(tables))
     session.transactions.must_open_tables()  # otherwise only the check of a row would fail, and reveal a hidden one
     stream = session.calls.stream
@@ -132,7 +133,7 @@ def close(session: State) -> None:
 
 
 def _number(name: str, value: Stored, least: int, most: int) -> int:
-    if isinstance(value, str) and value.strip().isdigit():
+    if isinstance(value, str) and value.strip().isdecimal():
         value = int(value)
     if not isinstance(value, int) or not least <= value <= most:
         raise error("UNKNOWN_ERROR", f"fauna.changes: {name} must be a number from {least} to {most}, not {value!r}")

@@ -63,6 +63,7 @@ from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Progress, Resharding
 from fauna.result import Result
 from fauna.session.call import backup, blocks, change_streams, commits, proofs, secrets, tokens
+from fauna.session.evaluation import plain_value
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
 from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, Stored, varchar
@@ -108,9 +109,9 @@ def call(session: State, name: str, args: Sequence[tuple[SqlType, Stored]]) -> R
         expected = str(most) if least == most else f"{least} to {most}"
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", f"{SCHEMA}.{name}", expected, len(args))
     values: list[Any] = [None] * most
-    for place, (_, value) in enumerate(args):
+    for place, (sql_type, value) in enumerate(args):
         if value is not None or place < least:
-            values[place] = _argument(name, value, found.types[place])
+            values[place] = _argument(name, plain_value(sql_type, value), found.types[place])
     return found.run(session, *values)
 
 
@@ -159,12 +160,13 @@ def _verify(session: State, table: str | None) -> Result:
 def _argument(name: str, value: Stored, wanted: type) -> Any:
     if isinstance(value, bytes):
         value = change_streams.text_argument(value)
-    if wanted is int and isinstance(value, str) and value.strip().isdigit():
+    if wanted is int and isinstance(value, str) and value.strip().isdecimal():
         return int(value)
     if wanted is str and isinstance(value, int):
         return str(value)
     if not isinstance(value, wanted):
-        raise error("UNKNOWN_ERROR", f"{SCHEMA}.{name} expects {'a number' if wanted is int else 'a string'}, not {value!r}")
+        expected = "a number without a fraction" if wanted is int else "a string"
+        raise error("UNKNOWN_ERROR", f"{SCHEMA}.{name} expects {expected}, not {value!r}")
     return value
 
 

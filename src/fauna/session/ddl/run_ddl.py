@@ -209,7 +209,7 @@ def _commit_open_transaction(session: State, statement: ast.Statement, *, tempor
 
 
 def _refuse_early(session: State, statement: ast.Statement) -> None:
-    """Raise the errors that precede the implicit commit.  Any other error recurs when the statement is planned under its locks."""
+    """Raise the errors that precede the implicit commit.  Any other recurs when the statement is planned under its locks."""
     try:
         _plan_without_rows(session, statement, session.storage.catalog)
     except SqlError as problem:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from fauna.catalog.values import text_of
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.ast.events import AlterEvent, CreateEvent, Schedule, Times
@@ -14,7 +15,7 @@ from fauna.session.ddl import run_ddl
 from fauna.session.evaluation import evaluate
 from fauna.sql.convert.timestamp import timestamp_to_utc
 from fauna.sql.event_times import interval_text
-from fauna.sqltypes import CHARS, Stored
+from fauna.sqltypes import FLOATS, Kind, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -49,7 +50,8 @@ def _interval(session: State, schedule: Schedule) -> str:
     sql_type, value = evaluate(session, schedule.interval)
     if value is None:
         raise error("WRONG_TEMPORAL_LITERAL", "INTERVAL", "NULL")
-    text = interval_text(value, "s" if sql_type.kind in CHARS else "i" if isinstance(value, int) else "d", schedule.unit)
+    is_fraction = sql_type.kind is Kind.DECIMAL or sql_type.kind in FLOATS
+    text = interval_text(text_of(sql_type)(value), "d" if is_fraction else "s", schedule.unit)
     if not text:
         raise error("EVENT_INTERVAL_NOT_POSITIVE_OR_TOO_BIG")
     return text

@@ -10,6 +10,7 @@ from fauna.parser import ast
 from fauna.parser.ast.routines import TypeOf
 from fauna.plan.context import StatementContext, this_thread
 from fauna.result import LocalInfile, Result
+from fauna.session.evaluation import plain_value
 from fauna.session.failures import failed
 from fauna.session.function_calls import AtomicCalls
 from fauna.session.privileges.masked_values import must_hold_no_mask
@@ -535,7 +536,7 @@ def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:
 
 def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
     session = run.session
-    number = evaluated(session, frame, it.number)[1] if it.number is not None else None
+    number = plain_value(*evaluated(session, frame, it.number)) if it.number is not None else None
     try:
         for target, value in signals.diagnosed(session, number, it):
             assign(session, frame, target, _name(frame, target), value)

@@ -28,7 +28,7 @@ from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
 from fauna.session.call import stored_procedures
 from fauna.session.ddl import run_ddl
-from fauna.session.evaluation import evaluate, evaluate_all
+from fauna.session.evaluation import evaluate, evaluate_all, plain_value
 from fauna.session.events.schedule import define_event
 from fauna.session.privileges import read_scope, required, required_show
 from fauna.session.privileges.check import must_hold
@@ -48,6 +48,7 @@ _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
 _WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.Do})
 # Statements that `read_only` stops if the transaction has written.  A prepared XA transaction can always be committed.
 _COMMITS: Final = frozenset({ast.Commit, ast.XaPrepare, ast.XaCommit})
+_ID_DIGITS_MAX: Final = 18
 Run = Callable[[State, Any], Result | LocalInfile]
 
 
@@ -163,7 +164,9 @@ def _use(session: State, statement: ast.Use) -> Result:
 
 
 def _kill(session: State, statement: ast.Kill) -> Result:
-    _, value = evaluate(session, statement.connection)
+    value = plain_value(*evaluate(session, statement.connection))
+    if isinstance(value, str) and value.isdecimal() and len(value) <= _ID_DIGITS_MAX:  # a driver has quoted the id
+        value = int(value)
     if not isinstance(value, int):
         raise error("NO_SUCH_THREAD", value)
     may_kill_all = not lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",)))
