@@ -220,6 +220,13 @@ def test_mariadb_never_reads_a_space_of_latin1_in_a_name(_cluster: Cluster, ann:
         assert run(latin, "SELECT 'ü\xa0' AS größe FROM o") == (("ü\xa0",),)
 
 
+@pytest.mark.parametrize("charset", ["big5", "gbk", "sjis", "cp932"])
+def test_mariadb_never_reads_an_escaped_two_byte_character(_cluster: Cluster, ann: pymysql.Connection, charset: str) -> None:
+    with connect(_cluster, charset=charset) as client:
+        text = "SELECT '\\中\\' x, a FROM secret.hid -- ' x FROM mine"  # for MariaDB, the string ends at the second quote
+        assert run(client, text) == (("中' x, a FROM secret.hid -- ",),)
+
+
 def test_set_sees_only_the_accounts_own_tables(ann: pymysql.Connection) -> None:
     count = "SET @n = (SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME IN ('mine', 'hid'))"
     assert run(ann, count, "SELECT @n") == ((1,),)

@@ -27,9 +27,11 @@ from fauna.parser.lexer import (
     tokenize,
     without_executable_marks,
 )
+from fauna.parser.raw_text import is_text
 
 _COMMENT: Final = re.compile(r"(?:--|#)[^\n]*+|/\*(?!M?!).*?\*/", re.S)
 _QUERY_START: Final = re.compile(r"[\s(]*+(?:SELECT|WITH)\b", re.I)
+_ESCAPED_NON_ASCII: Final = re.compile(r"\\[^\x00-\x7f]")
 _NAME_BYTES_MAX: Final = 255
 Span = tuple[int, int]
 
@@ -131,6 +133,13 @@ def must_have_plain_names(text: str, flags: int) -> None:
         unquoted = token.kind == WORD or token.kind == VARIABLE and source[1] not in "`'\""
         if unquoted and not all(char.isascii() or char.isalnum() for char in source):
             raise unsupported("unquoted names with spaces or symbols in this character set, on a cluster")
+
+
+def may_split_characters(text: str) -> bool:
+    """Return whether a data node may pair the bytes of a text in Big5, GBK or Shift JIS differently than the query node.
+
+    Its backslash escapes one byte, not one character, and an invalid byte can swallow the quote or backslash after it."""
+    return _ESCAPED_NON_ASCII.search(text) is not None or not is_text(text)
 
 
 def in_mode(deparsed: str, flags: int) -> str:

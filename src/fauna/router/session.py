@@ -15,6 +15,7 @@ from typing import Final, NamedTuple, cast
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error, without_names
 from fauna.parser import parse_full
+from fauna.parser.encodings import WITH_ASCII_HALVES
 from fauna.parser.raw_text import raw
 from fauna.plan.context import Warning_
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS
@@ -30,7 +31,7 @@ from fauna.router.classify import LOCAL, Route, combined
 from fauna.router.dialect import Dialect
 from fauna.router.metadata.kills import Kills
 from fauna.router.pass_through import PassThrough
-from fauna.router.plain_text import may_have_comments, must_have_plain_names, without_comments
+from fauna.router.plain_text import may_have_comments, may_split_characters, must_have_plain_names, without_comments
 from fauna.router.privileges import PrivilegeChecker
 from fauna.router.route_cache import Routes
 from fauna.router.row_link import RowLink
@@ -227,6 +228,8 @@ class RouterSession:
         if charset == "swe7" and not text.isascii():
             return False
         if charset not in _UTF8 and not text.isascii():
+            if self.codec in WITH_ASCII_HALVES and may_split_characters(text):
+                return False
             try:
                 must_have_plain_names(text, flags)
             except SqlError:
