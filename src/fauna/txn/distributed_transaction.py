@@ -45,6 +45,16 @@ class SharedParts:
     slots: Callable[[], SlotMap] = lambda: ONE_SHARD
 
 
+class _RunningStatement:
+    """The shards on which a statement has begun, and the savepoints that its triggers and functions have set there."""
+
+    __slots__ = ("savepoints", "shards")
+
+    def __init__(self) -> None:
+        self.shards: list[int] = []
+        self.savepoints: list[str] = []
+
+
 class DistributedTransaction:
     """A transaction across shards, for one thread at a time. Implements `shard.Transaction`, and `shard.Siblings`."""
 
@@ -64,7 +74,7 @@ class DistributedTransaction:
         self._lock_wait_timeout_s = terms.lock_wait_timeout_s
         self._branches: dict[int, Branch] = {}
         self._savepoints: list[str] = []
-        self._bracketed: list[list[int]] = []  # for each running statement, the shards on which it has begun
+        self._running: list[_RunningStatement] = []
         self._has_snapshot = False
         self.published: Callable[[], None] | None = None  # set if it has DDL for all shards; see `shard.atomic_ddl`
         self._shown: Shown | None = None
@@ -81,10 +91,12 @@ class DistributedTransaction:
     def writer(self, shard: int) -> Statements:
         """Return a shard's statements for writing. The branch takes the write lock at its first write, or on `lock`."""
         branch = self._branch(shard)
-        for bracketed in self._bracketed:
-            if shard not in bracketed:
+        for statement in self._running:
+            if shard not in statement.shards:
                 branch.begin_statement()
-                bracketed.append(shard)
+                statement.shards.append(shard)
+                for name in statement.savepoints:
+                    branch.savepoint(name)
         return branch.statements
 
     def _branch(self, shard: int) -> Branch:
@@ -148,10 +160,12 @@ class DistributedTransaction:
         for shard, other in self._branches.items():
             if other is branch:
                 continue
-            for bracketed in reversed(self._bracketed):
-                if shard in bracketed:
+            for statement in reversed(self._running):
+                if shard in statement.shards:
+                    if statement.savepoints:
+                        other.release(statement.savepoints[0])
                     other.end_statement(keep=False)
-                    bracketed.remove(shard)
+                    statement.shards.remove(shard)
             other.snapshot.forget_conditions()
             other.pause()
 
@@ -242,28 +256,40 @@ class DistributedTransaction:
 
     # ── savepoints ──
 
+    def _savepoint_scope(self) -> tuple[list[str], list[Branch]]:
+        """Return the innermost scope's savepoints and the branches that have them.
+
+        A savepoint of a trigger or a function must follow the start of its statement on every shard."""
+        if not self._running:
+            return self._savepoints, list(self._branches.values())
+        statement = self._running[-1]
+        return statement.savepoints, [self._branches[shard] for shard in statement.shards]
+
     def savepoint(self, name: str) -> None:
-        for branch in self._branches.values():
+        names, branches = self._savepoint_scope()
+        for branch in branches:
             branch.savepoint(name)
-        if name in self._savepoints:
-            self._savepoints.remove(name)
-        self._savepoints.append(name)
+        if name in names:
+            names.remove(name)
+        names.append(name)
 
     def rollback_to(self, name: str) -> None:
-        for branch in self._branches.values():
+        names, branches = self._savepoint_scope()
+        for branch in branches:
             branch.rollback_to(name)
-        del self._savepoints[self._savepoints.index(name) + 1 :]
+        del names[names.index(name) + 1 :]
 
     def release(self, name: str) -> None:
-        for branch in self._branches.values():
+        names, branches = self._savepoint_scope()
+        for branch in branches:
             branch.release(name)
-        del self._savepoints[self._savepoints.index(name) :]
+        del names[names.index(name) :]
 
     def begin_statement(self) -> None:
-        self._bracketed.append([])
+        self._running.append(_RunningStatement())
 
     def end_statement(self, *, keep: bool) -> None:
-        for shard in self._bracketed.pop() if self._bracketed else ():
+        for shard in self._running.pop().shards if self._running else ():
             self._branches[shard].end_statement(keep=keep)
 
     @contextmanager
@@ -392,7 +418,7 @@ class DistributedTransaction:
 
     def rollback(self) -> None:
         self._ended = True
-        self._bracketed = []
+        self._running = []
         branches, self._branches = self._branches, {}
         for branch in branches.values():
             branch.rollback()

@@ -116,13 +116,16 @@ class Savepoints:
         for point in self._points:
             if point.name == name:
                 point.name = ""
-        # SQLite visits every savepoint for each page that it writes, so release unreachable ones where possible.
+        self._release_unreachable()
+        self._push(name)
+
+    def _release_unreachable(self) -> None:
+        """Release the trailing points whose names were reused, because a failed statement rolls back to the last point."""
         while self._points and not self._points[-1].name and self._points[-1] not in self.statements:
             out_of_reach = self._points.pop()
             if self._begun and out_of_reach.in_engine:
                 self.writer.release(out_of_reach.physical)
                 self._dirty = self.wrote
-        self._push(name)
 
     def rollback_to(self, name: str) -> int:
         """Roll back to a savepoint and return the number of changes before it."""
@@ -139,6 +142,7 @@ class Savepoints:
             self._release_from(index)
             self._dirty = self.wrote
         del self._points[index:]
+        self._release_unreachable()
 
     # -- statement savepoints
 
