@@ -7,6 +7,7 @@ from typing import Final
 
 from fauna.access.acl import PUBLIC, AclSnapshot, Name
 from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
+from fauna.catalog.schema import Table
 
 GOVERNING: Final = ("ALTER", "GRANT OPTION")
 """The privileges that let an account change a table's policies, and therefore exempt it from them."""
@@ -42,14 +43,15 @@ class Subject:
     def holds_everything(self) -> bool:
         return self._granted_privileges is None
 
-    def bypasses_policies(self, schema: str, table: str, *, forced: bool) -> bool:
+    def bypasses_policies(self, table: Table) -> bool:
         """Return whether the subject bypasses the table's policies: it has all privileges, or it has ALTER and GRANT OPTION
         on the table and the policies are not forced.
         """
         if self._granted_privileges is None:
             return True
-        requirements = [RequiredPrivilege(privilege, schema, table) for privilege in GOVERNING]
-        return not forced and self._granted_privileges.first_lacking(requirements) is None
+        security = table.row_security
+        requirements = [RequiredPrivilege(privilege, table.schema, table.name, level=security.level) for privilege in GOVERNING]
+        return not security.forced and self._granted_privileges.first_lacking(requirements) is None
 
     def knows_all(self, names: Iterable[tuple[str, str]]) -> bool:
         """Return whether all these accounts and roles exist."""

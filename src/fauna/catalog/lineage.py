@@ -29,6 +29,11 @@ class Fate(NamedTuple):
         return replace(self.table, name="", schema=self.table.schema if self.level == "DATABASE" else "")
 
 
+def dropped(last: Table, level: GrantLevel) -> Fate:
+    """Return the fate of a dropped table.  A grant below `level` neither opens its history nor exempts from its policies."""
+    return Fate(replace(last, row_security=replace(last.row_security, level=level)), level)
+
+
 def lineage(table: Table) -> int:
     """Return the id that the table was created with."""
     return table.origin or table.id

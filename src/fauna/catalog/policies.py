@@ -36,11 +36,13 @@ class RowSecurity:
 
     enabled  the policies are enforced
     forced   they also apply to accounts that may grant on the table
+    level    for a dropped table, the lowest level of the grants that exempt an account; see `lineage.Fate`.  It is never stored
     """
 
     policies: tuple[Policy, ...] = ()
     enabled: bool = False
     forced: bool = False
+    level: str = ""
 
 
 def saved(security: RowSecurity) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from fauna.catalog.lineage import Fate, present_table
+from fauna.catalog.lineage import Fate, dropped, present_table
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import Layout
 from fauna.clock import shown
@@ -88,7 +88,8 @@ def dropped_with_policies(session: State) -> Sequence[Table]:
         return ()
     if session.statement.inline:
         raise MustMove
-    return past.dropped_with_policies(session.storage.catalog)
+    present = session.storage.catalog
+    return [fate_of(session, table, present).table for table in past.dropped_with_policies(present)]
 
 
 def fate_of(session: State, then: Table, present: Catalog) -> Fate:
@@ -101,7 +102,7 @@ def fate_of(session: State, then: Table, present: Catalog) -> Fate:
     fate = past.fate(then)
     # For example by a view
     is_reused = not isinstance(present.relation(fate.table.schema, fate.table.name), (Table, type(None)))
-    return Fate(fate.table, fate.level or "DATABASE") if is_reused else fate
+    return dropped(fate.table, fate.level or "DATABASE") if is_reused else fate
 
 
 def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored], text: str = "") -> Plan | None:

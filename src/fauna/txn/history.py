@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.lineage import Fate, continues, lineage, present_table
+from fauna.catalog.lineage import Fate, continues, dropped, lineage, present_table
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import CURRENT, Layout
@@ -174,15 +174,15 @@ class Past:
                 break
             last = following
         if ended_us != CURRENT and self.was_database_dropped(last.schema, ended_us - 1):
-            return Fate(last, "SERVER")
-        return Fate(last, "DATABASE" if later else "")
+            return dropped(last, "SERVER")
+        return dropped(last, "DATABASE" if later else "")
 
     def dropped_with_policies(self, present: Catalog) -> list[Table]:
         """Return the last definitions of the dropped tables that had row policies enabled. This may take long."""
         self.catch_up(self.now_us())
         former = [store.load_table(*each[:3]) for each in self._shards()[0].past.catalogs.once_secured()]
-        dropped = [self.fate(table).table for table in former if present_table(present, table) is None]
-        return [table for table in dropped if table.row_security.enabled]
+        gone = [self.fate(table).table for table in former if present_table(present, table) is None]
+        return [table for table in gone if table.row_security.enabled]
 
     def was_database_dropped(self, schema: str, time_us: int) -> bool:
         """Return whether the database that had this name at that time has been dropped. This may take long."""

@@ -25,6 +25,7 @@ from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import walk
 from fauna.session.accounts.names import could_hold, current_account, definer_named, lacks
 from fauna.session.privileges.definers import with_kept_clauses
+from fauna.session.system_time import dropped_with_policies
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -222,10 +223,11 @@ def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Requir
 
 
 def _escapes_policy(session: State, role: Name) -> bool:
-    """Tell whether a restrictive row policy applies to the account but not to its role."""
+    """Tell whether a restrictive row policy applies to the account but not to its role, also in a dropped table's history."""
     account = session.security.subject()
     as_definer = account.definer(f"{role.user}@")
-    policies = [each for table in session.storage.catalog.secured_tables() for each in table.row_security.policies]
+    tables = (*session.storage.catalog.secured_tables(), *dropped_with_policies(session))
+    policies = [each for table in tables for each in table.row_security.policies]
     return any(
         account.is_among(each.to, restrictive=True) and not as_definer.is_among(each.to, restrictive=True)
         for each in policies if each.restrictive

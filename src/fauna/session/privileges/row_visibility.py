@@ -136,9 +136,7 @@ def must_read_past(session: State, then: Table) -> Fate:
 
 def is_held(subject: Subject, table: Table) -> bool:
     """Tell whether the table's row policies apply to the reader."""
-    return table.row_security.enabled and not subject.bypasses_policies(
-        table.schema, table.name, forced=table.row_security.forced
-    )
+    return table.row_security.enabled and not subject.bypasses_policies(table)
 
 
 def must_see_all(session: State, tables: Iterable[Table], what: str) -> None:

@@ -111,7 +111,7 @@ def policies_for(subject: Subject, table: Table, command: Command) -> list[Polic
     """Return the policies that apply to the subject; None if access is unrestricted."""
     if not table.row_security.enabled or table.temporary:
         return None
-    if subject.bypasses_policies(table.schema, table.name, forced=table.row_security.forced):
+    if subject.bypasses_policies(table):
         return None
     return [
         policy for policy in table.row_security.policies
@@ -210,7 +210,7 @@ def reject_if_policies_apply(context: BindContext) -> None:
         return
     context.volatile = True  # without policies in the present catalog, plans are not cached by subject
     for table in (*context.catalog.secured_tables(), *(past.dropped_with_policies() if past is not None else ())):
-        if not subject.bypasses_policies(table.schema, table.name, forced=table.row_security.forced):
+        if not subject.bypasses_policies(table):
             raise error("POLICY_HOLDS", "fauna.changes", table.schema, table.name)
 
 

@@ -384,3 +384,37 @@ def test_keys_and_virtual_columns_do_not_bypass_later_masks(story: Story) -> Non
         u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE pin = 1234 => []
         u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE MATCH (pw) AGAINST ('hun*' IN BOOLEAN MODE) => 1191
     """)
+
+
+@pytest.mark.parametrize(
+    ("reuse", "too_low", "enough"),
+    [
+        ("DROP TABLE o\nCREATE TABLE o (x INT)", "d.o", "d.*"),
+        ("DROP TABLE o\nCREATE VIEW o AS SELECT 1", "d.o", "d.*"),
+        ("CREATE OR REPLACE DATABASE d", "d.*", "*.*"),
+    ],
+)
+def test_the_owner_of_a_reused_name_is_subject_to_earlier_policies(story: Story, reuse: str, too_low: str, enough: str) -> None:
+    story.tell(f"""
+        {OWNED}
+        GRANT SELECT ON *.* TO u
+        u: SET @t = NOW(6)
+        {reuse}
+        GRANT ALTER ON {too_low} TO u WITH GRANT OPTION
+        u: SELECT COUNT(*) FROM d.o FOR SYSTEM_TIME AS OF @t => [(0,)]
+        u: SELECT COUNT(*) FROM fauna.changes => 1142
+        GRANT ALTER ON {enough} TO u WITH GRANT OPTION
+        u: SELECT COUNT(*) FROM d.o FOR SYSTEM_TIME AS OF @t => [(2,)]
+    """)
+
+
+def test_a_role_as_definer_does_not_escape_a_dropped_tables_policy(story: Story) -> None:
+    story.tell(f"""
+        {OWNED}
+        CREATE ROLE staff
+        GRANT staff TO ann
+        CREATE POLICY narrow ON o AS RESTRICTIVE TO ann USING (id = 1)
+        DROP TABLE o
+        ann: SET ROLE staff
+        ann: CREATE DEFINER = staff PROCEDURE p() SELECT 1 => 1227
+    """)
