@@ -79,9 +79,9 @@ def _scanned(context: BindContext, source: ast.TableRef, where: ast.Expr | None,
     known: set[int] = set()
     scanned: list[Table] = []
     while left := [place for place in range(len(join.tables)) if place not in known]:
-        place = next((each for each in left if _has_key(join, each, known)), None)
+        place = next((each for each in left if _has_key(context, join, each, known)), None)
         if place is None:  # start with a table that no other one leads to, if there is one
-            place = next((each for each in left if not _has_key(join, each, set(left) - {each} | known)), left[0])
+            place = next((each for each in left if not _has_key(context, join, each, set(left) - {each} | known)), left[0])
             scanned.append(join.tables[place])
         known.add(place)
     return scanned
@@ -143,20 +143,21 @@ def _rejects_nulls(node: ast.Expr, names: Names, places: range) -> bool:
     return any((found := _find(names, each)) is not None and found[0] in places for each in operands)
 
 
-def _has_key(join: _Join, place: int, known: set[int]) -> bool:
-    if any(place in nullable and _has_key(own, place, known) for nullable, own in join.outer_joins):
+def _has_key(context: BindContext, join: _Join, place: int, known: set[int]) -> bool:
+    if any(place in nullable and _has_key(context, own, place, known) for nullable, own in join.outer_joins):
         return True
     ordered = [index for index in join.tables[place].indexes if not index.ignored and index.kind not in ("FULLTEXT", "SPATIAL")]
     leading = {index.parts[0].column.lower() for index in ordered}
     if any(own[0] == place and own[1].name.lower() in leading and other[0] in known for own, other in join.pairs):
         return True
-    return any(_Condition(names, place, leading, known).restricts(node) for node, names in join.conditions)
+    return any(_Condition(context, names, place, leading, known).restricts(node) for node, names in join.conditions)
 
 
 @dataclass(frozen=True, slots=True)
 class _Condition:
     """A test of whether a condition gives an index range on the table at `place`, once the `known` tables are joined."""
 
+    context: BindContext
     names: Names
     place: int
     leading: set[str]
@@ -174,6 +175,8 @@ class _Condition:
             yield from ((node.left, (node.right,)), (node.right, (node.left,)))
         elif isinstance(node, ast.Between):
             yield node.operand, (node.low, node.high)
+            if not node.negated:
+                yield from ((node.low, (node.operand,)), (node.high, (node.operand,)))
         elif isinstance(node, ast.InList) and not node.negated:
             is_row = isinstance(node.operand, ast.RowExpr)
             yield from ((each, () if is_row else node.items) for each in getattr(node.operand, "items", (node.operand,)))
@@ -191,14 +194,26 @@ class _Condition:
             return False
         if found[1].sql_type.kind in STRINGS and any(isinstance(v, ast.Literal) and v.kind in _NUMBERS for v in values):
             return False
-        inner = [node for node in walk(values) if isinstance(node, ast.Name) and len(node.parts) > 1]
-        own = {node.alias or node.table.name for node in walk(values) if isinstance(node, ast.NamedTable)}
-        correlated = [node for node in inner if node.parts[-2] not in own]
-        for node in (*walk(values, without=(ast.Query,)), *correlated):
+        for node in (*walk(values, without=(ast.Query,)), *_outer_names(self.context, values)):
             other = _find(self.names, node)
             if other is not None and other[0] not in self.known or isinstance(node, ast.Call) and node.name in _RANDOM:
                 return False
         return True
+
+
+def _outer_names(context: BindContext, values: tuple[ast.Expr, ...]) -> list[ast.Name]:
+    """Return the names that no source of the values' subqueries supplies.  Only base tables are known to lack a column."""
+    nodes = list(walk(values))
+    named = [node for node in nodes if isinstance(node, ast.NamedTable)]
+    aliases = {node.alias or node.table.name for node in named}
+    relations = [context.catalog.relation(node.table.schema or context.scope.database or "", node.table.name) for node in named]
+    tables = [each for each in relations if isinstance(each, Table)]
+    has_others = len(tables) < len(named) or any(isinstance(node, (ast.DerivedTable, ast.JsonTable)) for node in nodes)
+
+    def is_own(parts: tuple[str, ...]) -> bool:
+        return parts[-2] in aliases if len(parts) > 1 else has_others or any(table.column(parts[0]) for table in tables)
+
+    return [node for node in nodes if isinstance(node, ast.Name) and not is_own(node.parts)]
 
 
 def _is_false(node: ast.Expr) -> bool:
