@@ -22,7 +22,7 @@ from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_t
 from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard
-from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
+from fauna.execute.writing import delete_row, depends_on_row, is_ignorable, rowid_after, update_row
 from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
 from fauna.plan.parameters import ConstantRefused
@@ -524,6 +524,11 @@ class Inserter:
             if not context.matched:
                 self._check_inserted(row, shards[0], written.last_rowid)
             kept = True
+        except (EngineError, SqlError) as problem:
+            if depends_on_row(problem) and run.transaction.is_open:
+                for _, match in self._key_matches(dict(zip(self.names, row, strict=False))):
+                    run.transaction.writer(shards[0]).await_matching(match, inline=run.inline)
+            raise
         finally:
             if nested:
                 run.transaction.end_statement(keep=kept)
@@ -590,19 +595,23 @@ class Inserter:
 
     def _in_the_way(self, by_row: UpsertByRow, row: Sequence[Stored], shard: int) -> Stored:
         """Lock the row that conflicts on the first violated unique key, and return its rowid."""
-        table = self.plan.table
         given = self._named(row)
         writer = self.run.transaction.writer(shard)
-        for place, (names, find) in enumerate(by_row.finds):
-            values = [given[name] for name in names]
-            if None not in values:
-                match = MatchCheck(find, values, table.physical)
-                for found in list(writer.lock_query(find, values, (), match=match, inline=False)):
-                    parents = [check for check in by_row.parents[place] if not check.refers_to_itself(given)]
-                    if parents and self.run.context.foreign_key_checks:
-                        hold_parents(self.run, parents, self._referring(row, parents))
-                    return found[0]
+        for place, match in self._key_matches(given):
+            for found in list(writer.lock_query(match.sql, match.params, (), match=match, inline=False)):
+                parents = [check for check in by_row.parents[place] if not check.refers_to_itself(given)]
+                if parents and self.run.context.foreign_key_checks:
+                    hold_parents(self.run, parents, self._referring(row, parents))
+                return found[0]
         return None
+
+    def _key_matches(self, given: Mapping[str, Stored]) -> Iterator[tuple[int, MatchCheck]]:
+        """Yield the position of each unique key for which an upsert's row has a value, and the search for that value."""
+        assert self.plan.upsert is not None
+        for place, (names, find) in enumerate(self.plan.upsert.finds):
+            values = [given.get(name) for name in names]
+            if None not in values:
+                yield place, MatchCheck(find, values, self.plan.table.physical)
 
     def _claim_updated(self, upsert: Upsert, shard: int, rowid: Stored) -> None:
         """Check that the keys changed by ON DUPLICATE KEY UPDATE are free on the other shards."""

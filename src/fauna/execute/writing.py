@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Index, Table
-from fauna.errors import SqlError
+from fauna.errors import STOPPED, SqlError
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_buffer import RowBuffer
@@ -37,11 +37,12 @@ from fauna.plan.writing import (
 from fauna.shard.engine_errors import (
     CheckViolation,
     EngineError,
+    NoSuchObject,
     NotNullViolation,
     RaisedByTrigger,
     UniqueViolation,
 )
-from fauna.shard.shard import LATEST, MatchCheck, Statements
+from fauna.shard.shard import LATEST, MatchCheck, Params, Statements, Written
 from fauna.sqltypes import MustMove, Row, Stored
 
 BATCH_ROWS: Final = 256
@@ -77,12 +78,7 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     def write(writer: Statements) -> None:
         writer.branch.lock()
         try:
-            writer.write(
-                statement.sql,
-                params,
-                match=_match_after_wait(run, writer, plan.match, args, plan.table.physical),
-                inline=run.inline,
-            )
+            _write_matching(run, writer, plan, args, params)
         except UniqueViolation as problem:
             raise _duplicate(run, writer, plan, args, problem) from None
         except EngineError as problem:
@@ -94,6 +90,22 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     if plan.auto >= 0 and context.changed and run.counts_ids(plan.table):
         run.autos.updated(plan.table, run.transaction, run.shards)
     return update_counts(context, found_rows=run.found_rows)
+
+
+def _write_matching(run: Run, writer: Statements, plan: UpdatePlan | DeletePlan, args: Args, params: Params) -> Written:
+    """Run an UPDATE or DELETE that is one statement of the engine."""
+    match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)
+    try:
+        return writer.write(plan.statement.sql, params, match=match, inline=run.inline)
+    except (EngineError, SqlError) as problem:
+        if depends_on_row(problem):
+            writer.await_matching(match, inline=run.inline)
+        raise
+
+
+def depends_on_row(problem: EngineError | SqlError) -> bool:
+    """Tell whether a write's failure may be due to the old values of a row."""
+    return problem.errno not in STOPPED if isinstance(problem, SqlError) else not isinstance(problem, NoSuchObject)
 
 
 def _match_after_wait(run: Run, writer: Statements, match: ShardStatement, args: Args, table: str) -> MatchCheck:
@@ -406,8 +418,7 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
         if plan.has_pure_subquery:
             _check_subquery_delete(run, plan, args)
         try:
-            match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)
-            written = writer.write(statement.sql, params, match=match, inline=run.inline)
+            written = _write_matching(run, writer, plan, args, params)
         except EngineError as problem:
             raise run.explain(problem, plan.table, None, ()) from None
         if not written.changes:

@@ -104,16 +104,14 @@ class UpsertByRow:
     """ON DUPLICATE KEY UPDATE as a lookup followed by an INSERT or an UPDATE: for triggers, which have to see both rows
     before anything is written, and for updates that concern other shards.
 
-    finds     for each unique key, in order of precedence: its columns, and the query for rows with its value
     values    computes the assigned values from the new row and the existing rowid; a `RowQuery` if subqueries may read other
               shards
     target    updates the existing row
     returned  selects RETURNING by rowid; "" if there is no RETURNING
     reads_target  a subquery of `values` searches the table
-    parents   for each of `finds`: the foreign keys that the new row must satisfy although it conflicts on that key
+    parents   for each of `Upsert.finds`: the foreign keys that the new row must satisfy although it conflicts on that key
     """
 
-    finds: tuple[tuple[tuple[str, ...], str], ...]
     values: ShardStatement | RowQuery
     target: TargetUpdate
     returned: str
@@ -131,6 +129,7 @@ class Upsert:
     keys      the updated unique keys that must be checked on other shards
     parents   the updated foreign keys that are enforced above the engine
     order     all unique keys, in the order that decides which conflicting row is updated; empty if one shard decides
+    finds     for each unique key, in order of precedence: its columns, and the query for rows with its value
     by_row    replaces `sql` if set
     """
 
@@ -139,6 +138,7 @@ class Upsert:
     keys: tuple[CrossShardKey, ...]
     parents: tuple[ParentCheck, ...]
     order: tuple[CrossShardKey, ...]
+    finds: tuple[tuple[tuple[str, ...], str], ...]
     by_row: UpsertByRow | None = None
 
 
@@ -148,7 +148,7 @@ class Replacement:
 
     delete      may return for each row whether it equals the new one; "" if a key has a generated column
     positions   the positions of its parameters among the values
-    finds       the row-by-row alternative: see `UpsertByRow`
+    finds       the row-by-row alternative: see `Upsert`
     identical   where `delete` cannot return anything, the query that does; `delete` then takes only the key's values
     policy_check  fails if row policies protect a conflicting row; it runs once that row is locked
     """

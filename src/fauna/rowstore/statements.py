@@ -527,6 +527,9 @@ class RemoteStatements:
     def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
         """Do nothing: MariaDB's locking reads wait for uncommitted rows."""
 
+    def await_matching(self, match: MatchCheck, *, inline: bool) -> None:
+        """Do nothing: a write locks its rows before it computes their new values."""
+
     def has_written_to(self, tables: Collection[str]) -> bool:
         return True
 

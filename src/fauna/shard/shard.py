@@ -437,6 +437,10 @@ class Statements(Protocol):
         """Wait for transactions that have written these values of unique keys, because no query finds their rows yet."""
         ...
 
+    def await_matching(self, match: MatchCheck, *, inline: bool) -> None:
+        """Wait for the holders of the matching rows after a write has failed on them: their next versions may not fail."""
+        ...
+
     def finds(self, keys: Sequence[tuple[Hashable, ...]], sql: str, params: Params, *, inline: bool) -> bool:
         """Lock `keys`, then return whether the query finds a row.
 

@@ -233,6 +233,21 @@ class SqliteStatements:
                     branch.work.begin_statement()
                     branch.give_way(blocked, shared=shared)
 
+    def await_matching(self, match: MatchCheck, *, inline: bool) -> None:
+        branch = self.branch
+        locks, owner = branch.rows.locks, branch.rows.owner
+        can_wait = branch.is_open and branch.work.locked and (branch.terms.alone or not branch.keeps_lock)
+        if not can_wait or locks.held_by_others(owner, (match.table,)) is None:
+            return
+        keys: list[Key] = []
+        with leniently(), suppress(SqlError, EngineError):  # the write's own error stands
+            with closing(branch.results.query(branch.work.writer.handle, match.sql, match.params, inline=inline)) as rows:
+                keys = [(match.table, row[0]) for row in islice(rows, OWNED_KEYS_MAX)]
+        blocked = locks.blocked(owner, keys, shared=True)
+        if blocked is not None:
+            branch.work.begin_statement()
+            branch.give_way(blocked)
+
     def _computed(self, fixed: FixedColumns, params: Params) -> dict[str, Stored]:
         """Evaluate the expressions that columns are equated with.  The statement itself reports their warnings and errors."""
         values = {}

@@ -542,7 +542,9 @@ class InsertBinder:
         by_row = by_row or any(_is_keyed(table, column) and not _is_inserted(column, value) for column, value in changing)
         # The engine's RETURNING leaves out a row that does not change.
         by_row = by_row or any_volatile([value for _, value in sets]) or bool(self.statement.returning)
-        return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
+        return Upsert(
+            written.sql, written.params, keys, parents, order, self._finds(), self._by_row(insert, sets) if by_row else None
+        )
 
     def _needs_own_query(self, sets: list[tuple[Column, Typed]]) -> bool:
         """Tell whether the assignments have subqueries that must read other shards, or lock the written table."""
@@ -589,7 +591,7 @@ class InsertBinder:
         reads_target = reads_table([value for _, value in sets], table)
         keys = _unique_keys(table)
         parents = [parents_indexed_by(context.compiler, context.catalog, table, keys[:place]) for place in range(len(keys))]
-        return UpsertByRow(self._finds(), values, target, returned, reads_target, tuple(parents))
+        return UpsertByRow(values, target, returned, reads_target, tuple(parents))
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any, row: Given) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:
