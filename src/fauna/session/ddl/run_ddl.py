@@ -37,6 +37,7 @@ from fauna.session.privileges.check import must_hold, must_keep_masks
 from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.statements.hash_wait import awaited
 from fauna.shard.engine_errors import EngineError
+from fauna.shard.postponed import Postponed
 from fauna.shard.row_locks import RowTicket
 from fauna.shard.shard import Transaction, waited
 from fauna.sql.bind.context import SlotTypes
@@ -345,7 +346,7 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     session.database = plan.database
     session.scope_changed()
     try:
-        affected, insert_id = _fill(session, waited(partial(_locked_for_filling, session)), plan)
+        affected, insert_id = _fill_committed(session, plan)
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except BaseException:
         session.transactions.rollback()
@@ -355,6 +356,19 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     result = session.done(affected=affected, insert_id=insert_id, info=info)
     result.durable = durable
     return result
+
+
+def _fill_committed(session: State, plan: DdlPlan) -> tuple[int, int]:
+    """Fill a committed table.  A stored function's wait for a row ends here, because the caller rolls the transaction back."""
+    try:
+        return _fill(session, waited(partial(_locked_for_filling, session)), plan)
+    except Postponed as postponed:
+        try:
+            postponed.let_go()
+        except MustWait as waiting:
+            waiting.ticket.wait()
+            waiting.ticket.check()
+        raise MustWait(done_ticket()) from None
 
 
 def _locked_for_filling(session: State) -> Transaction:

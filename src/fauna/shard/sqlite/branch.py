@@ -380,6 +380,8 @@ class SqliteBranch:
     def give_way(self, key: Key, *, shared: bool = False) -> NoReturn:
         """Undo the statement, release the write lock, and wait for a key that another transaction holds."""
         self._not_in_a_function(partial(self.give_way, key, shared=shared))
+        if not self.is_open:  # the write lock may already belong to another transaction
+            raise has_ended()
         work, rows, snapshot = self.work, self.rows, self.snapshot
         undone = self.terms.alone or self.pausable and not rows.keeps_lock
         if not undone and not (work.base == 0 and self.may_wait_for_rows):
