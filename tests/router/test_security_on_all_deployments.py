@@ -65,6 +65,7 @@ SCRIPTS = {
         ann: SET max_statement_time = 0.3
         ann: SELECT a LIKE b FROM lengthy => 1969
         ann: SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 500000), 'b%') => 1969
+        ann: SELECT HEX(CAST('' AS BINARY(1000000))) LIKE CONCAT('%', HEX(CAST('' AS BINARY(500000))), '_b%') => 1969
         ann: SET max_statement_time = 0
         ann: SELECT LOCATE('b', LPAD('b', 3, 'a')) FROM mine => [(3,)]
         DROP VIEW lengthy

@@ -45,6 +45,8 @@ def hazard_of(node: object) -> Hazard:
     """Return the hazard of one node of a syntax tree, without its operands."""
     if isinstance(node, ast.Like) or isinstance(node, ast.Binary) and node.op == "REGEXP":
         return Hazard.SEARCH
+    if isinstance(node, ast.Cast) and node.to.length is not None and ("BINARY" in node.to.name or node.to.charset == "binary"):
+        return Hazard.LENGTH  # it pads its operand
     if not isinstance(node, ast.Call) or node.schema is not None:
         return Hazard.NONE
     function = FUNCTIONS.get(node.name)
