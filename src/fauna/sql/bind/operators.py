@@ -113,7 +113,7 @@ def arithmetic(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
         return _real_arithmetic(op, left, right, nullable)
     if left.type.kind is Kind.DECIMAL or right.type.kind is Kind.DECIMAL:
         return _decimal_arithmetic(b, op, left, right, nullable)
-    if op == "-" and "NO_UNSIGNED_SUBTRACTION" in b.scope.sql_mode and (left.type.unsigned or right.type.unsigned):
+    if op == "-" and "NO_UNSIGNED_SUBTRACTION" in b.scope.sql_mode and _has_unsigned(left, right):
         return Op(BIGINT_TYPE, nullable, op, (left, right), Arithmetic(op, "SIGNED"))
     return _integer_arithmetic(op, left, right, nullable)
 
@@ -122,8 +122,12 @@ def _real_arithmetic(op: str, left: Typed, right: Typed, nullable: bool) -> Type
     return Op(real_type(left, right), nullable, op, (to_real(left), to_real(right)), Arithmetic(op, "REAL"))
 
 
+def _has_unsigned(left: Typed, right: Typed) -> bool:
+    return left.type.unsigned or right.type.unsigned or Kind.BIT in (left.type.kind, right.type.kind)
+
+
 def _integer_arithmetic(op: str, left: Typed, right: Typed, nullable: bool) -> Typed:
-    unsigned = left.type.unsigned or right.type.unsigned or Kind.BIT in (left.type.kind, right.type.kind)
+    unsigned = _has_unsigned(left, right)
     if op == "%":
         unsigned = left.type.unsigned
         result = integer_of(operand_length(left), unsigned) if left.type.kind in INTEGERS else BIGINT_TYPE

@@ -45,6 +45,7 @@ from fauna.sql.functions.temporal_arguments import (
     as_datetime,
     as_text,
     as_time,
+    rounded_datetime,
     rounded_time,
     split_number,
     warn_incorrect,
@@ -635,8 +636,10 @@ def _datetime_among_times(value: Any, letter: str) -> Fields | None:
     if letter in "DT":
         return fields_of(value)
     if letter in "sxj":
-        return datetime_like(as_text(value))
-    return fields_from_number(*split_number(value)) if letter != "t" and abs(float(value)) > 9_999_999_999 else None
+        found = datetime_like(as_text(value))
+    else:
+        found = fields_from_number(*split_number(value)) if letter != "t" and abs(float(value)) > 9_999_999_999 else None
+    return None if found is None else rounded_datetime(found, value)
 
 
 def _add_time(sign: int) -> Callable[..., Any]:

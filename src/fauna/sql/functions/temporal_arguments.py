@@ -52,7 +52,7 @@ def as_datetime(value: Any, letter: str, today: str = "", *, zero_ok: bool = Fal
     today     the date that a TIME is of
     zero_ok   dates with zero parts pass.
     """
-    rounds_up = letter not in "DTt" and _rounds_up(value)
+    given = value
     if letter in "DT":
         found: Fields | None = fields_of(value)
     elif letter == "t":
@@ -74,7 +74,12 @@ def as_datetime(value: Any, letter: str, today: str = "", *, zero_ok: bool = Fal
     if found is None or (not zero_ok and (found.month == 0 or found.day == 0)):
         warn_incorrect("datetime", value)
         return None
-    return _next_microsecond(found) if rounds_up and found.has_time and found.month and found.day else found
+    return found if letter in "DT" else rounded_datetime(found, given)
+
+
+def rounded_datetime(found: Fields, value: Any) -> Fields:
+    """Return the datetime that was read from a text or a number, rounded under TIME_ROUND_FRACTIONAL."""
+    return _next_microsecond(found) if found.has_time and found.month and found.day and _rounds_up(value) else found
 
 
 def _rounds_up(value: Any) -> bool:
