@@ -15,10 +15,11 @@ from fauna.plan.context import DateModes, current, using
 from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context, with_wide_decimals
 from fauna.sql.bind.assignment import for_definition, stored
-from fauna.sql.bind.bound_trees import rewritten
+from fauna.sql.bind.bound_trees import contains, rewritten
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.functional_indexes import uses_current_date
 from fauna.sql.bind.generated_columns import scope_of_table
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.query_plan import may_overflow
@@ -78,7 +79,7 @@ def compile_expression(
         bound = bound if column is None else for_definition(context, bound, column)
         bound = rewritten(bound, fixed) if once else bound
     text = context.compiler.expression(bound)
-    if text is None:
+    if text is None or of_index and contains(bound, uses_current_date):
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", deparse(expr), "CHECK or GENERATED ALWAYS AS", table.name)
     return text, bound.type
 

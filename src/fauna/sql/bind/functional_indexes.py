@@ -18,6 +18,7 @@ from fauna.sql.bind.context import SessionScope
 from fauna.sql.bind.forms import declared_word
 from fauna.sql.bind.merge import EXPLICIT, LITERAL, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
+from fauna.sql.functions.registry import FUNCTIONS, Arg
 from fauna.sqltypes import CHARS, STRINGS, TEMPORAL, Kind
 
 SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
@@ -25,6 +26,7 @@ _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
 _NOT_INDEXED: Final = (ast.Marker, ast.Known, ast.Query)
 _UNINDEXED_MODES: Final = frozenset({"TIME_ROUND_FRACTIONAL", "ALLOW_INVALID_DATES"})  # an index is computed without them
 _INCREMENT: Final = SessionScope().div_precision_increment  # with which an index is computed
+_MAY_BE_TIMES: Final = frozenset({Arg.TEMPORAL, Arg.ANY})
 _OF_SETTINGS: Final = frozenset({"with_setting", "allowed_date"})
 _LITERAL: Final = re.compile(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
 
@@ -119,7 +121,15 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
 
 
 def _is_temporal(node: Typed) -> bool:
-    return node.type.kind in TEMPORAL
+    """Tell whether a node is a time, or a function that reads one from a text."""
+    function = FUNCTIONS.get(node.name) if isinstance(node, Op) else None
+    return node.type.kind in TEMPORAL or function is not None and not _MAY_BE_TIMES.isdisjoint(function.args)
+
+
+def uses_current_date(node: Typed) -> bool:
+    """Tell whether a node converts a TIME to a date, which takes the current day."""
+    is_conversion = isinstance(node, Op) and node.name in ("CONVERT", "CAST") and node.args[0].type.kind is Kind.TIME
+    return is_conversion and node.type.kind in TEMPORAL and node.type.kind is not Kind.TIME
 
 
 def _depends_on_setting(node: Typed) -> bool:
