@@ -33,6 +33,14 @@ Secret = OneOf["", "HASHED", "ENCRYPTED", "ENCRYPTED DETERMINISTIC"]
 
 
 @dataclass(frozen=True, slots=True)
+class TypeChange:
+    """A conversion of a column's values by ALTER TABLE: the new type, and the zone in which it read or made a TIMESTAMP."""
+
+    sql_type: SqlType
+    time_zone: str = "UTC"
+
+
+@dataclass(frozen=True, slots=True)
 class Column:
     """A table column.
 
@@ -43,6 +51,7 @@ class Column:
     generated      the generation expression; `stored` means STORED or PERSISTENT rather than VIRTUAL
     declared       the printed name ('uuid', 'point' …) of a type that is stored as another (`sql.runtime.declared`)
     secret         the HASHED or ENCRYPTED attribute: values are not stored as written, and reading them needs a privilege
+    type_changes   the conversions of its values, oldest first (`catalog.type_changes`)
     """
 
     name: str
@@ -62,6 +71,7 @@ class Column:
     declared_json: bool = False
     declared: str = ""
     secret: Secret = ""
+    type_changes: tuple[TypeChange, ...] = ()
 
     @property
     def physical(self) -> str:

@@ -15,6 +15,7 @@ from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table, View
+from fauna.catalog.type_changes import with_type_changes
 from fauna.ddl import alter_partitions, encrypted_columns, foreign_keys, hashed_columns, keys, partitions, policies, triggers
 from fauna.ddl.column_definition import check_column_name, define_column, with_default
 from fauna.ddl.column_revisions import in_revision_of_column
@@ -409,6 +410,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     new = finish(alteration.draft, without, work.context, work.notes)
     secrets = [column.number for column in alteration.dropped_columns if column.secret]
     new = replace(new, dropped_secrets=(*old.dropped_secrets, *secrets))
+    new = with_type_changes(old, new, work.context.time_zone)
     encrypted_columns.must_decrypt_for_alter(old, new, work.context)
     schema, name = alteration.new_name or (old.schema, old.name)
     encrypted_columns.must_decrypt_for_rename(old, replace(new, schema=schema, name=name), work.context)

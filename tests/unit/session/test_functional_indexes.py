@@ -180,3 +180,16 @@ def test_an_index_does_not_ignore_the_collation_of_a_cast(session: Session) -> N
     run_on(session, "INSERT INTO u VALUES (1, 'a'), (2, 'A')")
     run_on(session, "SET NAMES utf8mb4 COLLATE utf8mb4_bin")
     assert rows(session, f"SELECT id FROM u WHERE {is_a} = 1") == [(1,)]
+
+
+def test_an_index_on_a_text_does_not_ignore_the_rounding_mode(session: Session) -> None:
+    run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, z VARCHAR(30), KEY ((z + INTERVAL 1 DAY)))")
+    run_on(session, "INSERT INTO u VALUES (1, '2020-01-01 23:59:59.9999999')")
+    run_on(session, "SET sql_mode = 'TIME_ROUND_FRACTIONAL'")
+    assert rows(session, "SELECT id FROM u WHERE z + INTERVAL 1 DAY >= '2020-01-03'") == [(1,)]
+
+
+@pytest.mark.parametrize("expression", ["tm > due", "CAST(tm AS DATETIME)", "DATEDIFF(tm, due)"])
+def test_an_index_cannot_depend_on_the_current_day(session: Session, expression: str) -> None:
+    with pytest.raises(SqlError, match="1901"):
+        run_on(session, f"CREATE TABLE u (tm TIME, due DATETIME, KEY (({expression})))")

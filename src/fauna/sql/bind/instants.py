@@ -45,7 +45,11 @@ _TO_LOCAL: Final = "tsl"
 
 def in_session_zone(context: BindContext, node: Typed) -> Typed:
     """Convert a stored value to the session's time zone, if it is a TIMESTAMP."""
-    zone = context.scope.time_zone
+    return in_zone(context.scope.time_zone, node)
+
+
+def in_zone(zone: str, node: Typed) -> Typed:
+    """Convert a stored value to a time zone, if it is a TIMESTAMP."""
     if zone == "UTC" or node.type.kind is not Kind.TIMESTAMP:
         return node
     if isinstance(node, Slot) and node.declared and not node.convert:  # it stays a constant, by which a row or a shard is found
@@ -117,8 +121,12 @@ def as_instant(context: BindContext, node: Typed, column: str) -> Typed:
     """Return the UTC value of a TIMESTAMP for a column of the form INSTANT; a local time is converted as when it is stored."""
     if node.type.kind is Kind.NULL:
         return node
-    to_utc = CallbackFunction("ts_utc", (context.scope.time_zone, "", "", column))
-    return instant_of(context, node) or Op(node.type, node.nullable, "UTC", (node,), to_utc)
+    return instant_of(context, node) or from_zone(context.scope.time_zone, node, column)
+
+
+def from_zone(zone: str, node: Typed, column: str) -> Typed:
+    """Convert a local time to UTC, as when it is stored in the TIMESTAMP `column`."""
+    return Op(node.type, node.nullable, "UTC", (node,), CallbackFunction("ts_utc", (zone, "", "", column)))
 
 
 def instant_or_datetime(context: BindContext, node: Typed) -> Typed:

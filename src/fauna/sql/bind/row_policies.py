@@ -26,12 +26,13 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.instants import in_session_zone
+from fauna.sql.bind.later_types import in_later_type
 from fauna.sql.bind.operators import any_of
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secrets.conditions import policy_on_authority
 from fauna.sql.bind.security import in_policy
 from fauna.sql.bind.security_barrier import quietly
-from fauna.sql.bind.system_time import in_later_type, known_to_policies
+from fauna.sql.bind.system_time import known_to_policies
 from fauna.sql.convert.specs import rounding_fractions
 from fauna.sqltypes import BOOL_TYPE
 
@@ -257,6 +258,6 @@ def _column_then(context: BindContext, column: Column, found: Typed | None, colu
     if found is None:
         return Const(column.sql_type, True, None)
     found = known_to_policies(found, columns)
-    if found.type != column.sql_type:
+    if found.type != column.sql_type or column.type_changes:
         found = in_later_type(replace(found, unwritten=True, unmasked=True) if isinstance(found, ColumnRef) else found, column)
     return found if isinstance(found, ColumnRef) else in_session_zone(context, found)

@@ -12,10 +12,10 @@ from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.sqlite.columns import ROWID
 from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, Layout
-from fauna.catalog.values import implicit_default, keeps_values
+from fauna.catalog.values import implicit_default
 from fauna.errors import SqlError, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
-from fauna.ir.operations import CallbackFunction, Generated, TimeOf
+from fauna.ir.operations import CallbackFunction, TimeOf
 from fauna.ir.statements import Computed
 from fauna.parser import ast
 from fauna.plan.parameters import value_of
@@ -25,19 +25,18 @@ from fauna.sql.bind.coerce import converted
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.generated_columns import bind_row, generated_value
+from fauna.sql.bind.later_types import in_later_type
 from fauna.sql.bind.required_privileges import PSEUDO_NUMBER
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.times import PastReader, Period
-from fauna.sql.convert import Mode, StoreLabel, spec
-from fauna.sqltypes import BIGINT_TYPE, CHARS, NARROW_DIGITS, Kind, SqlType, datetime_type
+from fauna.sqltypes import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
 
 IDS_MAX: Final = 64
 """The maximum number of earlier ids of a table that are followed."""
 
 _KNOWN_NUMBER: Final = 1 << 41  # beyond the pseudo-columns
 _SHOWN: Final = "SHOWN"
-_NO_TARGETS: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT, Kind.YEAR})
 
 
 # ── the time ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -289,17 +288,3 @@ def _before_it_was(column: Column) -> Const:
     """Return the value of a column in rows written before ALTER TABLE added it."""
     known = column.has_default and not column.default_expr or column.nullable
     return Const(column.sql_type, column.nullable, column.default if known else implicit_default(column))
-
-
-def in_later_type(node: Typed, column: Column) -> Typed:
-    """Convert a value of an earlier column to the column's later type."""
-    target = column.sql_type
-    if isinstance(node, ColumnRef) and keeps_values(node.type, target):
-        return replace(node, type=target)
-    if target.kind not in _NO_TARGETS or node.type == target:
-        node = converted(node, target)
-        if not node.type.wide or target.wide:
-            return node
-        target = target.with_(length=NARROW_DIGITS)  # a computation would keep the wide form; the column has the narrow one
-    rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", column.name))
-    return Op(target, True, "GENERATED", (node,), Generated(rule))

@@ -9,6 +9,7 @@ allowed_date(text, no_zero, no_zero_part)    the date, or NULL with a warning if
 declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
 declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
 last_argument(…)                             LAST_VALUE(a, …, z)
+zero_padded_(bytes, n)                       a byte string padded as BINARY(n) pads it, but never cut
 json_key(text)                               the sort key of a JSON value
 json_cast(x, letter)                         CAST(x AS JSON)
 json_value_as(…)                             JSON_VALUE with RETURNING, ON EMPTY or ON ERROR
@@ -119,6 +120,7 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("declared_key", order_key, 2),
     ("declared_outermost", _declared_outermost, -1),
     ("last_argument", lambda *values: values[-1], -1),
+    ("zero_padded_", lambda value, length: value.ljust(length, b"\0") if isinstance(value, bytes) else value, 2),
     ("json_key", json_key, 1),
     ("json_value_as", json_value_as, 8),
     ("json_cast", json_cast, 2),

@@ -1,0 +1,84 @@
+"""Conversion of a column's historical values to its later type.
+
+The steps are those of ALTER TABLE (`ddl.sqlite.rebuild`), except that an old value may exceed the later length or range.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from fauna.catalog.schema import Column
+from fauna.catalog.type_changes import changes_between
+from fauna.catalog.values import keeps_values
+from fauna.ir.expressions import ColumnRef, Op, Typed
+from fauna.ir.operations import CallbackFunction, Generated
+from fauna.sql.bind.coerce import converted
+from fauna.sql.bind.instants import from_zone, in_zone
+from fauna.sql.bind.security_barrier import without_warnings
+from fauna.sql.convert import Mode, StoreLabel, spec
+from fauna.sqltypes import (
+    BIGINT_TYPE,
+    BLOBS,
+    BYTES,
+    BYTES_MAX,
+    CHARS,
+    DOUBLE_TYPE,
+    FLOATS,
+    NARROW_DIGITS,
+    TEXTS,
+    UBIGINT_TYPE,
+    Kind,
+    SqlType,
+)
+
+_OF_POSITIONS: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
+_FLOAT_DIGITS_MAX: Final = 255
+
+
+def in_later_type(node: Typed, column: Column) -> Typed:
+    """Convert a value of an earlier column to the column's later type, through the types in between."""
+    was = node.column if isinstance(node, ColumnRef) else None
+    for change in changes_between(was, column) if was is not None else ():
+        node = _in_type(in_zone(change.time_zone, node), change.sql_type, column.name)
+        if change.sql_type.kind is Kind.TIMESTAMP and change.time_zone != "UTC":
+            node = from_zone(change.time_zone, node, column.name)
+    return _in_type(node, column.sql_type, column.name)
+
+
+def _in_type(node: Typed, target: SqlType, name: str) -> Typed:
+    if keeps_values(node.type, target):
+        return replace(node, type=target) if isinstance(node, ColumnRef) else converted(node, target)
+    node = _as_read_for(node, target)
+    if target.kind in _OF_POSITIONS or target.kind is Kind.YEAR:
+        return _stored(node, target, target, name)
+    if target.kind in FLOATS:
+        return _stored(converted(node, DOUBLE_TYPE), target, target.with_(length=_FLOAT_DIGITS_MAX, unsigned=False), name)
+    if target.kind is Kind.CHAR or target.kind in CHARS and node.type.kind in BYTES:
+        return without_warnings(_stored(node, target, _unbounded(target), name))  # an invalid character becomes '?'
+    if target.kind in BYTES and node.type.kind in CHARS:
+        node = _stored(node, target, _unbounded(target), name)
+    node = converted(node, target)
+    if target.kind is Kind.BINARY:
+        return Op(target, True, "PADDED", (node,), CallbackFunction("zero_padded_", (target.length,)))
+    if node.type.wide and not target.wide:  # a computation keeps the wide form; the column has the narrow one
+        narrow = target.with_(length=NARROW_DIGITS)
+        return _stored(node, narrow, narrow, name)
+    return node
+
+
+def _as_read_for(node: Typed, target: SqlType) -> Typed:
+    """Return a value as the integer that ALTER TABLE reads from it for this type, if it does."""
+    kind = node.type.kind
+    if kind is Kind.BIT and target.kind in (CHARS | BYTES) - TEXTS - BLOBS or kind in CHARS | BYTES and target.kind is Kind.BIT:
+        return converted(node, UBIGINT_TYPE)
+    return converted(node, BIGINT_TYPE) if kind in FLOATS | {Kind.DECIMAL} and target.kind in _OF_POSITIONS else node
+
+
+def _unbounded(string: SqlType) -> SqlType:
+    kind = Kind.LONGBLOB if string.kind in BYTES else Kind.CHAR if string.kind is Kind.CHAR else Kind.LONGTEXT
+    return string.with_(kind=kind, length=BYTES_MAX[Kind.LONGTEXT])
+
+
+def _stored(node: Typed, result: SqlType, stored_as: SqlType, name: str) -> Typed:
+    return Op(result, True, "GENERATED", (node,), Generated(spec(node.type, stored_as, Mode.STORE, StoreLabel("", "", name))))

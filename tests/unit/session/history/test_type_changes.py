@@ -1,0 +1,69 @@
+"""The old versions of an unchanged row equal the row itself after any series of type changes, also for row policies."""
+
+from contextlib import closing
+from random import Random
+
+import pytest
+
+from tests.unit.session.security.stories import Story
+
+TEXTS = ["VARCHAR(40)", "VARCHAR(40) CHARSET latin1", "VARBINARY(40)", "CHAR(40)"]
+FAMILIES = [
+    (["1", "2"], ["ENUM('2','1')", "ENUM('1','2')", "SET('2','1')", "INT", "DECIMAL(5,1)", "DOUBLE", "BIT(8)", "YEAR", TEXTS[0]]),
+    (["1.25", "2.5"], ["DECIMAL(5,2)", "DECIMAL(30,1)", "DOUBLE", "FLOAT", "INT", "DOUBLE(5,1)", "TIME(1)", TEXTS[0]]),
+    (["Ã©", "a "], [*TEXTS, "BINARY(9)", "TEXT CHARSET utf16"]),
+    (
+        ["2020-01-01 23:30:00.75", "2020-07-01 00:30:00"],
+        ["TIMESTAMP NULL", "TIMESTAMP(2) NULL", "DATETIME", "DATETIME(1)", "DATE", "BIGINT", TEXTS[0]],
+    ),
+]
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_old_versions_follow_each_conversion(tmp_path, seed):
+    random, (values, types) = Random(seed), FAMILIES[seed % len(FAMILIES)]
+    story = Story(tmp_path / "data", 1)
+    with closing(story.instance):
+        for _ in range(12):
+            done = [random.choice(types)]
+            story.tell(f"""
+                CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, v {done[0]})
+                INSERT IGNORE INTO t VALUES (1, '{values[0]}'), (2, '{values[1]}')
+                ann: SET @t = NOW(6)
+            """)
+            for target in random.choices(types, k=3):
+                story.tell(f"SET time_zone = '{random.choice(['+00:00', '+05:00', 'Europe/Berlin'])}'")
+                done += [target] * (story.answer("root", f"ALTER TABLE t MODIFY v {target}") == [])
+                past, present = (set(story.rows("root", f"SELECT * FROM t {when}")) for when in ("FOR SYSTEM_TIME ALL", ""))
+                assert past == present, done
+            story.tell("""
+                CREATE OR REPLACE TABLE allowed SELECT v FROM t WHERE id = 1
+                CREATE POLICY p ON t USING (v IN (SELECT v FROM allowed))
+                ALTER TABLE t ENABLE ROW LEVEL SECURITY
+            """)
+            past, present = (
+                story.rows("ann", f"SELECT id FROM t {when} ORDER BY 1") for when in ("FOR SYSTEM_TIME AS OF @t", "")
+            )
+            assert past == present, done
+
+
+@pytest.mark.parametrize(
+    ("before", "old", "after", "shown"),
+    [
+        ("VARCHAR(9)", "'longer'", "CHAR(2)", "longer"),
+        ("VARCHAR(9)", "'longer'", "BINARY(2)", b"longer"),
+        ("VARCHAR(9)", "'word'", "DOUBLE", 0),
+        ("DOUBLE", "-12345", "DOUBLE(3,1) UNSIGNED", -12345),
+        ("VARBINARY(9)", "x'61ff'", "VARCHAR(2)", "a?"),
+    ],
+)
+def test_an_old_value_that_the_later_type_refuses_stays_readable(tmp_path, before, old, after, shown):
+    story = Story(tmp_path / "data", 1)
+    with closing(story.instance):
+        story.tell(f"""
+            CREATE TABLE t (id INT PRIMARY KEY, v {before})
+            INSERT INTO t VALUES (1, {old})
+            DELETE FROM t
+            ALTER TABLE t MODIFY v {after}
+            SELECT v FROM t FOR SYSTEM_TIME ALL => [({shown!r},)]
+        """)
