@@ -121,12 +121,8 @@ def as_instant(context: BindContext, node: Typed, column: str) -> Typed:
     """Return the UTC value of a TIMESTAMP for a column of the form INSTANT; a local time is converted as when it is stored."""
     if node.type.kind is Kind.NULL:
         return node
-    return instant_of(context, node) or from_zone(context.scope.time_zone, node, column)
-
-
-def from_zone(zone: str, node: Typed, column: str) -> Typed:
-    """Convert a local time to UTC, as when it is stored in the TIMESTAMP `column`."""
-    return Op(node.type, node.nullable, "UTC", (node,), CallbackFunction("ts_utc", (zone, "", "", column)))
+    to_utc = CallbackFunction("ts_utc", (context.scope.time_zone, "", "", column))
+    return instant_of(context, node) or Op(node.type, node.nullable, "UTC", (node,), to_utc)
 
 
 def instant_or_datetime(context: BindContext, node: Typed) -> Typed:

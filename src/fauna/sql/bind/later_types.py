@@ -8,20 +8,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column
 from fauna.catalog.type_changes import changes_between
 from fauna.catalog.values import keeps_values
 from fauna.ir.expressions import ColumnRef, Op, Typed
 from fauna.ir.operations import CallbackFunction, Generated
-from fauna.sql.bind.coerce import converted
-from fauna.sql.bind.instants import from_zone, in_zone
-from fauna.sql.bind.security_barrier import without_warnings
+from fauna.sql.bind.coerce import converted, to_bytes
+from fauna.sql.bind.instants import in_zone
 from fauna.sql.convert import Mode, StoreLabel, spec
 from fauna.sqltypes import (
     BIGINT_TYPE,
     BLOBS,
     BYTES,
-    BYTES_MAX,
     CHARS,
     DOUBLE_TYPE,
     FLOATS,
@@ -42,7 +41,7 @@ def in_later_type(node: Typed, column: Column) -> Typed:
     for change in changes_between(was, column) if was is not None else ():
         node = _in_type(in_zone(change.time_zone, node), change.sql_type, column.name)
         if change.sql_type.kind is Kind.TIMESTAMP and change.time_zone != "UTC":
-            node = from_zone(change.time_zone, node, column.name)
+            node = Op(change.sql_type, True, "UTC", (node,), CallbackFunction("past_instant_", first=(change.time_zone,)))
     return _in_type(node, column.sql_type, column.name)
 
 
@@ -54,11 +53,12 @@ def _in_type(node: Typed, target: SqlType, name: str) -> Typed:
         return _stored(node, target, target, name)
     if target.kind in FLOATS:
         return _stored(converted(node, DOUBLE_TYPE), target, target.with_(length=_FLOAT_DIGITS_MAX, unsigned=False), name)
-    if target.kind is Kind.CHAR or target.kind in CHARS and node.type.kind in BYTES:
-        return without_warnings(_stored(node, target, _unbounded(target), name))  # an invalid character becomes '?'
-    if target.kind in BYTES and node.type.kind in CHARS:
-        node = _stored(node, target, _unbounded(target), name)
-    node = converted(node, target)
+    if target.kind in CHARS and node.type.kind in BYTES:
+        decode = CallbackFunction("decode_", (charset_of(target.collation).name,))
+        node = Op(target.with_(kind=Kind.VARCHAR), True, "CONVERT", (node,), decode)
+    node = converted(to_bytes(node) if target.kind in BYTES and node.type.kind in CHARS else node, target)
+    if target.kind is Kind.CHAR:
+        return Op(target, True, "RTRIM", (node,), CallbackFunction("f_rtrim"))
     if target.kind is Kind.BINARY:
         return Op(target, True, "PADDED", (node,), CallbackFunction("zero_padded_", (target.length,)))
     if node.type.wide and not target.wide:  # a computation keeps the wide form; the column has the narrow one
@@ -73,11 +73,6 @@ def _as_read_for(node: Typed, target: SqlType) -> Typed:
     if kind is Kind.BIT and target.kind in (CHARS | BYTES) - TEXTS - BLOBS or kind in CHARS | BYTES and target.kind is Kind.BIT:
         return converted(node, UBIGINT_TYPE)
     return converted(node, BIGINT_TYPE) if kind in FLOATS | {Kind.DECIMAL} and target.kind in _OF_POSITIONS else node
-
-
-def _unbounded(string: SqlType) -> SqlType:
-    kind = Kind.LONGBLOB if string.kind in BYTES else Kind.CHAR if string.kind is Kind.CHAR else Kind.LONGTEXT
-    return string.with_(kind=kind, length=BYTES_MAX[Kind.LONGTEXT])
 
 
 def _stored(node: Typed, result: SqlType, stored_as: SqlType, name: str) -> Typed:

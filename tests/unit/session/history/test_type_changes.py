@@ -55,6 +55,7 @@ def test_old_versions_follow_each_conversion(tmp_path, seed):
         ("VARCHAR(9)", "'word'", "DOUBLE", 0),
         ("DOUBLE", "-12345", "DOUBLE(3,1) UNSIGNED", -12345),
         ("VARBINARY(9)", "x'61ff'", "VARCHAR(2)", "a?"),
+        ("DATETIME", "'1900-01-01'", "TIMESTAMP NULL", "1900-01-01 00:00:00"),
     ],
 )
 def test_an_old_value_that_the_later_type_refuses_stays_readable(tmp_path, before, old, after, shown):
@@ -64,6 +65,6 @@ def test_an_old_value_that_the_later_type_refuses_stays_readable(tmp_path, befor
             CREATE TABLE t (id INT PRIMARY KEY, v {before})
             INSERT INTO t VALUES (1, {old})
             DELETE FROM t
-            ALTER TABLE t MODIFY v {after}
+            SET STATEMENT time_zone = '+05:00' FOR ALTER TABLE t MODIFY v {after}
             SELECT v FROM t FOR SYSTEM_TIME ALL => [({shown!r},)]
         """)
