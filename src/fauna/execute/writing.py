@@ -83,10 +83,10 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
             raise _duplicate(run, writer, plan, args, problem) from None
         except EngineError as problem:
             raise run.explain(problem, plan.table, None, ()) from None
-        if not context.matched:
-            _lock_missing(run, plan, args, writer)
 
     _on_shards(run, step, write)
+    if not context.matched:
+        _lock_missing(run, plan, args, step)
     if plan.auto >= 0 and context.changed and run.counts_ids(plan.table):
         run.autos.updated(plan.table, run.transaction, run.shards)
     return update_counts(context, found_rows=run.found_rows)
@@ -116,11 +116,13 @@ def _match_after_wait(run: Run, writer: Statements, match: ShardStatement, args:
     return found
 
 
-def _lock_missing(run: Run, plan: UpdatePlan | DeletePlan, args: Args, writer: Statements) -> None:
-    """Lock a rowid that the statement named but did not find, so that no other transaction inserts it."""
+def _lock_missing(run: Run, plan: UpdatePlan | DeletePlan, args: Args, step: WriteOnShards) -> None:
+    """Lock a rowid that the statement named but found on no shard, so that no other transaction inserts it.
+
+    Locking it on the way to the row's own shard would deadlock with the row's holder."""
     named = _named_rows(run, plan, plan.table.physical, args)
-    if named:
-        writer.claim(named)
+    for shard in step.shards if named else ():
+        run.transaction.writer(shard).claim(named)
 
 
 def _named_rows(run: Run, plan: ChangePlan, table: str, args: Args) -> list[tuple[str, Stored]]:
@@ -421,8 +423,6 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
             written = _write_matching(run, writer, plan, args, params)
         except EngineError as problem:
             raise run.explain(problem, plan.table, None, ()) from None
-        if not written.changes:
-            _lock_missing(run, plan, args, writer)
         if step.copies:
             counts.affected, counts.rows = written.changes, list(written.rows)
         else:
@@ -430,6 +430,8 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
             counts.rows.extend(written.rows)
 
     _on_shards(run, step, write)
+    if not counts.affected:
+        _lock_missing(run, plan, args, step)
     return counts
 
 
