@@ -217,6 +217,8 @@ def _define(session: State, statement: ast.Statement) -> Result:
     if dumped_system_tables.defines(session, statement):
         return dumped_system_tables.skip_dump_ddl(session, statement)
     result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
+    if isinstance(statement, ast.DropTable):
+        lock_tables.unlock_if_dropped(session)
     if isinstance(statement, ast.CreateDatabase) and session.dump.procedures:
         dumped_procedures.database_made(session, statement.name)
         result.warnings = session.diagnostics.context.warnings_count

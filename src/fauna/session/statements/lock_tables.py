@@ -68,6 +68,15 @@ def unlock_tables(session: State, statement: ast.UnlockTables) -> Result:
     return session.done()
 
 
+def unlock_if_dropped(session: State) -> None:
+    """Leave LOCK TABLES mode once the last locked table has been dropped."""
+    held = session.table_locks.held_by(session.client.connection_id)
+    if not held or EVERYTHING in held:
+        return
+    if not any(key in SYSTEM_TABLES or session.storage.catalog.relation(*key) for key in held):
+        unlock_tables(session, ast.UnlockTables())
+
+
 def _holds_remote_locks(session: State) -> bool:
     return session.remote is not None and session.remote.holds_table_locks
 
