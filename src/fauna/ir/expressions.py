@@ -234,12 +234,15 @@ class PastRows:
 
 @dataclass(frozen=True, slots=True)
 class TableSource:
-    """A base table in FROM.  past: its history, or None for its current rows."""
+    """A base table in FROM.  past: its history, or None for its current rows.
+
+    partitions: those of its PARTITION clause, in which written rows must stay.  A condition restricts the rows that are read."""
 
     table: Table
     alias: str
     name: str
     past: PastRows | None = None
+    partitions: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

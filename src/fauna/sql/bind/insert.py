@@ -141,7 +141,7 @@ class InsertBinder:
         replacement = self._replacement(written) if statement.replace else None
         point = None
         special = upsert or replacement or returning or statement.ignore or self.context.needed.hashes.any
-        special = special or table.row_security.enabled or self._triggered or bool(statement.partitions)
+        special = special or table.row_security.enabled or self._triggered or bool(self.target.partitions)
         special = special or self.target.is_view or any(reads_row(self.context, column) for column in written)
         if len(self._values) == 1 and not special:
             point = point_insert(self.context, table, written, self._values[0], insert)
@@ -340,8 +340,8 @@ class InsertBinder:
         statement = self.statement
         row = with_row_defaults(self.context, self.table, written, row, self._pending, first=first)
         self._pending.clear()
-        if statement.partitions:
-            row = only_into(self.context, self.table, statement.partitions, written, row, first=first)
+        if self.target.partitions:
+            row = only_into(self.context, self.table, self.target.partitions, written, row, first=first)
         if not self.table.row_security.enabled or not written:
             return row
         seen = bool(statement.returning or statement.on_duplicate)
@@ -522,7 +522,7 @@ class InsertBinder:
         by_row = by_row or any(not touched.isdisjoint(each.ref_columns) for each in self._children)
         with self.target.written.as_writer() as context:
             sets = checked_changes(context, source, with_on_update(context, table, sets))
-        sets = staying_in(self.context, source, self.statement.partitions, sets)
+        sets = staying_in(self.context, source, self.target.partitions, sets)
         returned = list(insert.returning)
         if table.auto_column is not None:
             returned.append(ColumnRef(table.auto_column.sql_type, True, "", table.auto_column.physical, table.auto_column.name))

@@ -42,6 +42,7 @@ class InsertTarget:
                 self._view_row.columns[:] = [pair for pair in self._view_row.columns if pair[0] in self.columns]
             for privilege in privileges:
                 self.written.require(privilege)
+        self.partitions = statement.partitions or self.written.source.partitions
         self.table = self.written.source.table
         self.is_view = self._view_row is not None
         self._by_name = {name.lower(): column for name, column in self.columns.items()}

@@ -633,7 +633,7 @@ class QueryBinder:
             condition = allowed(self.context, home, known, command, subqueries)
             if condition is not None:
                 scope.allowed.append(Allowed(alias, condition))
-        return TableSource(table, alias, name, past)
+        return TableSource(table, alias, name, past, partitions)
 
     def _view(self, view: View, ref: ast.NamedTable, scope: Scope, period: Period | None) -> Source:
         context = self.context

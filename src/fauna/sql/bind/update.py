@@ -108,8 +108,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         with target.as_writer():
             is_shared = sum(each.table.id == target.source.table.id for each in tables.values()) > 1
             sets[alias] = checked_sets(context, target.source, sets[alias], seen=reads, is_shared=is_shared)
-    if isinstance(statement.source, ast.NamedTable):
-        sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
+    sets = {alias: staying_in(context, tables[alias], tables[alias].partitions, s) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
     key_order = () if several else _key_order(source, sets)
     if not (several or key_order or statement.ignore or statement.limit is not None):
