@@ -7,7 +7,7 @@ from typing import Final
 
 from fauna.catalog.schema import Column, Table, TypeChange
 from fauna.catalog.values import keeps_values
-from fauna.sqltypes import INTEGERS, Kind
+from fauna.sqltypes import Kind
 
 CHANGES_MAX: Final = 64
 """The most changes that a column records.  After those, values are converted directly to its latest type."""
@@ -21,7 +21,7 @@ def with_type_changes(old: Table, new: Table, time_zone: str) -> Table:
 
 def _recorded(old: Column, new: Column, time_zone: str) -> Column:
     changes, kinds = old.type_changes, {old.sql_type.kind, new.sql_type.kind}
-    converts = not (keeps_values(old.sql_type, new.sql_type) or kinds <= INTEGERS or new.generated and not new.stored)
+    converts = not (keeps_values(old.sql_type, new.sql_type) or new.generated and not new.stored)
     if converts and len(changes) < CHANGES_MAX:
         changes += (TypeChange(new.sql_type, time_zone if Kind.TIMESTAMP in kinds and len(kinds) > 1 else "UTC"),)
     return new if changes == new.type_changes else replace(new, type_changes=changes)

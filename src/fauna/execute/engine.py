@@ -47,6 +47,7 @@ from fauna.sql.runtime.hashed import register_hashed
 from fauna.sql.runtime.json_table import register_json_table
 from fauna.sql.runtime.operator_callbacks import register_operator_callbacks
 from fauna.sql.runtime.packed_rows import register_packed_rows
+from fauna.sql.runtime.past_values import register_past_values
 from fauna.sql.runtime.percentiles import register_percentiles
 from fauna.sql.runtime.saved_values import register_saved_values
 from fauna.sql.runtime.statement_callbacks import register_statement_callbacks
@@ -78,6 +79,7 @@ def configure(connection: apsw.Connection) -> None:
     register_statement_callbacks(connection)
     register_saved_values(connection)
     register_packed_rows(connection)
+    register_past_values(connection)
     register_json_table(connection)
     register_percentiles(connection)
     register_frame_keys(connection)

@@ -1,6 +1,7 @@
 """Conversion of a column's historical values to its later type.
 
 The steps are those of ALTER TABLE (`ddl.sqlite.rebuild`), except that an old value may exceed the later length or range.
+One that the later type cannot represent becomes NULL: any substitute could pass a row policy in place of the real value.
 """
 
 from __future__ import annotations
@@ -13,18 +14,19 @@ from fauna.catalog.schema import Column
 from fauna.catalog.type_changes import changes_between
 from fauna.catalog.values import keeps_values
 from fauna.ir.expressions import ColumnRef, Op, Typed
-from fauna.ir.operations import CallbackFunction, Generated
+from fauna.ir.operations import CallbackFunction
 from fauna.sql.bind.coerce import converted, to_bytes
 from fauna.sql.bind.instants import in_zone
-from fauna.sql.convert import Mode, StoreLabel, spec
+from fauna.sql.convert import Mode, spec
 from fauna.sqltypes import (
     BIGINT_TYPE,
     BLOBS,
     BYTES,
     CHARS,
-    DOUBLE_TYPE,
     FLOATS,
+    INTEGERS,
     NARROW_DIGITS,
+    TEMPORAL,
     TEXTS,
     UBIGINT_TYPE,
     Kind,
@@ -33,6 +35,7 @@ from fauna.sqltypes import (
 
 _OF_POSITIONS: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
 _FLOAT_DIGITS_MAX: Final = 255
+_DECIMAL_DIGITS_MAX: Final = 65
 
 
 def in_later_type(node: Typed, column: Column) -> Typed:
@@ -51,8 +54,17 @@ def _in_type(node: Typed, target: SqlType, name: str) -> Typed:
     node = _as_read_for(node, target)
     if target.kind in _OF_POSITIONS or target.kind is Kind.YEAR:
         return _stored(node, target, target, name)
+    if target.kind in INTEGERS:
+        if target.unsigned and not target.is_big_unsigned:  # only BIGINT UNSIGNED has a stored form for 2^63 and above
+            node = _stored(node, BIGINT_TYPE, BIGINT_TYPE, name)
+        return _stored(node, target, UBIGINT_TYPE if target.unsigned else BIGINT_TYPE, name)
     if target.kind in FLOATS:
-        return _stored(converted(node, DOUBLE_TYPE), target, target.with_(length=_FLOAT_DIGITS_MAX, unsigned=False), name)
+        return _stored(node, target, target.with_(length=_FLOAT_DIGITS_MAX, unsigned=False), name)
+    if target.kind is Kind.DECIMAL:
+        widest = target.with_(length=_DECIMAL_DIGITS_MAX if target.wide else NARROW_DIGITS, unsigned=False)
+        return _stored(node, widest, widest, name)
+    if target.kind in TEMPORAL and node.type.kind not in TEMPORAL:
+        return _stored(node, target, target.with_(kind=Kind.DATETIME) if target.kind is Kind.TIMESTAMP else target, name)
     if target.kind in CHARS and node.type.kind in BYTES:
         decode = CallbackFunction("decode_", (charset_of(target.collation).name,))
         node = Op(target.with_(kind=Kind.VARCHAR), True, "CONVERT", (node,), decode)
@@ -61,9 +73,6 @@ def _in_type(node: Typed, target: SqlType, name: str) -> Typed:
         return Op(target, True, "RTRIM", (node,), CallbackFunction("f_rtrim"))
     if target.kind is Kind.BINARY:
         return Op(target, True, "PADDED", (node,), CallbackFunction("zero_padded_", (target.length,)))
-    if node.type.wide and not target.wide:  # a computation keeps the wide form; the column has the narrow one
-        narrow = target.with_(length=NARROW_DIGITS)
-        return _stored(node, narrow, narrow, name)
     return node
 
 
@@ -76,4 +85,5 @@ def _as_read_for(node: Typed, target: SqlType) -> Typed:
 
 
 def _stored(node: Typed, result: SqlType, stored_as: SqlType, name: str) -> Typed:
-    return Op(result, True, "GENERATED", (node,), Generated(spec(node.type, stored_as, Mode.STORE, StoreLabel("", "", name))))
+    rule = spec(node.type, stored_as, Mode.STORE)
+    return Op(result, True, "PAST VALUE", (node,), CallbackFunction("past_value_", (rule, name)))

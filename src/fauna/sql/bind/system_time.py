@@ -131,6 +131,7 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     indexes += tuple([replace(index, physical="") for index in table.indexes if index.kind == "FULLTEXT"])
     # What was encrypted is decrypted where versions are read: see `_values`.
     plain = [replace(column, secret="") if column.is_encrypted else column for column in table.columns]
+    plain = [replace(column, nullable=True) if column.type_changes and not at_once else column for column in plain]
     # A column that is HASHED now is also masked in its history, where its passwords were plaintext.
     hashed = _hashed(now) & _texts(table)
     plain = [replace(column, secret="HASHED") if column.number in hashed else column for column in plain]

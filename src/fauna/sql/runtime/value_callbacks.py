@@ -9,8 +9,6 @@ allowed_date(text, no_zero, no_zero_part)    the date, or NULL with a warning if
 declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
 declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
 last_argument(…)                             LAST_VALUE(a, …, z)
-zero_padded_(bytes, n)                       a byte string padded as BINARY(n) pads it, but never cut
-past_instant_(zone, text)                    a local time in UTC; one that no TIMESTAMP can hold stays as it is
 json_key(text)                               the sort key of a JSON value
 json_cast(x, letter)                         CAST(x AS JSON)
 json_value_as(…)                             JSON_VALUE with RETURNING, ON EMPTY or ON ERROR
@@ -30,7 +28,6 @@ from fauna.sql.convert.modes import report
 from fauna.sql.convert.rounding import round_datetime, round_time
 from fauna.sql.convert.store_numbers import round_double
 from fauna.sql.convert.temporal import ZERO_DATE, with_digits
-from fauna.sql.convert.timestamp import instant_of_shown
 from fauna.sql.functions.json_text import JSON_COST
 from fauna.sql.functions.json_values import json_cast, json_key, json_value_as
 from fauna.sql.runtime.declared import order_key
@@ -122,8 +119,6 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("declared_key", order_key, 2),
     ("declared_outermost", _declared_outermost, -1),
     ("last_argument", lambda *values: values[-1], -1),
-    ("zero_padded_", lambda value, length: value.ljust(length, b"\0") if isinstance(value, bytes) else value, 2),
-    ("past_instant_", instant_of_shown, 2),
     ("json_key", json_key, 1),
     ("json_value_as", json_value_as, 8),
     ("json_cast", json_cast, 2),

@@ -52,7 +52,16 @@ def test_old_versions_follow_each_conversion(tmp_path, seed):
     [
         ("VARCHAR(9)", "'longer'", "CHAR(2)", "longer"),
         ("VARCHAR(9)", "'longer'", "BINARY(2)", b"longer"),
-        ("VARCHAR(9)", "'word'", "DOUBLE", 0),
+        ("VARCHAR(9)", "'word'", "DOUBLE", None),
+        ("VARCHAR(9)", "'7b'", "INT", None),
+        ("VARCHAR(9)", "'soon'", "DATE", None),
+        ("INT", "-5", "INT UNSIGNED", None),
+        ("INT", "-5", "BIGINT UNSIGNED", None),
+        ("INT", "300", "TINYINT", 300),
+        ("INT", "2", "BIT(1)", None),
+        ("BIGINT UNSIGNED", "~0", "INT UNSIGNED", None),
+        ("BIGINT UNSIGNED", "~0", "BIGINT", None),
+        ("ENUM('a','b')", "'b'", "ENUM('a')", None),
         ("DOUBLE", "-12345", "DOUBLE(3,1) UNSIGNED", -12345),
         ("VARBINARY(9)", "x'61ff'", "VARCHAR(2)", "a?"),
         ("DATETIME", "'1900-01-01'", "TIMESTAMP NULL", "1900-01-01 00:00:00"),
@@ -67,4 +76,40 @@ def test_an_old_value_that_the_later_type_refuses_stays_readable(tmp_path, befor
             DELETE FROM t
             SET STATEMENT time_zone = '+05:00' FOR ALTER TABLE t MODIFY v {after}
             SELECT v FROM t FOR SYSTEM_TIME ALL => [({shown!r},)]
+        """)
+
+
+@pytest.mark.parametrize(
+    ("before", "hidden", "condition", "after"),
+    [("INT", "-5", "> 0", "INT UNSIGNED"), ("CHAR(5)", "7b", "= '7'", "INT"), ("ENUM('7','b')", "b", "= '7'", "ENUM('7')")],
+)
+def test_a_value_that_no_longer_fits_does_not_pass_a_policy(tmp_path, before, hidden, condition, after):
+    story = Story(tmp_path / "data", 4)
+    with closing(story.instance):
+        story.tell(f"""
+            CREATE TABLE t (id INT PRIMARY KEY, v {before} NOT NULL)
+            INSERT INTO t VALUES (1, '7'), (2, '{hidden}')
+            CREATE POLICY p ON t USING (v {condition})
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY
+            ann: SET @t = NOW(6), sql_mode = ''
+            DELETE FROM t WHERE id = 2
+            ALTER TABLE t MODIFY v {after} NOT NULL
+            ann: SELECT id FROM t FOR SYSTEM_TIME AS OF @t => [(1,)]
+            ann: SHOW WARNINGS => []
+            ann: SELECT DISTINCT id FROM t FOR SYSTEM_TIME ALL => [(1,)]
+            ann: SHOW WARNINGS => []
+            ann: CALL fauna.history('t', 2) => 1032
+            SELECT id FROM t FOR SYSTEM_TIME ALL WHERE v IS NULL => [(2,)]
+        """)
+
+
+def test_a_mask_is_not_converted_to_a_number(tmp_path):
+    story = Story(tmp_path / "data", 1)
+    with closing(story.instance):
+        story.tell("""
+            CREATE TABLE t (id INT PRIMARY KEY, v VARCHAR(20) ENCRYPTED)
+            INSERT INTO t VALUES (1, '7.50')
+            ALTER TABLE t MODIFY v DECIMAL(6,2) ENCRYPTED
+            GRANT SELECT ON t TO u
+            u: SELECT v FROM d.t FOR SYSTEM_TIME ALL => [(None,), (None,)]
         """)
