@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Index, Table
-from fauna.errors import STOPPED, SqlError
+from fauna.errors import STOPPED, SqlError, error
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_buffer import RowBuffer
@@ -186,6 +186,8 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                     values = (values[0], *computed[0])
                 shards = _shards_now(run, target, row, may_have_moved)
                 outcome = update_row(run, target, shards, values, ignore=plan.ignore, found=row)
+                if outcome == 0 and changed and target is not plan.targets[0]:
+                    _must_be_there(run, target, shards[0], values[0])
                 if outcome is not None:
                     matched += 1
                     changed += outcome
@@ -196,6 +198,12 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     finally:
         run.transaction.end_statement(keep=kept)
     return Counts(matched if run.found_rows else changed, matched, changed)
+
+
+def _must_be_there(run: Run, target: TargetUpdate, shard: int, rowid: Stored) -> None:
+    """Raise error 1032 if an earlier target's cascade or trigger has renumbered a found row, whose assignments would be lost."""
+    if row_if_there(run.transaction.writer(shard), target.table, rowid) is None:
+        raise error("KEY_NOT_FOUND", target.table.name)
 
 
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
