@@ -37,14 +37,14 @@ from fauna.sql.bind.extracted import compared_as
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, column_in_session_zone, in_session_zone, with_instants
-from fauna.sql.bind.merge import is_coercible, is_explicit, is_implicit
+from fauna.sql.bind.merge import NOT_FIXED, is_coercible, is_explicit, is_implicit
 from fauna.sql.bind.operators import any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
 from fauna.sql.bind.security_barrier import as_materialized
 from fauna.sql.bind.terms import mentions
 from fauna.sql.bind.volatile import evaluated_once
-from fauna.sqltypes import BOOL_TYPE, CHARS
+from fauna.sqltypes import BOOL_TYPE, CHARS, FLOATS
 
 _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
@@ -100,15 +100,29 @@ def only_value(query: BoundQuery) -> Typed:
     output = query.outputs[0]
     quotient = before_rounding(output.expr)
     if quotient is not None and isinstance(query, BoundSelect) and keeps_digits(quotient, query):
-        exact = unrounded(quotient)
-        order = tuple([replace(key, position=0) if key.expr is not None else key for key in query.order_by])
-        value = only_value(replace(query, outputs=(replace(output, expr=exact),), order_by=order))
-        return as_quotient(value, quotient.type)
+        return as_quotient(only_value(_unrounded_at(query, 0, quotient)), quotient.type)
     if at_most_one_row(query):
         value = QueryOp(output.expr.type, True, "SUBQUERY", (), OneValue(), query)
         # MariaDB replaces a subquery that has only a select list by its expression.
         return compared_as(output.expr, value) if query == BoundSelect(query.outputs) else value
     return QueryOp(output.expr.type, True, "SUBQUERY", (), OnlyValue(output.alias), query)
+
+
+def _unrounded_at(query: BoundSelect, place: int, quotient: Typed) -> BoundSelect:
+    """Return the query with all digits of the quotient that one of its columns displays.  Its order stays."""
+    outputs = [replace(each, expr=unrounded(quotient)) if at == place else each for at, each in enumerate(query.outputs)]
+    order = [replace(key, position=0) if key.expr is not None else key for key in query.order_by]
+    return replace(query, outputs=tuple(outputs), order_by=tuple(order))
+
+
+def _with_compared_digits(query: BoundQuery, operands: list[Typed]) -> BoundQuery:
+    """Keep the hidden digits of the quotients that IN or ANY compares with a DOUBLE or a text."""
+    for place, operand in enumerate(operands):
+        quotient = before_rounding(query.outputs[place].expr)
+        is_inexact = operand.type.kind in CHARS or operand.type.kind in FLOATS and operand.type.scale >= NOT_FIXED
+        if is_inexact and quotient is not None and isinstance(query, BoundSelect) and keeps_digits(quotient, query):
+            query = _unrounded_at(query, place, quotient)
+    return query
 
 
 def columns_of(context: BindContext, query: BoundQuery, alias: str) -> list[Typed]:
@@ -168,6 +182,7 @@ def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     query = with_instants(binder.context, _bind_subquery(binder, node.query))
     if len(query.outputs) != len(operands):
         raise error("OPERAND_COLUMNS", len(operands))
+    query = _with_compared_digits(query, operands)
     alias = binder.context.new_alias()
     left: list[Typed] = []
     right: list[Typed] = []
@@ -199,12 +214,14 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
     query = with_instants(binder.context, _bind_subquery(binder, node.query))
     if len(query.outputs) != 1:
         raise error("OPERAND_COLUMNS", 1)
-    if binder.context.guards > guards:  # the engine would test the comparison on rows that a policy hides
+    is_guarded = binder.context.guards > guards
+    given = as_subquery_operand(binder.context, binder.scope, binder.scalar(node.left))
+    query = _with_compared_digits(query, [given])
+    if is_guarded:  # the engine would test the comparison on rows that a policy hides
         query = as_materialized(binder.context, query)
     alias = binder.context.new_alias()
     output = query.outputs[0]
     column = _column_of(output, alias, nullable=True)
-    given = as_subquery_operand(binder.context, binder.scope, binder.scalar(node.left))
     must_not_have(node.quantifier, [given, output.expr])
     value = _compared_value(binder.context, output, column)
     if has_window_call(given) or contains(given, is_volatile_call):
