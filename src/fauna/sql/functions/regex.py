@@ -190,14 +190,12 @@ def _replace(text: Text, pattern: Text, replacement: Text, *rest: Any, regex_fla
     """Empty matches are left alone, as in MariaDB."""
     *options, collation = rest
     if isinstance(text, str):
-        pattern = _latin(pattern)
+        pattern, replacement = _decoded(pattern), _decoded(replacement)
     text, pattern = _pair(text, pattern)
     start = max(options[0] - 1, 0) if options else 0
     occurrence = min(options[1], len(text) + 1) if len(options) > 1 else 0
     found = compile_pattern(pattern, collation, options[2] if len(options) > 2 else "", regex_flags, not_empty=True)
-    template = _template(
-        _latin(_pair(text, replacement)[1] if isinstance(text, bytes) else replacement), found.groups, bool(options)
-    )
+    template = _template(_latin(_pair(text, replacement)[1]), found.groups, bool(options))
     size = size_of(text)
 
     def finish(result: Any) -> Text | None:
@@ -207,6 +205,14 @@ def _replace(text: Text, pattern: Text, replacement: Text, *rest: Any, regex_fla
         return text if result is None else text[:start] + result
 
     return _match(found, "replace", (text[start:], template, occurrence, current().limits.max_allowed_packet - size), finish)
+
+
+def _decoded(text: Text) -> str:
+    """Read a byte string that is used with a text: as UTF-8 if it is valid, and otherwise as Latin-1."""
+    try:
+        return text if isinstance(text, str) else text.decode()
+    except UnicodeDecodeError:
+        return _latin(text)
 
 
 def _latin(text: Text) -> str:
