@@ -51,7 +51,7 @@ def _column(p: Stream) -> JsonColumn:
 
 
 def _response(p: Stream) -> JsonResponse:
-    if p.accept("NULL"):
+    if p.accept("NULL") or p.accept_words("DEFAULT", "NULL"):
         return JsonResponse()
     if p.accept("ERROR"):
         return JsonResponse("ERROR")

@@ -611,7 +611,10 @@ class Emitter:
         goes_on = isinstance(left, BoundSetOperation) and left.op == query.op
         operator = query.op.removeprefix(RECURSIVE).lstrip()
         seed = self.query(left) if goes_on else self._seed(query, operator)
-        return f"{seed} {operator} {self.query(query.right)}"
+        member = query.right
+        if isinstance(member, BoundSelect) and member.limit is None:  # the order of a full-text search would apply to the union
+            member = replace(member, order_by=())
+        return f"{seed} {operator} {self.query(member)}"
 
     def _seed(self, query: BoundSetOperation, operator: str) -> str:
         """Write the seed of a recursion. SQLite removes duplicates itself, by the collations of the seed's columns."""
