@@ -99,6 +99,11 @@ def test_an_event_whose_time_has_passed(run: Command) -> None:
     assert "CREATE EVENT o: Event execution time is in the past" in run("import", "a.sql", "--into", "dst")[1]
 
 
+def test_a_function_that_a_built_in_hides(run: Command) -> None:
+    Path("a.sql").write_text("CREATE FUNCTION uuid_to_bin(u CHAR(36)) RETURNS BINARY(16) RETURN UNHEX(u);\n")
+    assert "calls reach the built-in function unless they name the database" in run("import", "a.sql", "--into", "dst")[1]
+
+
 def test_a_replaced_sqlite_file_loses_its_log(run: Command) -> None:
     Path("a.sqlite-wal").write_bytes(b"old")
     assert run("export", "-D", "src", "-o", "a.sqlite", "--replace")[0] == 0 and not Path("a.sqlite-wal").exists()

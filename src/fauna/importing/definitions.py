@@ -16,7 +16,8 @@ SYNTAX_ERROR: Final = 1064
 NOT_SUPPORTED: Final = 1235
 UNKNOWN_COLLATION: Final = 1273
 INVISIBLE_WITHOUT_DEFAULT: Final = 4108
-_EVENT_IN_THE_PAST: Final = (1544, 1588)
+# The notes on an event whose time has passed and on a function with a built-in's name, with the advice to append.
+_INEFFECTIVE: Final = {1544: "", 1588: "", 1585: "; calls reach the built-in function unless they name the database"}
 FLAT_GEOMETRY: Final = (
     "the stored bytes are the same, but the target computes on a plane: distances are in degrees instead of metres, and "
     "texts such as POINT(x y) have the longitude first"
@@ -178,10 +179,10 @@ def _with_indexes_added_later(run: Run, definition: str, problem: Error) -> list
     return told
 
 
-def overdue_event(link: Link, answer: Answer) -> list[str]:
-    """Return the server's note if a statement has created an event whose time has passed, and dropped or disabled it."""
+def ineffective_program(link: Link, answer: Answer) -> list[str]:
+    """Return the server's note if a statement has created an event that will not run, or a function that is hidden."""
     warnings = link.run("SHOW WARNINGS").rows if answer.warnings else ()
-    return [str(message) for _, number, message in warnings if int(number) in _EVENT_IN_THE_PAST]
+    return [f"{message}{_INEFFECTIVE[int(number)]}" for _, number, message in warnings if int(number) in _INEFFECTIVE]
 
 
 def run_in_dependency_order(statements: Mapping[str, str], run: Callable[[str], str]) -> dict[str, str]:

@@ -18,7 +18,14 @@ from fauna.exporting.snapshot import is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.importing import dump_syntax as syntax
 from fauna.importing import invalid_members, sequence_tables
-from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make, overdue_event
+from fauna.importing.definitions import (
+    NOT_SUPPORTED,
+    UNKNOWN_COLLATION,
+    default_collation_notes,
+    from_mysql,
+    ineffective_program,
+    make,
+)
 from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
@@ -310,9 +317,9 @@ class _Run:
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
             if answer.warnings and (insert is not None or syntax.WRITES.match(piece.sql)):
                 self._look_at_warnings(piece.sql, answer.warnings)
-            elif answer.warnings and is_trigger_or_event(piece):
+            elif answer.warnings and syntax.PROGRAM.match(piece.sql):
                 self.report.left_out += [
-                    f"line {piece.line}: {summary(piece)}: {why}" for why in overdue_event(self.link, answer)
+                    f"line {piece.line}: {summary(piece)}: {why}" for why in ineffective_program(self.link, answer)
                 ]
         except Error as problem:
             if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION) or not self._made_without(piece):

@@ -18,8 +18,8 @@ from fauna.importing.definitions import (
     FLAT_GEOMETRY,
     default_collation_notes,
     from_mysql,
+    ineffective_program,
     make,
-    overdue_event,
     run_in_dependency_order,
 )
 from fauna.importing.empty_database import Databases
@@ -298,15 +298,15 @@ def _create_program(link: Link, program: Program) -> list[str]:
     lost = _set_collation(link, program.collation)
     current = value_of(link, "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = DATABASE()")
     if current == program.database_collation:
-        return lost + overdue_event(link, link.run(program.text))
+        return lost + ineffective_program(link, link.run(program.text))
     alter = f"ALTER DATABASE {quote_name(value_of(link, 'SELECT DATABASE()') or '')} COLLATE"
     try:
         lost += make(link.run, f"{alter} {quote_plain(program.database_collation)}")
     except Error as problem:
-        lost += overdue_event(link, link.run(program.text))
+        lost += ineffective_program(link, link.run(program.text))
         return [*lost, f"the collation {program.database_collation} of its variables: {problem.message}"]
     try:
-        lost += overdue_event(link, link.run(program.text))
+        lost += ineffective_program(link, link.run(program.text))
     finally:
         link.run(f"{alter} {quote_plain(current or '')}")
     return lost
