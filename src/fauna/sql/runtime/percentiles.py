@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from fractions import Fraction
 from typing import Any
 
 import apsw
@@ -18,13 +19,14 @@ class _Discrete:
     def __init__(self) -> None:
         self.values: list[Any] = []
         self.fraction: float | None = None
+        self._picked: Any = None  # the same for every row of the partition
 
     def step(self, value: Any, fraction: float | None) -> None:
         if fraction is None or not 0 <= fraction <= 1:
             raise error("PERCENTILE_OUT_OF_RANGE", self.name)
         if self.fraction not in (None, fraction):
             raise error("PERCENTILE_NOT_CONSTANT", self.name)
-        self.fraction = fraction
+        self.fraction, self._picked = fraction, None
         if value is not None:
             self.values.append(value)
 
@@ -32,7 +34,9 @@ class _Discrete:
         raise AssertionError("no row leaves a frame that is the whole partition")
 
     def value(self) -> Any:
-        return self.pick(self.fraction) if self.values and self.fraction is not None else None
+        if self._picked is None and self.values and self.fraction is not None:
+            self._picked = self.pick(self.fraction)
+        return self._picked
 
     def final(self) -> Any:
         return self.value()
@@ -44,16 +48,19 @@ class _Discrete:
 
 
 class _Continuous(_Discrete):
-    """Linear interpolation between the two nearest values."""
+    """Linear interpolation between the two nearest values.
+
+    It is exact in their decimal spellings, so that the median of 0.1 and 0.2 equals 0.15."""
 
     name = "percentile_cont"
 
     def pick(self, fraction: float) -> Any:
-        position = 1 + fraction * (len(self.values) - 1)
+        position = 1 + Fraction(repr(fraction)) * (len(self.values) - 1)
         below, above = math.floor(position), math.ceil(position)
         if below == above:
             return self.values[below - 1]
-        return (above - position) * self.values[below - 1] + (position - below) * self.values[above - 1]
+        low, high = Fraction(repr(self.values[below - 1])), Fraction(repr(self.values[above - 1]))
+        return float(low + (position - below) * (high - low))
 
 
 def register_percentiles(connection: apsw.Connection) -> None:
