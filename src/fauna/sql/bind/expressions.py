@@ -65,7 +65,7 @@ class ExpressionBinder:
         self.aggregates = aggregates
         self.windows = windows or {}
         self.inserted: Callable[[str], Typed] | None = None
-        self.default_of: Callable[[str], Typed] | None = None
+        self.default_of: Callable[[ast.Name], Typed] | None = None
 
     def scalar(self, node: ast.Expr) -> Typed:
         """Bind `node`, which must be a single value; raise SqlError if it is invalid."""
@@ -114,7 +114,7 @@ def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
     if node.column is None or binder.default_of is None and not binder.scope.sources and binder.scope.parent is None:
         raise error("PARSE", "DEFAULT", 1)
     if binder.default_of is not None:
-        return binder.default_of(node.column.parts[-1])
+        return binder.default_of(node.column)
     column, assigned = binder.scope.before_assignments(node.column.parts)
     binder.context.needed.read(column)
     if not isinstance(column, ColumnRef) or column.column is None:

@@ -9,7 +9,7 @@ from typing import Any
 
 from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.values import has_implicit_member, implicit_default
-from fauna.errors import SqlError, error
+from fauna.errors import SqlError, error, unsupported
 from fauna.ir import statements
 from fauna.ir.expressions import (
     AggregateOp,
@@ -270,11 +270,13 @@ class InsertBinder:
     def _is_named(self, column: Column, values: tuple[ast.Expr, ...]) -> bool:
         return any(self.target.column(name.parts[-1]) is column for name in _names_in(values))
 
-    def _default_of(self, name: str, row: Given, privilege: str) -> Typed:
+    def _default_of(self, name: ast.Name, row: Given, privilege: str) -> Typed:
         """Bind DEFAULT(name), which needs `privilege` on the column."""
-        column = self.target.column(name)
+        if self.statement.query is not None and not self.target.is_meant_by(name.parts):
+            raise unsupported("DEFAULT() of a source's column in ON DUPLICATE KEY UPDATE; select it in a derived table")
+        column = self.target.column(name.parts[-1])
         if column is None:
-            raise error("BAD_FIELD", name, "VALUES")
+            raise error("BAD_FIELD", name.parts[-1], "VALUES")
         self.target.written.require(privilege, column)
         if column.auto_increment:
             return Const(column.sql_type, False, 0)
