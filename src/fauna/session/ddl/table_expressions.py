@@ -79,7 +79,8 @@ def compile_expression(
         bound = bound if column is None else for_definition(context, bound, column)
         bound = rewritten(bound, fixed) if once else bound
     text = context.compiler.expression(bound)
-    if text is None or of_index and contains(bound, uses_current_date):
+    # An existing index has its column, and must still compile for TRUNCATE and replay.
+    if text is None or of_index and column is None and contains(bound, uses_current_date):
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", deparse(expr), "CHECK or GENERATED ALWAYS AS", table.name)
     return text, bound.type
 
