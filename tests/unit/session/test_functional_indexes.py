@@ -193,3 +193,10 @@ def test_an_index_on_a_text_does_not_ignore_the_rounding_mode(session: Session) 
 def test_an_index_cannot_depend_on_the_current_day(session: Session, expression: str) -> None:
     with pytest.raises(SqlError, match="1901"):
         run_on(session, f"CREATE TABLE u (tm TIME, due DATETIME, KEY (({expression})))")
+
+
+def test_an_index_on_like_does_not_ignore_the_escape_mode(session: Session) -> None:
+    run_on(session, r"CREATE TABLE u (id INT PRIMARY KEY, s VARCHAR(9), KEY ((s LIKE 'a\_')))")
+    run_on(session, r"INSERT INTO u VALUES (1, 'a_'), (2, 'a\\x')")
+    run_on(session, "SET sql_mode = 'NO_BACKSLASH_ESCAPES'")
+    assert rows(session, r"SELECT id FROM u WHERE (s LIKE 'a\_') = 1") == [(2,)]

@@ -65,6 +65,8 @@ def _is_expression_of(binder: Binder, node: ast.Expr, source: ScopeSource, colum
         return False
     if _uses_json_type(node) or binder.context.scope.div_precision_increment != _INCREMENT and _divides(node):
         return False
+    if "NO_BACKSLASH_ESCAPES" in binder.context.scope.sql_mode and any(isinstance(part, ast.Like) for part in walk(node)):
+        return False  # the index was computed with the backslash as LIKE's escape
     text, indexed_text = _text(node), _text(indexed)
     if _LITERAL.sub("?", text) != _LITERAL.sub("?", indexed_text):
         return False
