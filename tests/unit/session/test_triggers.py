@@ -172,3 +172,13 @@ def test_events(tmp_path: Path) -> None:
         assert [row[1] for row in db.query("SHOW EVENTS")] == ["kept", "often"]
         db.execute("DROP DATABASE d")
         assert db.query("SELECT COUNT(*) FROM information_schema.events")[0][0] == 0
+
+
+def test_an_event_runs_in_its_own_time_zone(tmp_path: Path) -> None:
+    with opened(tmp_path / "data") as db:
+        db.execute("CREATE TABLE t (ts TIMESTAMP NULL, zone VARCHAR(40))")
+        db.execute("SET time_zone = 'Asia/Kolkata'")
+        db.execute("CREATE EVENT e ON SCHEDULE EVERY 1 SECOND DO INSERT INTO t VALUES ('2020-01-01', @@time_zone)")
+        db.execute("SET GLOBAL event_scheduler = ON")
+        until(lambda: db.query("SELECT COUNT(*) FROM t")[0][0])
+        assert tuple(db.query("SELECT CONCAT(ts), zone FROM t")[0]) == ("2020-01-01 00:00:00", "Asia/Kolkata")

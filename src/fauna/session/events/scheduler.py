@@ -171,6 +171,8 @@ class EventScheduler:
             whose = self._instance.accounts.acl.definer_privileges(event.definer)
             if whose is not None and whose.lacks(RequiredPrivilege("EVENT", event.schema)):
                 raise error("DBACCESS_DENIED", *_account(event), event.schema)
+            session.variables.set("time_zone", event.time_zone)
+            session.scope_changed()
             running = Running(session, Frame(_linked(self._instance, event), []))
             while True:
                 if self._closing:
