@@ -14,7 +14,7 @@ from fauna.catalog.schema import Column
 from fauna.catalog.type_changes import changes_between
 from fauna.catalog.values import keeps_values
 from fauna.ir.expressions import ColumnRef, Op, Typed
-from fauna.ir.operations import CallbackFunction
+from fauna.ir.operations import CallbackFunction, Generated
 from fauna.sql.bind.coerce import converted, to_bytes
 from fauna.sql.bind.instants import in_zone
 from fauna.sql.convert import Mode, spec
@@ -86,4 +86,5 @@ def _as_read_for(node: Typed, target: SqlType) -> Typed:
 
 def _stored(node: Typed, result: SqlType, stored_as: SqlType, name: str) -> Typed:
     rule = spec(node.type, stored_as, Mode.STORE)
-    return Op(result, True, "PAST VALUE", (node,), CallbackFunction("past_value_", (rule, name)))
+    value = Op(result, True, "PAST VALUE", (node,), CallbackFunction("past_value_", (rule, name)))
+    return Op(result, True, "GENERATED", (value,), Generated())  # so a YEAR is compared with constants as its column is
