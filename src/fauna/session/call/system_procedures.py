@@ -165,7 +165,7 @@ def _argument(name: str, value: Stored, wanted: type) -> Any:
     if wanted is str and isinstance(value, int):
         return str(value)
     if not isinstance(value, wanted):
-        expected = "a number without a fraction" if wanted is int else "a string"
+        expected = "a string" if wanted is str else "a number without a fraction" if isinstance(value, float) else "a number"
         raise error("UNKNOWN_ERROR", f"{SCHEMA}.{name} expects {expected}, not {value!r}")
     return value
 
