@@ -92,6 +92,16 @@ def test_errors_count_and_no_secret_is_kept(server: Server) -> None:
     assert "hunter2" not in str([server.output, server.query("SELECT * FROM fauna.statements")])
 
 
+@pytest.mark.parametrize("mode", ["ANSI_QUOTES", "NO_BACKSLASH_ESCAPES"])
+def test_a_change_of_quoting_exposes_no_literal(server: Server, mode: str) -> None:
+    with server.connect() as connection:
+        connection.query(rf"""SET sql_mode = '{mode}', @{mode} = "hunter3", @b = 'O\'B', @c = 'hunter3', @d = 'O\'N'""")
+        connection.query("SET sql_mode = 'ANSI_QUOTES'")
+        connection.query('SELECT 1 FROM "d"."t"')
+    assert digest(server, 'SELECT ? FROM "d"."t"')["count"]
+    assert "hunter3" not in str(server.query("SELECT * FROM fauna.statements"))
+
+
 def test_the_slow_log_can_be_switched_off(server: Server) -> None:
     with server.connect() as connection:
         for text in ("SET long_query_time = 0", "SET GLOBAL slow_query_log = OFF", "DO PI()", "SET GLOBAL slow_query_log = ON"):

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
+from os.path import commonprefix
 from typing import Final
 
 from fauna.errors import SqlError
+from fauna.parser import parse
 from fauna.parser.lexer import END, ERROR, LITERALS, tokenize
 
 CHARACTERS_MAX: Final = 1024
@@ -33,3 +36,22 @@ def digest_text(text: str, flags: int) -> str:
         end = token.end
     shown = _MORE_ROWS.sub("", _LIST.sub(r"\1 (...)", "".join(parts).strip(" ;")))
     return shown[:CHARACTERS_MAX].encode("utf-8", "replace").decode() or UNREADABLE
+
+
+def common_digest_text(text: str, possible_flags: Iterable[int]) -> str:
+    """Return the digest text of a statement that was parsed under one of these flags.
+
+    ANSI_QUOTES and NO_BACKSLASH_ESCAPES decide what a literal is, so the text ends where its valid readings disagree."""
+    readings = {flags: digest_text(text, flags) for flags in possible_flags}
+    texts = set(readings.values())
+    if len(texts) > 1 and len(text) <= READ_MAX:
+        texts = {shown for flags, shown in readings.items() if _is_valid(text, flags)} or texts
+    return texts.pop() if len(texts) == 1 else commonprefix(list(texts)) + "..."
+
+
+def _is_valid(text: str, flags: int) -> bool:
+    try:
+        parse(text, flags)
+    except SqlError:
+        return False
+    return True

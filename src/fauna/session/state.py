@@ -144,6 +144,7 @@ class State:
         self.untimed: Statement | None = None  # a statement whose result is not complete; see `statement_timing`
         self.diagnostics: Diagnostics = Diagnostics()
         self.scope: PlanScope
+        self.used_flags: set[int] = set()  # the parser flags of all its scopes so far
         self.scope_is_old = True
         self.remote: RowStore | None = instance.node.open_store(self) if instance.node is not None else None
         self.forget()
@@ -232,13 +233,15 @@ class State:
         slots = slots if slots is not None else catalog.slots
         own = self.temporaries.version if self.temporaries.by_name else 0
         self.diagnostics.reusable = None
+        flags = parse_flags_of(str(values["sql_mode"])) | AS_SENT
+        self.used_flags.add(flags)
         self.scope = PlanScope(
             settings,
             self.instance.plans.scope_key((settings, catalog.version, slots.version, own, self.instance.functions.version)),
             catalog,
             slots,
             slots is not catalog.slots,
-            parse_flags_of(str(values["sql_mode"])) | AS_SENT,
+            flags,
             status_of(values),
             home,
             bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & modes),

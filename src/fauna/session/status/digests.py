@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import hashlib
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.clock import shown
 from fauna.metrics.latency import Latencies, bucket_of
-from fauna.parser.digest_text import READ_MAX, digest_text
+from fauna.parser.digest_text import READ_MAX, common_digest_text
 from fauna.parser.normalize import normalize
 from fauna.sqltypes import Row
 
@@ -64,8 +64,10 @@ class Digests:
         self._by_key: BoundedCache[tuple[str | None, str], Digest] = BoundedCache(2 * DIGESTS_MAX)
         self._latest: BoundedCache[str, Digest] = BoundedCache(2 * DIGESTS_MAX)  # saves building and hashing a tuple
 
-    def find(self, database: str | None, key: str, text: str, flags: int, now_s: float) -> Digest:
-        """Return a statement's digest. `key` is its key in the plan cache, or "" if the caller does not have that."""
+    def find(self, database: str | None, key: str, text: str, flags: int, now_s: float, earlier: Iterable[int] = ()) -> Digest:
+        """Return a statement's digest. `key` is its key in the plan cache, or "" if the caller does not have that.
+
+        earlier: other parser flags under which the statement may have been parsed."""
         is_known = bool(key)
         key = key or text
         if len(key) > READ_MAX:
@@ -79,8 +81,8 @@ class Digests:
         if not is_known and "?" not in key:  # its literals differ each time, unlike those of a prepared statement
             normalized = normalize(key, flags)
             if normalized is not None and normalized.digest and normalized.digest != key:
-                return self.find(database, normalized.digest, text, flags, now_s)
-        return self._by_key.put((database, key), self.named(database, digest_text(text, flags), now_s))
+                return self.find(database, normalized.digest, text, flags, now_s, earlier)
+        return self._by_key.put((database, key), self.named(database, common_digest_text(text, {flags, *earlier}), now_s))
 
     def named(self, database: str | None, text: str, now_s: float) -> Digest:
         """Return the digest that has this digest text."""

@@ -42,12 +42,13 @@ def finish(session: State, errno: int) -> None:
 
 def _record(session: State, statement: Statement) -> None:
     now_s, digests, batch = time(), session.digests, statement.batch
-    assert digests is not None
+    if digests is None:  # a statement that was put off is kept in every session
+        return
     if statement.errno == _PARSE_ERROR:  # a secret without quotes would pass for a name
         digest = digests.named(None, UNREADABLE, now_s)
     else:
         text = statement.text if batch is None else batch.text
-        digest = digests.find(session.database, statement.digest, text, session.scope.flags, now_s)
+        digest = digests.find(session.database, statement.digest, text, session.scope.flags, now_s, session.used_flags)
     if statement.errno:
         digest.errors += 1
         digests.errors += 1
