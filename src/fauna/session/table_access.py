@@ -178,6 +178,7 @@ def _wait(session: State, wait: TimedWait) -> NoReturn:
     if session.transactions.within:
         raise Postponed(lambda: _wait(session, wait))
     session.transactions.statement_failed()
+    session.transactions.yield_write_lock()  # the holder of the table lock needs it
     session.watch.stop_waiting = wait.interrupt
     if session.watch.interrupted:
         wait.interrupt()

@@ -380,6 +380,12 @@ class Transactions:
                 self.current.stop_waiting()
             self.current.pause()
 
+    def yield_write_lock(self) -> None:
+        """Let others write while an undone statement waits for a table lock, even if an earlier attempt was granted the lock."""
+        if self.explicit and self.current is not None and not self._gathered:
+            self.current.stop_waiting()
+            self.current.pause()
+
     def end_statement(self) -> Ticket | None:
         """End a write, committing it in autocommit mode."""
         if self.within:

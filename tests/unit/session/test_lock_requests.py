@@ -62,3 +62,15 @@ def test_an_interrupted_wait_does_not_fail_the_next_statement(sessions):
     fail_early(waiter)
     run_on(holder, "COMMIT")
     assert run_on(waiter, "INSERT INTO t SELECT seq FROM seq_1_to_9").affected_rows == 9
+
+
+def test_a_statement_that_waits_for_a_table_lock_passes_the_write_lock_on(sessions):
+    holder, waiter = sessions
+    wait_behind(holder, waiter)
+    run_on(holder, "COMMIT")
+    # The state after a LOCK TABLES that was ahead of the waiter in the write lock's queue.
+    assert holder.table_locks.request(1, {("d", "t"): True}, 1, locking=True) is None
+    holder.table_locks.grant(1)
+    with pytest.raises(MustWait):
+        waiter.run_prepared(waiter.prepared.anonymous("DELETE FROM t WHERE id > 0"), (), inline=False)
+    assert run_on(holder, "INSERT INTO t VALUES (1), (2), (3), (4), (5), (6), (7), (8), (9)").affected_rows == 9
