@@ -84,7 +84,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         must_hold_all(session, plan.requirements)
     if plan.requirements.outputs or plan.requirements.assigns:
         check_query(session, plan.requirements)
-    if session.table_locks.active:
+    if session.table_locks.active or plan.locking and table_access.is_restricted(session):
         table_access.check_plan(session, plan.requirements, writes=bool(plan.locking) and not plan.shared)
     if session.variables.values["max_execution_time"]:
         _limit_time(session)

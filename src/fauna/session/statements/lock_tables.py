@@ -42,7 +42,10 @@ def lock_tables(session: State, statement: ast.LockTables) -> Result:
         session.table_locks.release(session.client.connection_id)
     if session.remote is not None:
         session.remote.unlock_tables()
-    _acquire(session, _named_tables(session, statement), statement)
+    wanted = _named_tables(session, statement)
+    if any(wanted.values()):
+        session.must_pass_read_only()
+    _acquire(session, wanted, statement)
     return session.done()
 
 

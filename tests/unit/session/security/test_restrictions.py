@@ -120,3 +120,18 @@ def test_indirect_reads_and_account_changes_are_audited(story, event, statements
     query = f"SELECT statement FROM fauna.audit WHERE event = '{event}' AND statement NOT LIKE 'SET GLOBAL%'"
     wait_for(lambda: len(story.rows("root", query)) >= len(statements))
     assert sorted(story.rows("root", query)) == sorted([(each,) for each in statements])
+
+
+def test_read_only_refuses_exclusive_locks(story):
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        ann: CREATE TEMPORARY TABLE own (id INT)
+        SET GLOBAL read_only = ON
+        ann: SELECT * FROM t FOR UPDATE  => 1290
+        ann: SELECT * FROM t WHERE id = 1 FOR UPDATE  => 1290
+        ann: LOCK TABLES t WRITE  => 1290
+        ann: SELECT * FROM t LOCK IN SHARE MODE  => []
+        ann: SELECT * FROM own FOR UPDATE  => []
+        SELECT * FROM t FOR UPDATE  => []
+        ann: LOCK TABLES t READ, own WRITE
+    """)
