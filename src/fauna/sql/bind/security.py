@@ -68,7 +68,8 @@ def past_of_table(context: BindContext, then: Table, alias: str, period: Period)
     fate = context.times.past.fate(then)
     now, needed = fate.granted, context.needed
     needed.tables[required_for_history(fate, ())] = None
-    if fate.level:  # a view does not pass on an earlier table that had the name of its own
+    is_renamed = (now.schema, now.name) != (then.schema, then.name)
+    if fate.level or is_renamed and needed is not period.asker:  # a view does not pass on a table that it no longer reads
         period.asker.tables[required_for_history(fate)] = None
     needed.past[alias] = {column.number: column.name for column in now.columns}
     hidden = {column.number for column in (*then.columns, *now.columns) if column.secret}

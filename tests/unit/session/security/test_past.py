@@ -418,3 +418,21 @@ def test_a_role_as_definer_does_not_escape_a_dropped_tables_policy(story: Story)
         ann: SET ROLE staff
         ann: CREATE DEFINER = staff PROCEDURE p() SELECT 1 => 1227
     """)
+
+
+def test_a_view_does_not_open_the_past_of_a_table_that_was_swapped_out(story):
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        INSERT INTO t VALUES (1), (2)
+        CREATE VIEW v AS SELECT * FROM t
+        u: SET @then = NOW(6)
+        CREATE TABLE kept SELECT * FROM t WHERE id = 1
+        RENAME TABLE t TO former, kept TO t
+        GRANT SELECT ON v TO u
+        u: SELECT * FROM d.v FOR SYSTEM_TIME AS OF @then  => 1142
+        GRANT SELECT ON former TO u
+        u: SELECT COUNT(*) FROM d.v FOR SYSTEM_TIME AS OF @then  => [(2,)]
+        REVOKE SELECT ON former FROM u
+        DROP TABLE former
+        u: SELECT * FROM d.v FOR SYSTEM_TIME AS OF @then  => 1142
+    """)
