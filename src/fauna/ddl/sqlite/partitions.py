@@ -27,12 +27,16 @@ def number_of(table: Table, context: DdlContext) -> str:
 
 def must_have_partitions(table: Table, context: DdlContext) -> list[ScriptLine]:
     """Return statements that fail with error 1526 if a row belongs to no partition."""
+    wrong = value_without_partition(table, context)
+    return guard(f"p{table.id}_guard", f"'partition:{table.id}:' || NEW.value", wrong) if wrong else []
+
+
+def value_without_partition(table: Table, context: DdlContext) -> str:
+    """Return the query for the value of one row that belongs to no partition, or "" if every value has one."""
     by = table.partitioning
     if by is None or not by.refuses:
-        return []
-    where, value = compiled(table, refused(by), context), _value(table, by, context)
-    wrong = f"SELECT {value} FROM {table.physical} WHERE {where} LIMIT 1"
-    return guard(f"p{table.id}_guard", f"'partition:{table.id}:' || NEW.value", wrong)
+        return ""
+    return f"SELECT {_value(table, by, context)} FROM {table.physical} WHERE {compiled(table, refused(by), context)} LIMIT 1"
 
 
 def _value(table: Table, by: Partitioning, context: DdlContext) -> str:

@@ -30,6 +30,7 @@ from fauna.catalog.sqlite.row_versions import ROW_END, Layout
 from fauna.catalog.sqlite.row_versions import SCHEMA as VERSIONS
 from fauna.chain.encoding import DELETE, INSERT, RESHARDING, UPDATE, Change
 from fauna.clock import shown
+from fauna.ddl.sqlite.partitions import value_without_partition
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.engine import COMPILER
 from fauna.parser import ast
@@ -37,6 +38,7 @@ from fauna.parser.privilege_words import DECRYPT
 from fauna.result import Result
 from fauna.session.audit import hooks
 from fauna.session.ddl import cross_shard_keys
+from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.evaluation import evaluate
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
@@ -153,7 +155,7 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
         raise error("WRONG_SYSTEM_TIME", shown(time_us), f"table {schema}.{name.name} did not exist at that time")
     _must_own_past(session, then, now)
     past.check_kept(then.id, time_us)
-    if _form(then) != _form(now):
+    if _form(then, storage.catalog.slots.shards) != _form(now, storage.catalog.slots.shards):
         raise unsupported(f"FLASHBACK TABLE to a time before the definition of {schema}.{name.name} was changed")
     if catalog.slots.owners != storage.catalog.slots.owners and spread_of(storage.catalog, now):
         raise unsupported(f"FLASHBACK TABLE to a time before rows of {schema}.{name.name} moved to other shards")
@@ -201,14 +203,17 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
             raise unsupported(f"FLASHBACK TABLE of ENCRYPTED columns to an earlier table named {now.schema}.{now.name}")
 
 
-def _form(table: Table) -> object:
-    """Return a comparable description of the table's row format."""
+def _form(table: Table, shards: int) -> object:
+    """Return a comparable description of the table's row format, and of what decides a row's id and shard."""
     columns = [
         (column.number, column.name, column.sql_type, column.generated, column.nullable, column.secret)
         for column in table.columns
     ]
     bound = any(column.is_encrypted for column in table.columns)
-    return columns, [column.number for column in key_columns(table)] if bound else []
+    placement = placement_of(table)
+    placed = (placement.kind, [column.number for column in placement.columns]) if shards > 1 else None
+    row_id = table.rowid_column.number if table.rowid_column is not None else None
+    return columns, [column.number for column in key_columns(table)] if bound else [], placed, row_id
 
 
 def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
@@ -539,10 +544,12 @@ def _exchange_on_cluster(session: State, undone: Sequence[_Undo]) -> None:
 
 
 def _check(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
-    """Raise error 1452 if a row has no parent, or 1062 if two shards have the same value in a unique key."""
+    """Raise error 1452 if a row has no parent, 1526 if it has no partition, or 1062 if two shards share a unique value."""
     catalog = session.storage.catalog
     keys = {}
     for each in tables:
+        if session.remote is None:  # MariaDB checks partitions itself
+            _check_partitions(session, transaction, each)
         for key in each.foreign_keys:
             keys[each.id, key.number] = (each, key)
         for child, key in catalog.children_of(each):
@@ -553,3 +560,10 @@ def _check(session: State, transaction: Transaction, tables: Sequence[Table]) ->
         parent = child if is_self_reference(child, key) else catalog.referenced_by(key)
         if isinstance(parent, Table):
             cross_shard_keys.find_orphan(session, transaction, child, key, parent)
+
+
+def _check_partitions(session: State, transaction: Transaction, table: Table) -> None:
+    sql = value_without_partition(table, ddl_context(session))
+    for shard in _distinct_shards(session, table) if sql else ():
+        for (value,) in transaction.writer(shard).query(sql, (), (), inline=False).fetch(1):
+            raise error("NO_PARTITION_FOR_GIVEN_VALUE", value)

@@ -5,12 +5,16 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import Counter
-from collections.abc import Iterable, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing
+from typing import Any, Final, NamedTuple
 
 from fauna.catalog.schema import Table
-from fauna.chain.encoding import encode_row
+from fauna.catalog.sqlite.columns import ROWID
+from fauna.catalog.sqlite.encrypted_columns import key_columns
+from fauna.chain.encoding import decode_row, encode_row
 from fauna.changes.transaction_events import RowShape
+from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import BIGINT_TYPE, DEFAULT_COLLATION, Kind, ResultColumn, Row, SqlType, Stored, varchar
 
 LISTED: Final = 1000
@@ -53,7 +57,7 @@ class Preview:
         self._shapes: dict[int, RowShape] = {}
         room = dict.fromkeys(self._kept, LISTED_CHARACTERS_MAX)
         hashed = hashlib.sha256()
-        for each in differences:
+        for each in _by_primary_key(differences):
             hashed.update(encode_row((each.table.schema, each.table.name, each.key, each.current, each.restored)))
             name, kind = (each.table.schema, each.table.name), "change" if each.current == each.expected else "conflict"
             self._rows[name] += 1
@@ -84,6 +88,37 @@ class Preview:
         documents = (shape.key(restored or expected, each.key), current, restored, expected if kind == "conflict" else None)
         texts = [None if one is None else json.dumps(one, ensure_ascii=False, separators=(",", ":")) for one in documents]
         return (kind, each.table.schema, each.table.name, op, *texts, None, None, None)
+
+
+def _by_primary_key(differences: Iterable[Difference]) -> Iterator[Difference]:
+    """Pair current and restored rows by primary key where storage pairs them by a hidden id, which other rows reuse."""
+    tables: dict[int, tuple[Table, tuple[str, ...]]] = {}
+    with closing(connect_to_scratch()) as connection:
+        scratch: Any = connection
+        scratch.execute("BEGIN; CREATE TABLE pairs (tbl, key, id, now DEFAULT x'', was DEFAULT x'', UNIQUE (tbl, key))")
+        for each in differences:
+            table = each.table
+            key = {column.physical for column in key_columns(table)}
+            places = [at for at, name in enumerate(each.columns) if name in key]
+            if not places or table.rowid_column is not None or each.current != each.expected:
+                yield each
+                continue
+            tables[table.id] = table, each.columns
+            for side, row in (("now", each.current), ("was", each.restored)):
+                if row:
+                    values = decode_row(row)[0]
+                    scratch.execute(
+                        f"INSERT INTO pairs (tbl, key, id, {side}) VALUES (?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE SET {side} = ?4",
+                        (table.id, encode_row([values[at] for at in places]), each.key, row),
+                    )
+        for table_id, row_id, now, was in scratch.execute("SELECT tbl, id, now, was FROM pairs ORDER BY rowid"):
+            table, columns = tables[table_id]
+            if not (now and was) or _without_id(columns, now) != _without_id(columns, was):
+                yield Difference(table, columns, row_id, now, was, now)
+
+
+def _without_id(columns: Sequence[str], row: bytes) -> bytes:
+    return encode_row([value for name, value in zip(columns, decode_row(row)[0], strict=True) if name != ROWID])
 
 
 def encoded(row: Sequence[Stored] | None) -> bytes:

@@ -196,3 +196,38 @@ def test_a_read_only_transaction_takes_no_sequence_values(db: Database) -> None:
         db.execute(sql)
     assert [errno(db, sql) for sql in ("SELECT NEXTVAL(q)", "SELECT SETVAL(q, 9)", "DO NEXTVAL(q)")] == [1792] * 3
     assert db.query("SELECT LASTVAL(q)").scalar() == 1
+
+
+def test_rows_are_paired_by_their_primary_key(db: Database) -> None:
+    db.execute("CREATE TABLE p (k CHAR(1) PRIMARY KEY, n INT)")
+    db.execute("INSERT INTO p VALUES ('a', 1), ('c', 3)")
+    for statement in ("SET @t = NOW(6)", "BEGIN", "DELETE FROM p", "INSERT INTO p VALUES ('b', 2), ('c', 4), ('a', 1)", "COMMIT"):
+        db.execute(statement)
+    for undo in ("TABLE p TO TIMESTAMP @t", f"TRANSACTION '{last(db)}'"):
+        changes = [(row["op"], row["key"]) for row in db.query(f"FLASHBACK {undo} DRY RUN") if row["op"]]
+        assert sorted(changes) == [("DELETE", '{"k":"b"}'), ("UPDATE", '{"k":"c"}')]
+
+
+def test_a_restored_row_needs_a_partition(db: Database) -> None:
+    db.execute("CREATE TABLE p (n INT PRIMARY KEY) PARTITION BY LIST (n) (PARTITION a VALUES IN (1), PARTITION b VALUES IN (7))")
+    for statement in ("INSERT INTO p VALUES (1), (7)", "SET @t = NOW(6)", "ALTER TABLE p DROP PARTITION b"):
+        db.execute(statement)
+    assert errno(db, "FLASHBACK TABLE p TO TIMESTAMP @t") == 1526
+    db.execute("ALTER TABLE p ADD PARTITION (PARTITION b VALUES IN (7))")
+    db.execute("FLASHBACK TABLE p TO TIMESTAMP @t")
+    assert db.query("SELECT n FROM p PARTITION (b)") == [(7,)]
+
+
+@pytest.mark.parametrize("kind", ["INT", "CHAR(2)"])
+@pytest.mark.parametrize("later", [", PRIMARY KEY (b))", ", PRIMARY KEY (a)) BROADCAST", ", PRIMARY KEY (a)) SINGLE", ")"])
+def test_rows_are_not_restored_to_the_shards_of_another_placement(db: Database, kind: str, later: str) -> None:
+    create = f"CREATE OR REPLACE TABLE p (a {kind} NOT NULL, b {kind} NOT NULL"
+    db.execute(f"{create}, PRIMARY KEY (a)) SELECT seq AS a, seq * 7 AS b FROM seq_1_to_9")
+    db.execute("SET @t = NOW(6)")
+    db.execute(create + later)
+    try:
+        db.execute("FLASHBACK TABLE p TO TIMESTAMP @t")
+    except Error as refused:
+        assert refused.errno == 1235
+    else:
+        assert all(db.query(f"SELECT 1 FROM p WHERE b = '{n * 7}'") == [(1,)] for n in range(1, 10))
