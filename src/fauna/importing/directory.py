@@ -16,6 +16,7 @@ from fauna.importing.column_plans import COMPUTED
 from fauna.importing.columns import Conventions
 from fauna.importing.empty_database import Databases
 from fauna.importing.report import Report, Table
+from fauna.importing.session_zone import set_zone, zone_of
 from fauna.importing.table import TableOptions, import_table
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
@@ -40,6 +41,7 @@ def import_directory(
         raise InterfaceError(0, f"{name} is a directory without {SCHEMA}; import its files one at a time")
     if twice := [stem for stem, count in Counter(path.stem for path in files).items() if count > 1]:
         raise InterfaceError(0, f"{name} has several files for the table {unquote(twice[0])}; delete all but one")
+    zone = zone_of(link)
     databases = Databases(link, add=add)
     report = Report(name, "an exported directory", into)
     exact = TableOptions(
@@ -60,6 +62,7 @@ def import_directory(
         define(triggers=False)
         report.notes += _unmatched(directory, files)
         link.run("SET foreign_key_checks = 0")
+        set_zone(link, zone)
         for number, path in enumerate(files):
             usual = _FORMS[path.suffix[1:]]
             if usual is None and path.stat().st_size <= _EMPTY_JSON_BYTES:

@@ -7,6 +7,8 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from itertools import groupby
+from operator import itemgetter
 from pathlib import Path
 from typing import Final
 
@@ -19,6 +21,7 @@ from fauna.importing.column_plans import ColumnPlan
 from fauna.importing.columns import FORMULA_TEXT, AmbiguousInput, Column, Conventions, only_dashes
 from fauna.importing.literals import Inexact
 from fauna.importing.report import Report, Table
+from fauna.importing.session_zone import UTC_ZONE, SessionZone, set_zone, zone_of
 from fauna.importing.table_source import SourceOptions, TableSource, opened
 from fauna.importing.target import (
     RefusedRow,
@@ -113,6 +116,7 @@ def import_table(
     source = opened(path, name, options.source())
     bad, notices = _Bad(), Notices(source.layout.header + 1 if source.layout.header else source.layout.first)
     seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
+    zone = zone_of(link)
     set_modes(link)
     database, table = into[0] or value_of(link, "SELECT DATABASE()") or MAIN, into[1]
     known = _columns_of(link, database, table)
@@ -130,7 +134,7 @@ def import_table(
     with transaction(link) if known else _made(link, database, table, decisions, key) as made:
         if made and options.types:
             decisions = _as_created(source, decisions, seen.columns, _columns_of(link, database, made), options)
-        rows = _Rows(source, decisions, options, notices)
+        rows = _Rows(source, decisions, options, notices, SessionZone(link, zone if known else UTC_ZONE))
         atomic = has_transactions(link, database, made or table)
         try:
             count = _write(link, quote_name(database, made or table), rows, seen.rows, progress, atomic=atomic)
@@ -139,6 +143,7 @@ def import_table(
                 raise
             kept = f"the earlier rows stay, because {table} has no transactions"
             raise InterfaceError(problem.errno, problem.message.replace("nothing is imported", kept)) from None
+    set_zone(link, zone)
     columns = [(each.name, each.sql_type) for each in decisions if each.written]
     notes = [
         *source.notes,
@@ -364,14 +369,29 @@ def _report_slips(decisions: list[ColumnPlan], bad: Told) -> None:
 class _Rows:
     """The file's rows as literals.  Rows that cannot be converted go to `bad`, and rounded values to `notices`."""
 
-    def __init__(self, source: TableSource, decisions: list[ColumnPlan], options: TableOptions, notices: Notices) -> None:
+    def __init__(
+        self, source: TableSource, decisions: list[ColumnPlan], options: TableOptions, notices: Notices, zone: SessionZone
+    ) -> None:
         self.source = source
         self.options = options
         self.columns = [(place, each) for place, each in enumerate(decisions) if each.written]
         self.bad = _Bad()
         self._notices = notices
+        self._zone = zone
 
-    def __iter__(self) -> Iterator[Row]:
+    def __iter__(self) -> Iterator[tuple[str, Row]]:
+        """Yield each row with the time zone in which it must be inserted."""
+        timestamps = [at for at, (_, each) in enumerate(self.columns) if each.sql_type.lower().startswith("timestamp")]
+        for line, values in self._converted():
+            zone = self._zone.localize(values, timestamps) if timestamps else self._zone.name
+            if zone != self._zone.name:
+                self._notices.add(
+                    f"a TIMESTAMP is ambiguous in the time zone {self._zone.name}; to store it exactly, the row's defaults, "
+                    f"generated columns and triggers use the fixed offset {zone}", line, "",
+                )  # fmt: skip
+            yield zone, (line, ",".join(values))
+
+    def _converted(self) -> Iterator[tuple[int, list[str]]]:
         plans = [(place, each.literal, each.nothing) for place, each in self.columns]
         filled = [(at, each) for at, (_, each) in enumerate(self.columns) if each.for_null]
         emptied = [(place, each.name) for place, each in self.columns if each.nothing != "NULL"]
@@ -389,7 +409,7 @@ class _Rows:
                     continue
                 values = converted
             if not filled or all(values[at] != "NULL" or self._takes_null(line, column) for at, column in filled):
-                yield line, ",".join(values)
+                yield line, values
 
     def _takes_null(self, line: int, column: ColumnPlan) -> bool:
         """Refuse or report a NULL that the server would replace with a value of its own."""
@@ -433,8 +453,12 @@ def _write(link: Link, target: str, rows: _Rows, total: int, progress: Callable[
 
     count = 0
     try:
-        for count in insert(link, f"INSERT INTO {target} ({names}) VALUES", rows, refused, atomic=atomic):
-            progress(count / max(total, 1), f"{count:,} rows")
+        for zone, group in groupby(rows, itemgetter(0)):
+            set_zone(link, zone)
+            before = count
+            for done in insert(link, f"INSERT INTO {target} ({names}) VALUES", (row for _, row in group), refused, atomic=atomic):
+                count = before + done
+                progress(count / max(total, 1), f"{count:,} rows")
     except RefusedRow as row:
         raise InterfaceError(0, f"{rows.source.name}, {row}; nothing is imported (--skip-bad leaves such rows out)") from None
     return count
