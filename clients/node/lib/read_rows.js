@@ -43,17 +43,22 @@ async function readBatch(connection, table, keys) {
   return found;
 }
 
+/** Builds the condition for several primary keys, whose parameters are their `keyParams`. */
+function keysCondition({ primaryKey }, keys) {
+  const names = primaryKey.map((column) => column.quoted).join(', ');
+  const marks = (key) => primaryKey.map((column, at) => keyMark(column, key[at])).join(', ');
+  const list = keys.map((key) => (primaryKey.length > 1 ? `(${marks(key)})` : marks(key))).join(', ');
+  return `(${names}) IN (${list})`;
+}
+
 /** Returns for each key the row whose key has exactly that spelling, or undefined, with one statement. */
 async function readExact(connection, table, keys, { lock = false } = {}) {
   if (!keys.length) return [];
   const { primaryKey } = table;
-  const names = primaryKey.map((column) => column.quoted).join(', ');
-  const marks = (key) => primaryKey.map((column, at) => keyMark(column, key[at])).join(', ');
-  const list = keys.map((key) => (primaryKey.length > 1 ? `(${marks(key)})` : marks(key))).join(', ');
-  const sql = `${selectRows(table)} WHERE (${names}) IN (${list})${lock ? ' FOR UPDATE' : ''}`;
+  const sql = `${selectRows(table)} WHERE ${keysCondition(table, keys)}${lock ? ' FOR UPDATE' : ''}`;
   const { rows } = await run(connection, sql, keys.flatMap((key) => keyParams(table, key)));
   const spelling = (key) => text(keyParams(table, key));
-  const byKey = new Map(rows.map((row) => [spelling(primaryKey.map((column) => row[column.name])), remember(table, row)]));
+  const byKey = new Map(rows.map((row) => remember(table, row)).map((row) => [spelling(primaryKey.map((column) => row[column.name])), row]));
   return keys.map((key) => byKey.get(spelling(key)));
 }
 
@@ -100,4 +105,4 @@ const text = (key) => JSON.stringify(key.map((value) => {
   return String(value);
 }));
 
-module.exports = { readExact, readKeys, scan };
+module.exports = { keysCondition, readExact, readKeys, scan };

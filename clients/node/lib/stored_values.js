@@ -5,6 +5,7 @@
 
 const ofRow = new WeakMap(); // row -> Map of lower-case column name -> original
 const ofValue = new WeakMap(); // object or array -> original; this survives a shallow copy of the row
+const origins = new WeakMap(); // row of a table without a primary key -> the table's origin
 
 const STORED_AS = { json: 'CHAR', geometry: 'BINARY' };
 
@@ -19,9 +20,12 @@ function selectRows(table) {
 
 /** Moves the stored forms out of a row of `selectRows`, and returns the row. */
 function remember(table, row) {
+  if (table.origin) origins.set(row, table.origin);
   if (!table.parsed.length) return row;
   const originals = new Map();
   table.parsed.forEach(({ name, format }, at) => {
+    // A key stays JSON text, because different keys may parse to the same value.
+    if (format === 'json' && table.primaryKey.includes(table.parsed[at])) row[name] = row[alias(at)];
     const value = row[name];
     const original = { format, stored: row[alias(at)], fingerprint: fingerprint(value) };
     delete row[alias(at)];
@@ -44,4 +48,6 @@ function fingerprint(value) {
   return JSON.stringify(value, (_, each) => (isSpecial(each) ? `\0${each}` : each));
 }
 
-module.exports = { remember, selectRows, storedForm };
+const originOf = (row) => origins.get(row);
+
+module.exports = { originOf, remember, selectRows, storedForm };

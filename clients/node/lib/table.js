@@ -14,20 +14,22 @@ const MAY_BE_PARSED = /json|text|char|blob|binary|geom|point|linestring|polygon/
  * Describes a table as `{ name, columns, primaryKey, uniqueKeys, parsed }`, the name quoted, `primaryKey` the columns in the key's order, and
  * `uniqueKeys` whether there are others.  `database.table` is a table of another database, or else one with a dot in its name.
  * `parsed` lists the visible columns whose values mysql2 parses; their `format` is 'json' or 'geometry'.
+ * `qualifier` and `bareName` are the unquoted parts of the name.  `origin` identifies a table that has no primary key.
  */
 async function describe(connection, name) {
   if (typeof name !== 'string' || !name) throw new TypeError(`the table name must be a non-empty string, not ${JSON.stringify(name)}`);
   const dot = name.indexOf('.');
-  if (dot < 1 || dot === name.length - 1) return described(connection, quoted(name));
+  if (dot < 1 || dot === name.length - 1) return described(connection, name);
   try {
-    return await described(connection, `${quoted(name.slice(0, dot))}.${quoted(name.slice(dot + 1))}`);
+    return await described(connection, name.slice(dot + 1), name.slice(0, dot));
   } catch (problem) {
     if (!NO_SUCH_TABLE.includes(problem.errno)) throw problem;
-    return described(connection, quoted(name)).catch(() => { throw problem; });
+    return described(connection, name).catch(() => { throw problem; });
   }
 }
 
-async function described(connection, name) {
+async function described(connection, bareName, qualifier) {
+  const name = qualifier ? `${quoted(qualifier)}.${quoted(bareName)}` : quoted(bareName);
   const { rows: fields } = await run(connection, `SHOW COLUMNS FROM ${name}`);
   const { rows: indexes } = await run(connection, `SHOW INDEX FROM ${name}`);
   const columns = fields.map((field) => ({
@@ -43,11 +45,25 @@ async function described(connection, name) {
   const parts = indexes.filter((each) => each.Key_name === 'PRIMARY').sort((a, b) => a.Seq_in_index - b.Seq_in_index);
   return {
     name,
+    bareName,
+    qualifier,
     columns,
     primaryKey: parts.map((part) => columns.find((column) => column.name === part.Column_name)),
+    origin: parts.length ? undefined : await locate(connection, { bareName, qualifier }),
     uniqueKeys: indexes.some((each) => each.Key_name !== 'PRIMARY' && Number(each.Non_unique) === 0),
     parsed: columns.filter((column) => column.format && !column.invisible),
   };
+}
+
+/** Returns the name of the table's database. */
+async function databaseOf(connection, table) {
+  return table.qualifier ?? String((await run(connection, 'SELECT DATABASE() AS name')).rows[0].name);
+}
+
+/** Returns a string that identifies the table among those of all servers. */
+async function locate(connection, table) {
+  const { host, port, socketPath } = connection.connection.config;
+  return JSON.stringify([host, port, socketPath, await databaseOf(connection, table), table.bareName]);
 }
 
 /** Sets `format` from result metadata, because SHOW COLUMNS reports JSON as LONGTEXT.  Only preparing the query takes no snapshot. */
@@ -72,4 +88,4 @@ async function ifReadable(reading) {
   }
 }
 
-module.exports = { describe, ifReadable };
+module.exports = { databaseOf, describe, ifReadable, quoted };

@@ -3,6 +3,7 @@
 const { isDeepStrictEqual } = require('node:util');
 
 const { batches } = require('./batches.js');
+const { keysToUpdate, refuseDuplicates } = require('./existing_rows.js');
 const { readExact } = require('./read_rows.js');
 const { refuseAmbiguousKeys } = require('./repeated_hour.js');
 const { run } = require('./statement.js');
@@ -20,9 +21,13 @@ async function prepareRows(connection, name, rows, { lock }) {
   if (!Array.isArray(rows)) throw new TypeError(`write.table(name, rows) takes an array of objects, not ${typeof rows}`);
   const table = await describe(connection, name);
   const ordered = rows.map((row, at) => inOrder(table, row, at));
+  await refuseDuplicates(connection, table, rows, lock);
   await restoreStoredForms(connection, table, ordered, lock);
-  await keepSecrets(connection, table, ordered.map(({ values }) => values), lock);
-  return { table, rows: ordered.map(({ values }) => values) };
+  const prepared = ordered.map(({ values }) => values);
+  await keepSecrets(connection, table, prepared, lock);
+  const keys = prepared.map((row) => keyOf(table, row));
+  const updated = await keysToUpdate(connection, table, keys.filter((key) => key.every(isGiven)), lock);
+  return { table, rows: prepared, toUpdate: new Set(prepared.filter((_, at) => updated.has(keys[at]))) };
 }
 
 /**
@@ -32,10 +37,10 @@ async function prepareRows(connection, name, rows, { lock }) {
  * unique key is an error and overwrites nothing.  Columns that a row does not name get their default,
  * except that an existing row keeps its invisible columns.
  */
-async function writeRows(connection, { table, rows }) {
+async function writeRows(connection, { table, rows, toUpdate }) {
   await refuseAmbiguousKeys(connection, table, rows.map((row) => keyOf(table, row)).filter((key) => key.every(isGiven)));
   for (const group of byKeptColumns(table, rows)) {
-    for (const batch of batches(group, table.columns.length)) await writeBatch(connection, table, batch);
+    for (const batch of batches(group, table.columns.length)) await writeBatch(connection, table, batch, toUpdate);
   }
   return rows.length;
 }
@@ -144,9 +149,9 @@ function needsUpdate(table, row) {
   return table.columns.some((column, at) => (column.autoIncrement && String(row[at]) === '0') || row[at] === KEPT || isAmbiguousMember(column, row[at]));
 }
 
-async function writeBatch(connection, table, batch) {
+async function writeBatch(connection, table, batch, toUpdate) {
   const replaced = table.columns.filter((column, at) => !table.primaryKey.includes(column) && !column.generated && !isKept(column, batch[0][at]));
-  if (table.primaryKey.length && batch.some((row) => needsUpdate(table, row))) {
+  if (table.primaryKey.length && batch.some((row) => toUpdate.has(row) || needsUpdate(table, row))) {
     for (const row of batch) await writeRow(connection, table, replaced, row);
     return;
   }

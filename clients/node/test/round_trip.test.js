@@ -201,3 +201,45 @@ test('a key that reads like another one overwrites nothing', async () => {
   await db.write.table('members', await scanned(db, 'members')).catch((problem) => assert.ok(problem instanceof RangeError));
   assert.deepEqual((await db.query('SELECT n FROM members ORDER BY v + 0')).map((row) => row.n), [0, 1]);
 });
+
+test('BEFORE INSERT triggers run only for new rows, also if the account cannot see them', async () => {
+  await db.execute('CREATE TABLE triggered (id INT PRIMARY KEY, n INT)');
+  await db.execute('CREATE TRIGGER r BEFORE INSERT ON triggered FOR EACH ROW SET NEW.id = NEW.id + 10, NEW.n = NEW.n + 1');
+  const uri = Object.assign(new URL(process.env.FAUNA_DB_TEST), { username: NAME, pathname: NAME });
+  await db.execute(`CREATE USER ${NAME} IDENTIFIED BY '${uri.password}'`);
+  await db.execute(`GRANT SELECT, INSERT, UPDATE ON ${NAME}.* TO ${NAME}`);
+  const limited = await fauna.connect(uri.href);
+  try {
+    for (const [id, writer] of [db, db, limited].entries()) await writer.write.table('triggered', [...(await scanned(writer, 'triggered')), { id, n: 0 }]);
+    assert.deepEqual(await selected('SELECT * FROM triggered ORDER BY id'), [[10, 1], [11, 1], [12, 1]]);
+  } finally {
+    await limited.close();
+    await db.execute(`DROP USER ${NAME}`);
+  }
+});
+
+test('a row of a table without a primary key is not duplicated', async () => {
+  for (const table of ['t', 'copy']) await db.execute(`CREATE OR REPLACE TABLE ${table} AS SELECT 1 AS n`);
+  const rows = await scanned(db, 't');
+  await assert.rejects(db.write.table(`${NAME}.t`, rows), { name: 'TypeError', message: /no primary key/ });
+  await db.write.table('copy', rows);
+  await db.execute('DELETE FROM t');
+  await db.write.table('t', rows);
+  assert.deepEqual(await selected('SELECT n FROM t'), [[1]]);
+});
+
+test('copies of rows with JSON keys', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (k VARCHAR(30) PRIMARY KEY CHECK (JSON_VALID(k)), n INT)');
+  await db.execute(`INSERT INTO t VALUES ('"7"', 0), ('7.0', 0), ('null', 0), ('[1, 2]', 0)`);
+  const rows = (await scanned(db, 't')).map((row) => ({ ...structuredClone(row), n: 1 }));
+  await db.write.table('t', rows);
+  assert.deepEqual(await selected('SELECT COUNT(*), SUM(n) FROM t'), [[4, 4]]);
+  assert.deepEqual(await db.read.table('t', rows), rows);
+});
+
+test('a check sees the stored value of an invisible column', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, most INT INVISIBLE DEFAULT 0, n INT, CHECK (most >= n))');
+  await db.execute('INSERT INTO t (id, most, n) VALUES (1, 5, 3)');
+  await db.write.table('t', [{ id: 1, n: 4 }]);
+  assert.deepEqual(await selected('SELECT most, n FROM t'), [[5, 4]]);
+});
