@@ -17,6 +17,7 @@ from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.parser.ast.partitions import Method, PartitionBy, PartitionDef, SubpartitionBy
 from fauna.parser.trees import walk
+from fauna.sql.runtime.collation import sort_key
 from fauna.sqltypes import BLOBS, CHARS, INTEGERS, TEXTS, Kind, SqlType
 
 _TEMPORAL: Final = (Kind.DATE, Kind.DATETIME, Kind.TIME)
@@ -294,6 +295,6 @@ def _key(row: Sequence[str], types: Sequence[SqlType], context: DdlContext) -> t
             found.append((1, int(value)))
         else:
             stored = context.convert_constant(context.parse_expression(value), sql_type, "c")
-            folds = isinstance(stored, str) and not sql_type.collation.endswith("_bin")
-            found.append((1, str(stored).casefold().rstrip() if folds else stored))
+            is_text = isinstance(stored, str) and sql_type.kind in CHARS
+            found.append((1, sort_key(sql_type.collation)(str(stored)) if is_text else stored))
     return tuple(found)

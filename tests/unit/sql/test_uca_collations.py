@@ -148,3 +148,14 @@ def test_columns_of_the_earlier_revision_keep_every_row(tmp_path: Path, monkeypa
             assert run(f"SELECT COUNT(*) FROM {tables} ON w = name") == [(len(names),)]
     findings = find_broken_keys(tmp_path, configure, lambda *_: None)
     assert [(each.kind, each.table) for each in findings] == [("weights", "`d`.`city`"), ("weights", "`d`.`street`")]
+
+
+def test_definitions_compare_literals_with_the_current_weights(tmp_path: Path) -> None:
+    with closing(Database(tmp_path)) as run:
+        bounds = "PARTITION a VALUES LESS THAN ('é'), PARTITION b VALUES LESS THAN ('zz')"
+        run(
+            f"CREATE TABLE t (k VARCHAR(9), g INT AS (k < 'm') STORED, CHECK (k < 'zz')) PARTITION BY RANGE COLUMNS (k) ({bounds})"
+        )
+        run("INSERT INTO t (k) VALUES ('₹'), ('z')")
+        run("ALTER TABLE t DROP PARTITION b")
+        assert run("SELECT * FROM t") == [("₹", 1)]

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final, NoReturn
 
+from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error
 from fauna.ir.expressions import Op, Typed
@@ -43,8 +44,8 @@ def scope_of_table(scope: SessionScope, table: Table, *, of_index: bool = False)
     As in MariaDB, literals have the table's collation.  Those of a functional index have the connection's, as in a query."""
     return replace(
         scope, time_zone=table.time_zone or lasting_name(scope.time_zone), sql_mode=scope.sql_mode & _KEPT_MODES,
-        collation=scope.collation if of_index else table.collation, client=_DEFAULTS.client, functions=_DEFAULTS.functions,
-        div_precision_increment=_DEFAULTS.div_precision_increment,
+        collation=scope.collation if of_index else current_revision(table.collation), client=_DEFAULTS.client,
+        functions=_DEFAULTS.functions, div_precision_increment=_DEFAULTS.div_precision_increment,
     )  # fmt: skip
 
 
