@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from decimal import Decimal, InvalidOperation
+from typing import Final
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import text_of
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import timestamp_to_utc
 from fauna.sql.runtime.declared import TEXTUAL, compared
-from fauna.sqltypes import BYTES, INTEGERS, Kind, SqlType, Stored
+from fauna.sqltypes import BYTES, CHARS, INTEGERS, Kind, SqlType, Stored, datetime_type, time_type
+
+_BITS: Final = SqlType(Kind.BIGINT, 20, unsigned=True)
+_EXACT: Final = dict.fromkeys((Kind.DATE, Kind.DATETIME, Kind.TIMESTAMP), datetime_type(6)) | {Kind.TIME: time_type(6)}
 
 
 def stored_key_part(source: SqlType, value: Stored, table: Table, column: Column, zone: str) -> Stored:
@@ -20,8 +24,17 @@ def stored_key_part(source: SqlType, value: Stored, table: Table, column: Column
     if column.declared in TEXTUAL:
         return compared(column.declared)(value)
     target = column.sql_type
-    convert = store_conversion(source, target, StoreLabel(table.schema, table.name, column.name))
-    stored = value if convert is None else convert(value)
+
+    def converted(given: Stored, of: SqlType, to: SqlType) -> Stored:
+        convert = store_conversion(of, to, StoreLabel(table.schema, table.name, column.name))
+        return given if convert is None else convert(given)
+
+    if target.kind is Kind.BIT and source.kind in CHARS and str(value).isdecimal():  # `=` reads such a string as a number
+        source, value = _BITS, converted(value, source, _BITS)
+    stored = converted(value, source, target)
+    exact = _EXACT.get(target.kind)
+    if exact is not None and converted(value, source, exact) != converted(stored, target, exact):
+        return None  # cutting the time or its fraction would name another row
     if target.kind is Kind.TIMESTAMP:
         return timestamp_to_utc(str(stored), zone)
     if (target.kind in INTEGERS or target.kind is Kind.DECIMAL) and source.kind not in BYTES:

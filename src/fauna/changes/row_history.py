@@ -6,6 +6,7 @@ layouts and shown in all columns that the table has had.
 
 from __future__ import annotations
 
+import itertools
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing
@@ -219,8 +220,10 @@ def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Co
         for column in each.table.declared_columns:
             known = types.get(column.number)
             if known is None:
-                if column.name.lower() not in {other.name.lower() for other in columns.values()}:
-                    columns[column.number], types[column.number] = column, column.sql_type
+                taken = {other.name.lower() for other in columns.values()}
+                names = itertools.chain([column.name], (f"{column.name}_{number}" for number in itertools.count(2)))
+                name = next(name for name in names if name.lower() not in taken)
+                columns[column.number], types[column.number] = replace(column, name=name), column.sql_type
             elif known is not _TEXT and not keeps_values(column.sql_type, known):
                 types[column.number] = _TEXT
     return [(column, types[number]) for number, column in columns.items() if not column.generated or column.stored]

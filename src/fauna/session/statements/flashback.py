@@ -155,13 +155,15 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
         raise error("WRONG_SYSTEM_TIME", shown(time_us), f"table {schema}.{name.name} did not exist at that time")
     _must_own_past(session, then, now)
     past.check_kept(then.id, time_us)
-    if _form(then, storage.catalog.slots.shards) != _form(now, storage.catalog.slots.shards):
+    if _form(session, then) != _form(session, now):
         raise unsupported(f"FLASHBACK TABLE to a time before the definition of {schema}.{name.name} was changed")
     if catalog.slots.owners != storage.catalog.slots.owners and spread_of(storage.catalog, now):
         raise unsupported(f"FLASHBACK TABLE to a time before rows of {schema}.{name.name} moved to other shards")
     layout = _layout(past.layouts(then.id), time_us)
     if session.remote is not None and layout is not None:
         return _table_on_cluster(session, transaction, now, layout, time_us, mode)
+    if layout is not None and then.rowid_column != now.rowid_column:
+        _must_have_been_unique(session, transaction, now, layout, time_us)
     preview = _previewed(mode, _differences(session, transaction, now, layout, time_us) if layout is not None else ())
     changes = 0
     for shard in range(len(storage.shards)):
@@ -172,6 +174,15 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     if preview is None:
         _advance_counters(session, transaction, [now])
     return _end(session, changes, preview)
+
+
+def _must_have_been_unique(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> None:
+    """Raise error 1062 if two rows of that time have the same value in today's row id column, by which rows are matched."""
+    versions = f"{VERSIONS}.{layout.table} WHERE row_start <= {time_us} AND row_end > {time_us}"
+    sql = f"SELECT {_matching(table, layout, time_us)[0]} FROM {versions} GROUP BY 1 HAVING count(*) > 1 LIMIT 1"
+    for shard in _distinct_shards(session, table):
+        for (value,) in transaction.writer(shard).query(sql, (), (), inline=False).fetch(1):
+            raise error("DUP_ENTRY", value, "PRIMARY")
 
 
 def _advance_counters(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
@@ -203,17 +214,18 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
             raise unsupported(f"FLASHBACK TABLE of ENCRYPTED columns to an earlier table named {now.schema}.{now.name}")
 
 
-def _form(table: Table, shards: int) -> object:
+def _form(session: State, table: Table) -> object:
     """Return a comparable description of the table's row format, and of what decides a row's id and shard."""
     columns = [
         (column.number, column.name, column.sql_type, column.generated, column.nullable, column.secret)
         for column in table.columns
     ]
-    bound = any(column.is_encrypted for column in table.columns)
+    bound = session.remote is not None or any(column.is_encrypted for column in table.columns)
     placement = placement_of(table)
-    placed = (placement.kind, [column.number for column in placement.columns]) if shards > 1 else None
-    row_id = table.rowid_column.number if table.rowid_column is not None else None
-    return columns, [column.number for column in key_columns(table)] if bound else [], placed, row_id
+    placed = (
+        (placement.kind, [column.number for column in placement.columns]) if session.storage.catalog.slots.shards > 1 else None
+    )
+    return columns, [column.number for column in key_columns(table)] if bound else [], placed, table.rowid_column is None
 
 
 def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
@@ -304,6 +316,7 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         if session.remote is not None:
             undone = _by_key(session, own, undone)
         else:
+            undone = _combined(_with_current_row_id(own, undo) for undo in undone)
             undone = list(_with_free_row_ids(session, own, undone))
         conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
@@ -329,6 +342,37 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     return _end(session, len(undone), preview)
 
 
+def _with_current_row_id(transaction: Transaction, undo: _Undo) -> _Undo:
+    """Follow a row by its primary key, because REPLACE gives it another hidden row id."""
+    names = [each.physical for each in key_columns(undo.table)]
+    if undo.expected is None or not names or undo.table.rowid_column is not None:
+        return undo
+    if _row(transaction, undo) != encoded(undo.expected):
+        sql = f"SELECT _rowid_ FROM {undo.table.physical} WHERE {' AND '.join([f'{name} = ?' for name in names])}"
+        key = tuple([undo.expected[undo.columns.index(name)] for name in names])
+        for (row_id,) in transaction.writer(undo.shard).query(sql, key, (), inline=False).fetch(1):
+            return _renumbered(undo, cast(int, row_id))
+    return undo
+
+
+def _combined(undone: Iterable[_Undo]) -> list[_Undo]:
+    """Combine a removal with an insertion of the same row id that resharding has brought to the same shard."""
+    places: dict[tuple[int, int, int], list[_Undo]] = {}
+    for undo in undone:
+        places.setdefault((undo.table.id, undo.shard, undo.key), []).append(undo)
+    found: list[_Undo] = []
+    for here in places.values():
+        expected, wanted = [each.expected for each in here if each.expected], [each.wanted for each in here if each.wanted]
+        found += [replace(here[0], expected=expected[0], wanted=wanted[0])] if len(expected) == len(wanted) == 1 else here
+    return found
+
+
+def _renumbered(undo: _Undo, row_id: int) -> _Undo:
+    at = undo.columns.index("_rowid")
+    expected, wanted = (row and (*row[:at], row_id, *row[at + 1 :]) for row in (undo.expected, undo.wanted))
+    return replace(undo, key=row_id, expected=expected, wanted=wanted)
+
+
 def _with_free_row_ids(session: State, transaction: Transaction, undone: Sequence[_Undo]) -> Iterator[_Undo]:
     """Give a deleted row a new hidden row id if a row with another primary key has taken its own.
 
@@ -350,11 +394,7 @@ def _with_free_row_ids(session: State, transaction: Transaction, undone: Sequenc
                 greatest[table.id] = max(*stored, *[each.key for each in undone if each.table is table])
             if (table.id, undo.key) not in renumbered:
                 renumbered[table.id, undo.key] = greatest[table.id] = greatest[table.id] + 1
-            free = renumbered[table.id, undo.key]
-            values = tuple([free if name == "_rowid" else value for name, value in zip(undo.columns, wanted, strict=True)])
-            is_spread = spread_of(session.storage.catalog, table) == "HASH"
-            shard = _home(session, table, undo.columns, values, free) if is_spread else undo.shard
-            yield replace(undo, shard=shard, key=free, wanted=values)
+            yield from _at_home(session, _renumbered(undo, renumbered[table.id, undo.key]))
 
 
 def _holder(session: State, transaction: Transaction, undo: _Undo) -> tuple[int, list[Stored]] | None:
@@ -388,7 +428,7 @@ def _undone(session: State, name: str) -> list[_Undo]:
             for change, time_us in shard.chain.changes_of(height):
                 undo = _undo(session, shard.number, change, time_us, name, layouts)
                 if undo is not None:
-                    undone.append(undo)
+                    undone += _copies(session, undo) if placement_of(undo.table).kind == "BROADCAST" else _at_home(session, undo)
                 if len(undone) > _CHANGES_MAX:
                     raise unsupported(f"FLASHBACK TRANSACTION of more than {_CHANGES_MAX} changes")
     if not found:
@@ -399,7 +439,6 @@ def _undone(session: State, name: str) -> list[_Undo]:
 def _undo(
     session: State, shard: int, change: Change, time_us: int, name: str, known: dict[int, Sequence[Layout]]
 ) -> _Undo | None:
-    storage = session.storage
     if change.table in _SYSTEM_TABLES:
         return None
     catalog = session.storage.catalog
@@ -418,13 +457,23 @@ def _undo(
     layouts = known[table.id] if table is not None else ()
     if table is None or not layouts or layouts[-1].row_start > time_us:
         raise unsupported(f"FLASHBACK TRANSACTION '{name}': a table that it changed has been altered or truncated since")
-    columns = layouts[-1].columns
-    before, after = change.row_before, change.row_after
-    row = after if after is not None else before
-    assert row is not None
-    if spread_of(storage.catalog, table) == "HASH":
-        shard = _home(session, table, columns, row, change.key)
-    return _Undo(table, shard, change.key, columns, after, before)
+    return _Undo(table, shard, change.key, layouts[-1].columns, change.row_after, change.row_before)
+
+
+def _copies(session: State, undo: _Undo) -> list[_Undo]:
+    """Return the undo of a BROADCAST row for each of today's shards, from the first shard's change."""
+    shards = range(session.storage.catalog.slots.shards if undo.shard == SINGLE_SHARD else 0)
+    return [undo] if session.remote is not None else [replace(undo, shard=shard) for shard in shards]
+
+
+def _at_home(session: State, undo: _Undo) -> list[_Undo]:
+    """Move an undo to its row's shard of today.  It is split if resharding has separated the old and the new shard key."""
+    if spread_of(session.storage.catalog, undo.table) != "HASH":
+        return [undo]
+    homes = [_home(session, undo.table, undo.columns, row, undo.key) for row in (undo.expected, undo.wanted) if row is not None]
+    if homes[0] == homes[-1]:
+        return [replace(undo, shard=homes[0])]
+    return [replace(undo, shard=homes[0], wanted=None), replace(undo, shard=homes[1], expected=None)]
 
 
 def _home(session: State, table: Table, columns: Sequence[str], row: Sequence[Stored], key: int) -> int:

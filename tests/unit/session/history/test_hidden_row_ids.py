@@ -48,3 +48,13 @@ def test_a_deletion_is_undone_after_another_row_has_taken_its_id(db):
 def test_history_keeps_a_column_named_user(db):
     [version] = db.history("p", "elf")
     assert (version.user, version.user_2) == ("root@localhost", "ann")
+
+
+def test_an_undo_follows_a_replaced_row(db):
+    db.execute("INSERT INTO p VALUES ('x', 'cy'), ('y', 'di')")
+    undo = f"FLASHBACK TRANSACTION '{db.query('SELECT @@last_commit').scalar()}'"
+    db.execute("REPLACE INTO p VALUES ('x', 'other')")
+    assert "other" in db.query(f"{undo} DRY RUN")[2].current
+    db.execute("REPLACE INTO p VALUES ('x', 'cy')")
+    db.execute(undo)
+    assert db.query("SELECT name FROM p ORDER BY name") == [("elf",), ("ogre",)]

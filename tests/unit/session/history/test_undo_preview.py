@@ -231,3 +231,19 @@ def test_rows_are_not_restored_to_the_shards_of_another_placement(db: Database, 
         assert refused.errno == 1235
     else:
         assert all(db.query(f"SELECT 1 FROM p WHERE b = '{n * 7}'") == [(1,)] for n in range(1, 10))
+
+
+def test_rows_that_collide_under_the_new_key_are_refused(db: Database) -> None:
+    db.execute("CREATE TABLE p (a INT PRIMARY KEY, b INT NOT NULL) SINGLE")
+    for statement in ("INSERT INTO p VALUES (1, 5), (2, 5)", "SET @t = NOW(6)", "DELETE FROM p WHERE a = 2"):
+        db.execute(statement)
+    db.execute("ALTER TABLE p DROP PRIMARY KEY, ADD PRIMARY KEY (b)")
+    assert errno(db, "FLASHBACK TABLE p TO TIMESTAMP @t") == 1062
+
+
+def test_history_finds_exactly_its_key_and_keeps_a_reused_name_apart(db: Database) -> None:
+    db.execute("CREATE TABLE p (b BIT(8), d DATE, v INT, PRIMARY KEY (b, d))")
+    db.execute("INSERT INTO p VALUES (1, '2020-01-01', 5), (49, '2020-01-01', 6)")
+    db.execute("ALTER TABLE p DROP v, ADD v INT")
+    assert db.query("CALL fauna.history('p', '1', '2020-01-01')")[-1]["v_2"] == 5
+    assert errno(db, "CALL fauna.history('p', 1, '2020-01-01 10:00')") == 1032
