@@ -123,6 +123,7 @@ def test_a_batch_stops_at_its_first_error_and_an_open_transaction_is_reported(ap
         (0, [], False), (1, [["1"]], True), (2, [], False),
     ]  # fmt: skip
     assert (page["error"]["errno"], page["failed_statement"]) == (1062, 3)
+    assert batch("SET completion_type = 1", "BEGIN", "COMMIT")["error"] is None
     assert "rolled back" in batch("BEGIN", "DELETE FROM t")["error"]["message"]
     page = batch("SELECT IF(seq = 9000, (SELECT id FROM t WHERE id < seq), 1) FROM seq_1_to_9000", "DELETE FROM t")
     assert (page["error"]["errno"], page["failed_statement"]) == (1242, 0)

@@ -73,3 +73,12 @@ def test_a_statement_with_rows_reports_its_commit(api: Client, db: str) -> None:
 def test_a_statement_that_cannot_be_prepared_is_counted(root: Client) -> None:
     assert root.query("SELECT unheard_of + ?", 1e100, inline_errors=True)["error"]["errno"] == 1054
     assert root.rows("SELECT count, errors FROM fauna.statements WHERE statement LIKE '%unheard_of%'") == [["1", "1"]]
+
+
+def test_a_statement_without_a_session_commits_whatever_the_default(api, db):
+    api.rows("SET GLOBAL autocommit = 0")
+    try:
+        api.rows(f"DELETE FROM {db}.t")
+        assert api.rows(f"SELECT COUNT(*) FROM {db}.t") == [["0"]]
+    finally:
+        api.rows("SET GLOBAL autocommit = 1")

@@ -130,7 +130,7 @@ async def _page(call: Call, session: SqlSession, work: Callable[[Runner], d.Page
     page.cursor = session.cursor = cursor or secrets.token_urlsafe(16) if has_more else None
     if not has_more and not session.kept:
         await call.services.sessions.end_and_wait(session)
-        if page.in_transaction and page.error is None:
+        if page.in_transaction and page.error is None and not session.runner.committed:
             message = "The transaction was rolled back, because the request has no session; open one, or end with COMMIT"
             page.error = d.Problem.of(error("UNKNOWN_ERROR", message))
         page.in_transaction = False

@@ -22,6 +22,7 @@ PAGE_RESULTS_MAX: Final = 1000
 NUMERIC_TYPES: Final = frozenset({"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double"})
 _DIGITS_MAX: Final = 65
 _MATCHED: Final = re.compile(r"Rows matched: (\d+)")
+_COMMIT: Final = re.compile(r"\s*COMMIT\b", re.IGNORECASE)
 
 
 class Runner:
@@ -29,13 +30,15 @@ class Runner:
 
     read_only  only the statements of `read_scope` are allowed
     stopping   set by another thread to end a batch before its next statement
+    committed  the last statement was COMMIT, so an open transaction is the empty one that it has chained
     """
 
-    def __init__(self, connection: Connection, *, read_only: bool) -> None:
+    def __init__(self, connection: Connection, *, read_only: bool, autocommits: bool = False) -> None:
         self.connection = connection
         self.read_only = read_only
-        self.stopping = False
+        self.stopping = self.committed = False
         self._is_restricted = False
+        self._must_set_autocommit = autocommits  # whatever the server's default is
         self._result: TextResult | None = None
         self._rows: Iterator[Cells] = iter(())
         self._ahead: list[Cells] = []  # the row that was read to learn whether the result has ended
@@ -147,6 +150,10 @@ class Runner:
             if not self._is_restricted:
                 self.connection.execute(read_scope.RESTRICTION)
                 self._is_restricted = True
+        if self._must_set_autocommit and not self.connection.state().autocommit:
+            self.connection.execute("SET autocommit = 1")
+        self._must_set_autocommit = False
+        self.committed = _COMMIT.match(sql) is not None
         self._begin(self.connection.execute(sql, params))
 
     def _begin(self, result: TextResult | None) -> None:

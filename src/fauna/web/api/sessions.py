@@ -129,7 +129,7 @@ class Sessions:
             connection = await self._deployment.connect(login.identity, request, killed)
         finally:
             self._opening.remove(kind)
-        runner = Runner(connection, read_only=login.identity.scope == "read")
+        runner = Runner(connection, read_only=login.identity.scope == "read", autocommits=not kept)
         session = SqlSession(login, runner, self._threads, kept=kept, stream=stream)
         opened.append(session)
         self._sessions[session.id] = session
