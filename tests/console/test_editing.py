@@ -214,3 +214,27 @@ def test_a_timestamp_key_in_the_repeated_hour(visit: Callable[..., Tab], monkeyp
         tab.page.get_by_role("slider", name="Time").press("ArrowLeft")
         expect(tab.cell(1, 1)).to_have_text("2")
         tab.page.goto("about:blank")
+
+
+def test_views_and_triggers_run_in_the_servers_zone(visit: Callable[..., Tab], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TZ", "Europe/Berlin")
+    with faunadb.start() as server:
+        for statement in (
+            "CREATE DATABASE d",
+            "CREATE TABLE d.t (at TIMESTAMP PRIMARY KEY, n INT, hour INT, other TIMESTAMP NULL)",
+            "CREATE TRIGGER d.g BEFORE UPDATE ON d.t FOR EACH ROW SET NEW.hour = HOUR(NEW.at)",
+            "CREATE VIEW d.v AS SELECT HOUR(at) AS hour FROM d.t",
+            "INSERT INTO d.t (at) VALUES ('2025-01-01 05:30'), ('2025-07-01 05:30')",  # one is not at today's offset
+        ):
+            server.query(statement)
+        ((now,),) = server.query("SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS SIGNED)")
+        tab = visit(f"https://127.0.0.1:{faunadb.http_port(server)}/").log_in()
+        for when in ({}, {"at": str(now)}):
+            expect(tab.open("data", db="d", table="v", **when).page.get_by_role("gridcell")).to_have_text(["5", "5"])
+        tab.open("data", db="d", table="t")
+        for row in (0, 1):
+            tab.edit(row, 1, "9")
+            tab.edit(row, 3, tab.cell(row, 0).inner_text())
+        tab.commit()
+        assert server.query("SELECT n, hour, other = at FROM d.t") == ((9, 5, 1), (9, 5, 1))
+        tab.page.goto("about:blank")

@@ -221,3 +221,35 @@ def test_a_new_row_cannot_be_edited_while_it_is_committed(tab: Tab, db: str, sql
         tab.sees("has been sent already")
     expect(tab.page.locator(".staged")).to_have_count(0)
     assert sql("SELECT v FROM t ORDER BY id") == ((10,), (77,))
+
+
+def test_an_export_ignores_the_servers_select_limit(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_300", "SET GLOBAL sql_select_limit = 100")
+    try:
+        tab.open("data", db=db, table="t").click("Export")
+        with tab.page.expect_download() as download:
+            tab.click("Download")
+    finally:
+        sql("SET GLOBAL sql_select_limit = DEFAULT")
+    assert len(Path(download.value.path()).read_text().split()) == 301
+
+
+def test_pasted_lines_and_a_key_of_zero_are_stored(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, s TEXT)", "INSERT INTO t VALUES (1, 'old')")
+    tab.open("data", db=db, table="t").sees("old")
+    tab.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    tab.page.evaluate("text => navigator.clipboard.writeText(text)", "a\nb")
+    tab.cell(0, 1).dblclick()
+    tab.page.locator(".grid-row input").press("Control+v")
+    tab.click("Add row")
+    tab.dialog.get_by_label("id").first.fill("0")
+    tab.click("Stage")
+    tab.commit()
+    assert sql("SELECT * FROM t ORDER BY id") == ((0, None), (1, "a\nb"))
+
+
+def test_a_grant_joins_the_existing_one_on_a_name_with_an_underscore(tab: Tab, sql: Sql) -> None:
+    sql("CREATE DATABASE my_shop", "CREATE USER clerk", "GRANT SELECT ON my_shop.* TO clerk")
+    tab.open("access", db="my_shop", account="clerk@%").click("INSERT my_shop.*: not granted")
+    tab.click("Grant", tab.dialog)
+    tab.sees("GRANT SELECT, INSERT ON `my_shop`.*")

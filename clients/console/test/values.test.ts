@@ -32,6 +32,7 @@ test("a number is never anything but digits", () => {
 test("a value that the server would round is refused", () => {
   for (const [type, value] of [
     ["decimal(5,2)", "1.234"],
+    ["double(8,2)", "1234e-3"],
     ["datetime", "2026-01-01 00:00:00.5"],
     ["time(2)", "1:00:00.123"],
     ["date", "2026-01-01 10:00"],

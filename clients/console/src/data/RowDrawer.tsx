@@ -9,9 +9,9 @@ import { useAction, useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { listParam, params, timeParam } from "../lib/route";
-import { writing } from "../lib/session";
-import { asOf, name, text } from "../lib/sql";
-import { parseTime, shortTime } from "../lib/time";
+import { type Convert, inServerZone, writing } from "../lib/session";
+import { name, text } from "../lib/sql";
+import { exactTime, parseTime, shortTime } from "../lib/time";
 import { ChangedValues, Diff, keyText } from "../ui/Diff";
 import { Await, Badge, Button, classes, Code, Dialog, Drawer, Notice, Problem, When } from "../ui/kit";
 import { Value } from "../ui/Value";
@@ -30,7 +30,7 @@ import {
   toRow,
   valuesOf,
 } from "./table";
-import { type Column, literal, readExpression, shortestFloat, unstorable } from "./values";
+import { type Column, isInstant, literal, readExpression, shortestFloat, unstorable } from "./values";
 
 interface Version {
   op: string;
@@ -116,6 +116,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
     const isKey = (column: Column) => table.key.includes(table.columns.indexOf(column));
     const restorable = current ? kept.filter(differs) : kept;
     if (!restorable.length) throw new Error(t("No visible value differs."));
+    const differing = new Set(restorable.map((column) => column.name));
     const secrets = kept
       .filter((column) => (column.hashed || column.encrypted) && !restorable.includes(column))
       .map((column) => column.name);
@@ -125,30 +126,41 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
     const read = table.columns
       .filter((column) => isKey(column) || restorable.includes(column))
       .map((column) => name(column.name));
-    const source = `SELECT ${(current ? read : list).join(", ")} FROM ${table.sql}${asOf(version.us)}${condition}`;
+    const source = (convert: Convert) => {
+      const key = rowKey.map((value, part) => (isInstant(table.columns[table.key[part]]) ? convert(value) : value));
+      const past = `${table.sql} FOR SYSTEM_TIME AS OF '${convert(exactTime(version.us))}'`;
+      return `SELECT ${(current ? read : list).join(", ")} FROM ${past} WHERE ${keyCondition(table, key)}`;
+    };
     const assignments = list.map((each) => `t.${each} = was.${each}`).join(", ");
     const joined = table.key.map((index) => name(table.columns[index].name)).map((each) => `t.${each} = was.${each}`);
-    const sql = current
-      ? `UPDATE ${table.sql} AS t\nJOIN (${source}) AS was\nON ${joined.join(" AND ")}\nSET ${assignments}`
-      : `INSERT INTO ${table.sql} (${list.join(", ")})\n${source}`;
+    const write = (convert: Convert) =>
+      current
+        ? `UPDATE ${table.sql} AS t\nJOIN (${source(convert)}) AS was\nON ${joined.join(" AND ")}\nSET ${assignments}`
+        : `INSERT INTO ${table.sql} (${list.join(", ")})\n${source(convert)}`;
     const before = current ? valuesOf(table, current) : null;
     const restored = [...valuesOf(then, old)].filter(([column]) => restorable.some((each) => each.name === column));
-    return { sql, secrets, current: current as Row | undefined, before, after: new Map([...(before ?? []), ...restored]) };
+    return {
+      sql: write(String),
+      write,
+      secrets,
+      differing,
+      current: current as Row | undefined,
+      before,
+      after: new Map([...(before ?? []), ...restored]),
+    };
   }, []);
   const action = useAction();
 
   const apply = () =>
     writing(async (session) => {
-      const { sql, current } = plan.value!;
-      // A key of 0 is restored as 0, not as the next AUTO_INCREMENT value.
-      await session.run("SET sql_mode = CONCAT(@@sql_mode, ',NO_AUTO_VALUE_ON_ZERO')");
+      const { sql, write, current } = plan.value!;
       await session.run("BEGIN");
       const [locked] = (await session.query(`SELECT ${selectList(table)} FROM ${table.sql}${condition} FOR UPDATE`)).rows;
       if (locked && current ? !sameRow(toRow(table, locked), current) : locked || current) {
         plan.reload();
         throw new Error(t("The data has changed since the preview, so nothing was written. This is the new preview."));
       }
-      await session.run(sql, { logged: shownInZone(sql) });
+      await session.run(await inServerZone(session, write), { logged: shownInZone(sql) });
       offerUndo(t("Restored the row."), (await session.run("COMMIT")).last_commit);
       close();
     });
@@ -167,9 +179,9 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
     >
       <Problem error={action.error} />
       <Await from={plan}>
-        {({ sql, secrets, before, after }) => (
+        {({ sql, secrets, differing, before, after }) => (
           <>
-            <Diff changes={[{ title: table.name, before, after, binary: binaryColumns(table) }]} />
+            <Diff changes={[{ title: table.name, before, after, differing, binary: binaryColumns(table) }]} />
             {secrets.length > 0 && (
               <Notice kind="warning">
                 {t("These secret columns keep their current values: {columns}. Undo transaction reverts them too.", {

@@ -8,7 +8,7 @@ import { useLoad } from "../lib/hooks";
 import { count, t, tn } from "../lib/i18n";
 import { changed, revision } from "../lib/live";
 import { href, listParam, params, setParams, timeParam } from "../lib/route";
-import { asOf, where } from "../lib/sql";
+import { where } from "../lib/sql";
 import { ExportButton, tableSource } from "../sql/Export";
 import { Grid, type GridCell, type GridColumn, type GridRow, type Position } from "../ui/Grid";
 import { Button, Code, Empty, Notice, Problem, Progress, toast } from "../ui/kit";
@@ -29,11 +29,12 @@ import {
   readWhole,
   type Row,
   type Sort,
+  source,
   type Table,
   tableAt,
 } from "./table";
 import { TimeDiff } from "./TimeDiff";
-import { type Column, isNumeric, unstorable } from "./values";
+import { type Column, isInstant, isNumeric, unstorable } from "./values";
 
 function heading(table: Table, column: Column, index: number, sort: Sort): GridColumn {
   const isForeign = table.foreignKeys.some((key) => key.columns.includes(column.name));
@@ -236,7 +237,8 @@ function RowGrid({
       ? selected?.seen?.cells[cursor.column]
       : undefined;
   const sql = shownInZone(
-    `SELECT * FROM ${table.sql}${asOf(at)}${where(pages.view.conditions)}${orderBy(table, pages.view.sort)}`,
+    `SELECT * FROM ${source(table, at)}${where(pages.view.conditions)}${orderBy(table, pages.view.sort)}`,
+    table.inServerZone,
   );
   const closeDrawer = () => (opened ? setOpened(undefined) : setParams({ row: undefined, change: undefined }));
 
@@ -273,6 +275,10 @@ function RowGrid({
           name={table.name}
           sql={sql}
           source={tableSource(table, at, where(pages.view.conditions) + orderBy(table, pages.view.sort))}
+          notes={[
+            table.columns.some((each) => isInstant(each) && each.inServerZone) &&
+              t("TIMESTAMP values are written in the session's time zone, but Import reads them as UTC."),
+          ]}
         />
         <Button icon={RefreshCw} label={t("Refresh")} onClick={() => changed(true)} />
       </div>

@@ -51,6 +51,8 @@ async function compare(
 ) {
   const to = until ?? parseTime((await queryInZone("SELECT NOW(6)", { signal, logged: null })).rows[0][0]!);
   const [older, newer] = await Promise.all([from, to].map((time) => tableAt(db, name, now, time, signal)));
+  if ([...older.columns, ...newer.columns].some((each) => /^row_(start|end)$/i.test(each.name)))
+    throw new Error(t("A table with its own row_start or row_end column cannot be compared."));
   const [ended, begun] = [` WHERE row_end <= '${exactTime(to)}'`, ` WHERE row_start > '${exactTime(from)}'`];
   const read = (table: Table, at: number, condition: string) =>
     readRows(table, at, `${condition}${orderBy(table, undefined)} LIMIT ${ROWS_MAX + 1}`, signal);
@@ -136,7 +138,7 @@ export function TimeDiff({ db, name, now, from, to }: { db: string; name: string
         <Await from={loaded}>
           {({ sql, cut, altered, replaced, changes }) => (
             <>
-              {cut && <Notice>{t("Only the first rows are shown. The statements below return all of them.")}</Notice>}
+              {cut && <Notice>{t("Only some of the rows are shown. The statements below return all of them.")}</Notice>}
               {altered && (
                 <Notice kind="warning">
                   {t("The table's columns changed between these times. Only rows that were written are listed.")}

@@ -6,14 +6,23 @@ import { t } from "../lib/i18n";
 import { zoneName } from "../lib/time";
 import { bind, Button, Checkbox, copy, Dialog, Field, Notice, toast } from "../ui/kit";
 import type { Table } from "./table";
-import { type Column, keepLineEndings, members, tidy, unstorable } from "./values";
+import { type Column, isInstant, keepLineEndings, members, tidy, unstorable } from "./values";
 
-export const typeLabel = (column: Column) => (column.type.startsWith("timestamp") ? `${column.type} ${zoneName()}` : column.type);
+export const typeLabel = (column: Column) =>
+  isInstant(column) ? `${column.type} ${column.inServerZone ? t("session time zone") : zoneName()}` : column.type;
 const choices = (column: Column) => (column.type.startsWith("enum") ? members(column.type) : undefined);
 
 /** Whether a one-line input shows the value without changing it. */
 export const fitsInline = (column: Column, value: Cell | undefined) =>
   column.kind !== "bytes" && !column.hashed && !choices(column) && !/[\r\n\0]/.test(value ?? "") && (value?.length ?? 0) < 120;
+
+/** Return a paste handler that passes on text with inner line breaks, which a one-line input would replace with spaces. */
+const keepingLines = (take: (value: string) => void) => (event: ClipboardEvent) => {
+  const [input, pasted] = [event.currentTarget as HTMLInputElement, event.clipboardData?.getData("text") ?? ""];
+  if (!pasted.slice(0, -1).includes("\n")) return;
+  event.preventDefault();
+  take(input.value.slice(0, input.selectionStart!) + pasted + input.value.slice(input.selectionEnd!));
+};
 
 interface InlineProps {
   column: Column;
@@ -57,6 +66,7 @@ export function InlineEditor({ column, value, typed, finish }: InlineProps) {
     event.stopPropagation();
     end(ref.current!, event.key !== "Escape", event.key === "Tab" ? [0, event.shiftKey ? -1 : 1] : [0, 0]);
   }
+  const onPaste = column.kind === "text" ? keepingLines((lines) => ((state.finished = true), finish(lines))) : undefined;
   const onInput = () => ((state.touched = true), ref.current!.setCustomValidity(""));
   return (
     <input
@@ -65,6 +75,7 @@ export function InlineEditor({ column, value, typed, finish }: InlineProps) {
       placeholder={value === null ? "NULL" : ""}
       spellcheck={false}
       onInput={onInput}
+      onPaste={onPaste}
       onKeyDown={onKeyDown}
       onBlur={(event) => end(event.currentTarget, true)}
     />
@@ -178,7 +189,8 @@ export function NewRowDialog({ table, save, close }: { table: Table; save(values
     <Dialog title={t("Add row")} close={close} submit={submit} actions={actions}>
       <p class="muted">{t("An empty field gets the column's default.")}</p>
       {columns.map((column) => {
-        const control = bind(typed.get(column.name) ?? "", (value) => setTyped(new Map(typed).set(column.name, value)));
+        const set = (value: string) => setTyped(new Map(typed).set(column.name, value));
+        const control = bind(typed.get(column.name) ?? "", set);
         const fallback = /auto_increment/i.test(column.extra)
           ? "AUTO_INCREMENT"
           : (column.default ?? (column.nullable ? "NULL" : t("required")));
@@ -194,10 +206,10 @@ export function NewRowDialog({ table, save, close }: { table: Table; save(values
               </select>
             ) : column.hashed ? (
               <input type="password" autocomplete="new-password" placeholder={fallback} {...control} />
-            ) : /text|json/.test(column.type) ? (
+            ) : /text|json/.test(column.type) || control.value.includes("\n") ? (
               <textarea class="mono" rows={2} placeholder={fallback} {...control} />
             ) : (
-              <input class="mono" autocomplete="off" placeholder={fallback} {...control} />
+              <input class="mono" autocomplete="off" placeholder={fallback} onPaste={keepingLines(set)} {...control} />
             )}
             {problems.get(column) && <span class="wrong-text">{problems.get(column)}</span>}
           </Field>

@@ -1,8 +1,8 @@
 // The rows of a query, read page by page. Memory is bounded: only the pages near the visible rows are kept.
 import { signal } from "@preact/signals";
 import { queryInZone } from "../lib/api";
-import { asOf, name, where } from "../lib/sql";
-import { byKey, keyOf, orderBy, readByKeys, readRows, type Row, type Sort, type Table } from "./table";
+import { name, where } from "../lib/sql";
+import { byKey, keyOf, orderBy, readByKeys, readRows, type Row, type Sort, source, type Table } from "./table";
 import { comparand } from "./values";
 
 const PAGE = 200;
@@ -125,11 +125,11 @@ export class Pages {
   private async readCount() {
     const { table, at, conditions } = this.view;
     const { generation, countAll } = this;
-    const from = `${table.sql}${asOf(at)}${where(conditions)}`;
+    const from = `${source(table, at)}${where(conditions)}`;
     this.counting = countAll && this.more;
     this.version.value++;
     const sql = `SELECT COUNT(*) FROM ${countAll ? from : `(SELECT 1 FROM ${from} LIMIT ${COUNT_MAX + 1}) AS counted`}`;
-    const found = Number((await queryInZone(sql, { signal: this.abort.signal })).rows[0][0]);
+    const found = Number((await queryInZone(sql, { signal: this.abort.signal }, table.inServerZone)).rows[0][0]);
     this.more = !countAll && found > COUNT_MAX;
     this.count = this.more ? COUNT_MAX : found;
     if (countAll === this.countAll) this.countedIn = generation;

@@ -6,11 +6,11 @@ import { signal } from "@preact/signals";
 import { ApiError, type Cell, errno, shownInZone } from "../lib/api";
 import { t } from "../lib/i18n";
 import { changed } from "../lib/live";
-import { type Session, writing } from "../lib/session";
+import { type Convert, inServerZone, type Session, writing } from "../lib/session";
 import { name } from "../lib/sql";
 import { toast } from "../ui/kit";
 import { keyOf, loadTable, type Row, rowCondition, sameRow, selectList, type Table, toRow } from "./table";
-import { literal } from "./values";
+import { type Column, isInstant, literal } from "./values";
 
 export interface Edit {
   id: string;
@@ -93,6 +93,24 @@ export function statement({ table, seen, values, deleted }: Edit, masked = false
     : `UPDATE ${table.sql} SET ${assigned.map((each) => each.join(" = ")).join(", ")} ${target}`;
 }
 
+/** Return an edit with the instants that its statement names converted. */
+function converted(edit: Edit, convert: Convert): Edit {
+  const { columns, key } = edit.table;
+  const cell = (column: Column, value: Cell) => (value !== null && isInstant(column) ? convert(value) : value);
+  const values = [...edit.values].map(
+    ([own, value]) =>
+      [
+        own,
+        cell(
+          columns.find((each) => each.name === own)!,
+          value,
+        ),
+      ] as const,
+  );
+  const cells = edit.seen?.cells.map((value, at) => (!key.length || key.includes(at) ? cell(columns[at], value) : value));
+  return { ...edit, values: new Map(values), seen: edit.seen && { ...edit.seen, cells: cells! } };
+}
+
 /** Order edits so that a key is freed before it is used again. */
 export function inOrder(edits: Edit[]): Edit[] {
   const rank = (edit: Edit) => (edit.deleted ? 0 : edit.seen ? 1 : 2);
@@ -145,7 +163,8 @@ function write(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: st
         throw new Error(
           t("One of the changes removes or alters the row of another, so nothing was written. Commit them separately."),
         );
-      const { results, conditions } = await session.run(statement(edit), { logged: shownInZone(statement(edit, true)) });
+      const sql = await inServerZone(session, (convert) => statement(converted(edit, convert)));
+      const { results, conditions } = await session.run(sql, { logged: shownInZone(statement(edit, true)) });
       // Even strict mode cuts trailing blanks with a mere note.
       const cut = conditions.find(
         (each) => each.errno === 1265 && [...edit.values.keys()].some((column) => each.message.includes(`'${column}'`)),

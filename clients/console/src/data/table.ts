@@ -1,8 +1,10 @@
 // A table's definition, and the queries that read its rows.
 import { byName, type Cell, errno, type Options, query, queryInZone, records, type ResultColumn } from "../lib/api";
+import { START_LENGTH } from "../lib/bytes";
 import { isSystem } from "../lib/catalog";
 import { t } from "../lib/i18n";
 import { asOf, name, pattern, qualified, text, where } from "../lib/sql";
+import { exactUtc } from "../lib/time";
 import { type Column, comparand, equals, identical, isLong, kindOf, malformed, readExpression, shortestFloat } from "./values";
 
 export interface ForeignKey {
@@ -29,6 +31,8 @@ export interface Table {
   key: number[];
   hasPrimaryKey: boolean;
   isView: boolean;
+  /** Whether it is read in the server's time zone: a view may derive dates from instants, which an offset would shift. */
+  inServerZone?: boolean;
   /** Whether the account may read every column. */
   wholeRows: boolean;
   indexes: Index[];
@@ -74,6 +78,7 @@ export async function loadTable(database: string, table: string, signal?: AbortS
   ]);
   const defaultAt = described.columns!.findIndex((each) => each.name === "Default");
   for (const row of described.rows) if (row[defaultAt] === "") row[defaultAt] = "''";
+  const inServerZone = !isSystem(database) && (types[0]?.TABLE_TYPE.includes("VIEW") ?? false);
   const columns = byName(described)
     .filter((each) => !denied || each.Privileges.includes("select"))
     .map((each) => ({
@@ -87,6 +92,7 @@ export async function loadTable(database: string, table: string, signal?: AbortS
       hashed: /\bHASHED\b/.test(each.Extra),
       encrypted: /\bENCRYPTED\b/.test(each.Extra),
       comment: each.Comment,
+      inServerZone,
     }));
   if (!columns.length) throw denied;
 
@@ -102,7 +108,7 @@ export async function loadTable(database: string, table: string, signal?: AbortS
   indexes.sort((a, b) => Number(b.name === "PRIMARY") - Number(a.name === "PRIMARY"));
   const positions = (index: Index) => index.columns.map((each) => columns.findIndex((column) => column.name === each));
   const identifying = indexes.find((index) => index.unique && positions(index).every((at) => at >= 0 && !columns[at].nullable));
-  const isView = isSystem(database) || (types[0]?.TABLE_TYPE.includes("VIEW") ?? false);
+  const isView = isSystem(database) || inServerZone;
   const key = identifying ? positions(identifying) : [];
   return {
     database,
@@ -112,6 +118,7 @@ export async function loadTable(database: string, table: string, signal?: AbortS
     key,
     hasPrimaryKey: identifying?.name === "PRIMARY",
     isView,
+    inServerZone,
     wholeRows: !denied,
     indexes,
     foreignKeys,
@@ -153,7 +160,11 @@ export async function tableAt(
   const [then, current] = await Promise.all([shape(at), now ? shape() : []]);
   const unchanged = (column: ResultColumn) => current.some((each) => each.name === column.name && each.type === column.type);
   const columns = then.map(
-    (column) => (unchanged(column) && now?.columns.find((each) => each.name === column.name)) || resultColumn(column),
+    (column) =>
+      (unchanged(column) && now?.columns.find((each) => each.name === column.name)) || {
+        ...resultColumn(column),
+        inServerZone: now?.inServerZone,
+      },
   );
   for (const [position, column] of now?.columns.entries() ?? []) {
     if (!/INVISIBLE/i.test(column.extra) || then.some((each) => each.name === column.name)) continue;
@@ -174,9 +185,6 @@ export async function tableAt(
   };
   return { ...dropped, ...now, columns, key: key.includes(-1) ? [] : key };
 }
-
-/** The characters or bytes of a TEXT or BLOB value that the grid reads. */
-export const START_LENGTH = 2000;
 
 const isCut = (table: Table, index: number) => isLong(table.columns[index]) && !table.key.includes(index);
 export const digestExpression = (column: Column) => `CONCAT(LENGTH(${name(column.name)}), ':', SHA2(${name(column.name)}, 256))`;
@@ -225,6 +233,12 @@ export function rowCondition(table: Table, row: Row): string {
   return conditions.join(" AND ") || "TRUE";
 }
 
+/** Return the table at a time, for a FROM clause. */
+export const source = (table: Table, at: number | undefined) =>
+  at !== undefined && table.inServerZone
+    ? `${table.sql} FOR SYSTEM_TIME AS OF CONVERT_TZ('${exactUtc(at)}', '+00:00', @@time_zone)`
+    : table.sql + asOf(at);
+
 export async function readRows(
   table: Table,
   at: number | undefined,
@@ -232,7 +246,11 @@ export async function readRows(
   signal?: AbortSignal,
   warned?: Options["warned"],
 ): Promise<Row[]> {
-  const { rows } = await queryInZone(`SELECT ${selectList(table)} FROM ${table.sql}${asOf(at)}${clauses}`, { signal, warned });
+  const { rows } = await queryInZone(
+    `SELECT ${selectList(table)} FROM ${source(table, at)}${clauses}`,
+    { signal, warned },
+    table.inServerZone,
+  );
   return rows.map((values) => toRow(table, values));
 }
 
@@ -253,7 +271,8 @@ export const byKey = (table: Table, rows: Row[]) => new Map(rows.map((row) => [J
 export async function readWhole(table: Table, at: number | undefined, row: Row, index: number): Promise<Cell | undefined> {
   const column = table.columns[index];
   const conditions = [rowCondition(table, row), `${digestExpression(column)} = ${text(row.digests[index]!)}`];
-  return (await queryInZone(`SELECT ${name(column.name)} FROM ${table.sql}${asOf(at)}${where(conditions)} LIMIT 1`)).rows[0]?.[0];
+  const sql = `SELECT ${name(column.name)} FROM ${source(table, at)}${where(conditions)} LIMIT 1`;
+  return (await queryInZone(sql, {}, table.inServerZone)).rows[0]?.[0];
 }
 
 export const OPERATORS = ["=", "≠", "<", "≤", ">", "≥", "contains", "starts with", "is NULL", "is not NULL"] as const;

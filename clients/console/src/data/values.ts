@@ -18,6 +18,8 @@ export interface Column {
   hashed: boolean;
   encrypted: boolean;
   comment: string;
+  /** See `Table.inServerZone`. */
+  inServerZone?: boolean;
 }
 
 export function kindOf(type: string): Kind {
@@ -29,6 +31,7 @@ export function kindOf(type: string): Kind {
 }
 
 export const isNumeric = ({ kind }: Column) => kind !== "bytes" && kind !== "time" && kind !== "text";
+export const isInstant = (column: Column) => column.type.startsWith("timestamp");
 export const isLong = (column: Column) => /^(medium|long)?(text|blob)|^json/.test(column.type) && !column.hashed;
 
 /** Return the members of an ENUM or SET type. */
@@ -89,13 +92,19 @@ export function malformed(column: Column, value: string): string | undefined {
   return column.kind === "integer" || column.kind === "bit" ? t("Enter a whole number.") : t("Enter a number, such as 12.5.");
 }
 
+/** Return the place of the last nonzero digit after the point of a number or time; 0 or less if there is none. */
+function fractionDigits(value: string): number {
+  const [mantissa, exponent = "0"] = value.split(/e/i);
+  const [whole, fraction = ""] = mantissa.split(".");
+  return Number(mantissa) === 0 ? 0 : (whole + fraction).replace(/0+$/, "").length - whole.length - Number(exponent);
+}
+
 /** Return why a column cannot store `value` exactly. MySQL rounds extra digits even in strict mode. */
 export function unstorable(column: Column, value: Cell): string | undefined {
   if (value === null) return column.nullable ? undefined : t("This column cannot be NULL.");
   const hasScale = column.kind === "decimal" || /^(datetime|time)/.test(column.type) || /^(float|double)\(/.test(column.type);
   const scale = Number(/(\d+)\)/.exec(column.type)?.[1] ?? 0);
-  if (hasScale && (/\.(\d*?)0*$/.exec(value)?.[1].length ?? 0) > scale)
-    return t("This column keeps {n} digits after the point.", { n: scale });
+  if (hasScale && fractionDigits(value) > scale) return t("This column keeps {n} digits after the point.", { n: scale });
   if (column.type === "date" && /[ T]\d/.test(value)) return t("This column keeps a date without a time.");
   if ((column.kind === "float" || column.kind === "double") && /^[^e]*[1-9]/i.test(value)) {
     const stored = column.kind === "float" ? Math.fround(Number(value)) : Number(value);

@@ -124,7 +124,8 @@ export function checked(reply: Reply): Reply {
 
 /** Run a statement of bounded size and return its first result, complete. */
 export async function query(sql: string, { warned, ...options }: Options = {}): Promise<Result> {
-  let reply = checked(await send(sql, options));
+  const isUnlimited = /^(SELECT|SHOW)\b/.test(sql) && !/ LIMIT \d+( FOR UPDATE)?$/.test(sql);
+  let reply = checked(await send(isUnlimited ? inZone(sql, true) : sql, { logged: sql, ...options }));
   const result = reply.results[0];
   while (reply.cursor) {
     reply = checked(await fetchMore(reply.cursor, 10_000, options.signal));
@@ -134,11 +135,14 @@ export async function query(sql: string, { warned, ...options }: Options = {}): 
   return result;
 }
 
-/** Return a statement that reads and writes times in the console's zone, in whichever session it runs. */
-export const inZone = (sql: string) => `SET STATEMENT time_zone = '${zone()}' FOR ${sql}`;
+/** Return a statement that returns all its rows, whatever sql_select_limit is, in the console's zone or else the server's. */
+export const inZone = (sql: string, inServerZone = false) =>
+  `SET STATEMENT ${inServerZone ? "" : `time_zone = '${zone()}', `}sql_select_limit = 18446744073709551615 FOR ${sql}`;
 /** Return a statement for display. One with a date names its zone, so that it means the same in another session. */
-export const shownInZone = (sql: string) => (/'\d{4}-\d/.test(sql) ? inZone(sql) : sql);
-export const queryInZone = (sql: string, options: Options = {}) => query(inZone(sql), { logged: shownInZone(sql), ...options });
+export const shownInZone = (sql: string, inServerZone = false) =>
+  /'\d{4}-\d/.test(sql) && !inServerZone ? `SET STATEMENT time_zone = '${zone()}' FOR ${sql}` : sql;
+export const queryInZone = (sql: string, options: Options = {}, inServerZone = false) =>
+  query(inZone(sql, inServerZone), { logged: shownInZone(sql, inServerZone), ...options });
 
 export type Named = Record<string, string>;
 

@@ -16,3 +16,6 @@ export function download(name: string, parts: BlobPart[]) {
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }
+
+/** The characters or bytes of a TEXT or BLOB value that the grid reads. */
+export const START_LENGTH = 2000;

@@ -11,7 +11,7 @@ import { name, pattern, qualified, quoted } from "../lib/sql";
 import { parseUtc, shortTime } from "../lib/time";
 import { Await, Badge, bind, Button, Card, Checkbox, Code, Dialog, Field, Listing, Notice, Page, Problem, Tabs } from "../ui/kit";
 import { RunDialog } from "../ui/RunDialog";
-import { type Grant, grantsBehind, parseGrant, withoutPassword } from "./grants";
+import { databaseGrants, type Grant, grantsBehind, parseGrant, withoutPassword } from "./grants";
 
 const PRIVILEGES = ["SELECT", "INSERT", "UPDATE", "DELETE", "CREATE", "ALTER", "DROP", "INDEX", "DECRYPT"];
 const TABLES_MAX = 200;
@@ -55,22 +55,21 @@ interface MatrixCell {
   privilege: string;
   table?: string;
   behind: Grant[];
+  /** The account's own grant on a pattern that applies to the database. */
+  existing?: Grant;
 }
 
 function PrivilegeDialog({
   account,
   db,
-  cell: { privilege, table, behind },
+  cell: { privilege, table, behind, existing },
   close,
 }: Closing & { account: Account; db: string; cell: MatrixCell }) {
   const scope = (grant: Pick<Grant, "database" | "table">) =>
     `${name(grant.database!)}.${grant.table === undefined ? "*" : name(grant.table)}`;
+  const namesDatabase = (grant: Grant) => grant.database?.replace(/\\(.)/g, "$1") === db;
   const direct = behind.find(
-    (each) =>
-      each.grantee === account.sql &&
-      each.database?.replace(/\\(.)/g, "$1") === db &&
-      each.table === table &&
-      !each.privileges.get(privilege),
+    (each) => each.grantee === account.sql && namesDatabase(each) && each.table === table && !each.privileges.get(privilege),
   );
   const title = `${privilege} · ${table ?? `${db}.*`}`;
   const explanation = (
@@ -94,14 +93,20 @@ function PrivilegeDialog({
         {explanation}
       </Dialog>
     );
-  // In a grant on a whole database, _ and % are wildcards.
-  const target = table === undefined ? `${name(db.replace(/[\\%_]/g, "\\$&"))}.*` : qualified(db, table);
+  // In a grant on a whole database, _ and % are wildcards. Only one pattern applies, so a new one hides the existing one.
+  const spelling = existing && namesDatabase(existing) ? existing.database! : db.replace(/[\\%_]/g, "\\$&");
+  const target = table === undefined ? `${name(spelling)}.*` : qualified(db, table);
   const sql = direct
     ? `REVOKE ${privilege} ON ${scope(direct)} FROM ${account.sql}`
     : `GRANT ${privilege} ON ${target} TO ${account.sql}`;
   return (
     <RunDialog title={title} sql={sql} verb={direct ? t("Revoke") : t("Grant")} danger={!!direct} close={close}>
       {explanation}
+      {existing && !namesDatabase(existing) && (
+        <Notice kind="warning">
+          {t("The grant on {pattern} will no longer apply to this database.", { pattern: scope(existing) })}
+        </Notice>
+      )}
       <h3>{direct ? t("To revoke it") : t("To grant it")}</h3>
     </RunDialog>
   );
@@ -119,6 +124,7 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
 
   function mark(grants: Grant[], privilege: string, table?: string) {
     const behind = grantsBehind(grants, privilege, db!, table);
+    const existing = table === undefined ? databaseGrants(grants, db!).find((each) => each.grantee === account.sql) : undefined;
     const partly = behind.length > 0 && behind.every((grant) => grant.privileges.get(privilege));
     const held = !behind.length ? t("not granted") : partly ? t("some columns") : t("granted");
     return (
@@ -126,7 +132,7 @@ function Privileges({ account, roles }: { account: Account; roles: Account[] }) 
         class={behind.length ? "held good-text" : "held muted"}
         aria-label={`${privilege} ${table ?? `${db}.*`}: ${held}`}
         title={behind.map((grant) => grant.sql).join("\n") || held}
-        onClick={() => setCell({ privilege, table, behind })}
+        onClick={() => setCell({ privilege, table, behind, existing })}
       >
         {!behind.length ? <Minus aria-hidden /> : partly ? "(✓)" : <Check aria-hidden />}
       </button>

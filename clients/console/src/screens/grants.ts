@@ -40,18 +40,24 @@ function specificity(pattern: string): number {
   return plain.replaceAll("%", "").length * 1000 - (plain.match(/[%_]/g)?.length ?? 0);
 }
 
-/** Return the grants that give a privilege on a table, or on the whole database if `table` is undefined. */
-export function grantsBehind(grants: Grant[], privilege: string, database: string, table?: string): Grant[] {
-  const onDatabase = grants.filter(
+/** Return each grantee's grants on the one database pattern that applies to a database. */
+export function databaseGrants(grants: Grant[], database: string): Grant[] {
+  const matching = grants.filter(
     (each) => each.database !== undefined && each.table === undefined && matches(each.database, database),
   );
+  return matching.filter(
+    (grant) =>
+      !matching.some((other) => other.grantee === grant.grantee && specificity(other.database!) > specificity(grant.database!)),
+  );
+}
+
+/** Return the grants that give a privilege on a table, or on the whole database if `table` is undefined. */
+export function grantsBehind(grants: Grant[], privilege: string, database: string, table?: string): Grant[] {
+  const onDatabase = databaseGrants(grants, database);
   const applies = (grant: Grant) => {
     if (grant.database === undefined) return true;
     if (grant.table !== undefined) return grant.database === database && grant.table === table;
-    return (
-      onDatabase.includes(grant) &&
-      !onDatabase.some((other) => other.grantee === grant.grantee && specificity(other.database!) > specificity(grant.database!))
-    );
+    return onDatabase.includes(grant);
   };
   return grants.filter((grant) => applies(grant) && (grant.privileges.has(privilege) || grant.privileges.has("ALL PRIVILEGES")));
 }

@@ -1,13 +1,13 @@
 // Exporting rows as CSV or JSON. Values are written with the server's own digits.
 import { Download } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
-import type { Table } from "../data/table";
-import { type Column, readExpression, shortestFloat } from "../data/values";
+import { source as tableAtTime, type Table } from "../data/table";
+import { type Column, isInstant, readExpression, shortestFloat } from "../data/values";
 import { type Cell, checked, fetchMore, inZone, send, shownInZone } from "../lib/api";
 import { download } from "../lib/bytes";
 import { useAction } from "../lib/hooks";
 import { t } from "../lib/i18n";
-import { asOf, name as quoted } from "../lib/sql";
+import { name as quoted } from "../lib/sql";
 import { offsetMinutes, zone } from "../lib/time";
 import { bind, Button, Code, Dialog, Field, Notice, Problem, Progress } from "../ui/kit";
 import { type Batch, formatRows } from "./formats";
@@ -18,7 +18,7 @@ const BYTES_MAX = 500_000_000;
 /** Return a value's text for a file. A TIMESTAMP carries its offset, because an import reads one without as UTC. */
 function exported(column: Column, value: string): string {
   if (column.kind === "float") return shortestFloat(value);
-  return column.type.startsWith("timestamp") && offsetMinutes.value && /^[1-9]/.test(value) ? value + zone() : value;
+  return isInstant(column) && !column.inServerZone && offsetMinutes.value && /^[1-9]/.test(value) ? value + zone() : value;
 }
 
 export function tableSource(table: Table, at: number | undefined, clauses: string): Source {
@@ -26,8 +26,8 @@ export function tableSource(table: Table, at: number | undefined, clauses: strin
     const list = table.columns.map(
       (column) => (column.kind === "float" || column.kind === "bit" ? `${readExpression(column)} AS ` : "") + quoted(column.name),
     );
-    const sql = `SELECT ${list.join(", ")} FROM ${table.sql}${asOf(at)}${clauses}`;
-    let reply = checked(await send(inZone(sql), { signal, logged: shownInZone(sql) }));
+    const sql = `SELECT ${list.join(", ")} FROM ${tableAtTime(table, at)}${clauses}`;
+    let reply = checked(await send(inZone(sql, table.inServerZone), { signal, logged: shownInZone(sql, table.inServerZone) }));
     const columns = reply.results[0].columns!;
     const cell = (value: Cell, index: number) => (value === null ? null : exported(table.columns[index], value));
     for (;;) {

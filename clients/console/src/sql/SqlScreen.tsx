@@ -45,7 +45,7 @@ function ResultGrid({ tab, outcome }: { tab: Tab; outcome: Outcome }) {
       />
       {column && (
         <ValueDialog
-          column={{ ...column, kind: column.binary ? "bytes" : "text" }}
+          column={{ ...column, kind: column.binary ? "bytes" : "text", inServerZone: true }}
           value={rows[viewed.row][viewed.column]}
           close={() => setViewed(undefined)}
         />

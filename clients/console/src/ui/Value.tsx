@@ -1,5 +1,5 @@
 // A cell as the user sees it. NULL, the empty string, blanks at the ends and control characters are all distinguishable.
-import { size } from "../lib/bytes";
+import { size, START_LENGTH } from "../lib/bytes";
 
 const INVISIBLE = /(^ +| +$|[\0-\x1f\x7f\u00a0\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff])/;
 const SIGNS: Record<string, string> = { "\n": "↵", "\r": "\\r", "\t": "⇥" };
@@ -24,7 +24,11 @@ export function Value({ value, binary, fullBytes, limit = 200 }: Props) {
   if (binary) {
     return (
       <span class="value">
-        <span class="chip">{size(fullBytes ?? value.length / 2)}</span> {value && `0x${value.slice(0, limit)}${more}`}
+        <span class="chip">
+          {fullBytes === undefined && value.length === 2 * START_LENGTH && "≥ "}
+          {size(fullBytes ?? value.length / 2)}
+        </span>{" "}
+        {value && `0x${value.slice(0, limit)}${more}`}
       </span>
     );
   }
