@@ -26,7 +26,7 @@ def test_numbers_and_json_null(tmp_path: Path, capfd: pytest.CaptureFixture[str]
         db.execute("CREATE TABLE b (j JSON, f FLOAT DEFAULT 1.2345678)")
         db.execute("INSERT INTO b (j) VALUES ('null'), (NULL)")
         _, err = export("-o", str(tmp_path / "r.sqlite"))
-        assert [line.split(": ")[1] for line in err.splitlines()] == ["a.d", "a.u", "a.b"]
+        assert [line.split(": ")[1] for line in err.splitlines()] == ["a.d", "a.u", "a.b", "b.j"]
         with closing(sqlite3.connect(tmp_path / "r.sqlite")) as file:
             assert file.execute("SELECT * FROM a").fetchall() == [(*LONG, 1.5, 1234567.25)]
         assert export("a")[0].endswith(",1234567.25\r\n")

@@ -59,6 +59,8 @@ def test_definitions_that_sqlite_does_not_get(tmp_path: Path, capfd: pytest.Capt
             "a.pw: HASHED; the file has its hashes, as ordinary text",
             "a: its row policies",
             "a: CHECK (`n` > 0)",
+            "a.j: the check that its values are valid JSON",
+            "a: the collation utf8mb4_general_ci of pw, c; SQLite ignores only the case of ASCII letters",
             "tr: a trigger",
         ]
         db.execute("CREATE TABLE A (n INT)")

@@ -57,6 +57,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     form = _form(args)
+    _refuse_unused(form, args)
     progress = Progress("export", quiet=args.json)
     counts: dict[str, int] = {}
     with closing(linked(args, existing=True)) as link:
@@ -104,6 +105,15 @@ def _form(args: argparse.Namespace) -> str:
     if form in _TEXT and not one and not into_directory:
         raise StartError("exporting several tables requires an output directory: use -o NAME/")
     return form
+
+
+def _refuse_unused(form: str, args: argparse.Namespace) -> None:
+    if args.delimiter and form not in ("csv", "tsv"):
+        raise StartError(f"--delimiter does not apply to the {form} format; omit it")
+    if args.bom and form not in _TEXT:
+        raise StartError(f"--bom does not apply to the {form} format; omit it")
+    if args.tables and args.query is not None:
+        raise StartError("give either table names or --query, not both")
 
 
 def _text_form(form: str, args: argparse.Namespace) -> tables.Form:

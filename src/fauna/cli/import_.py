@@ -49,6 +49,18 @@ from fauna.progress import Progress
 _SERVER: Final = re.compile(r"(?:mysql|mariadb|fauna|faunadb)(?:\+\w+)?://", re.IGNORECASE)
 Told = Callable[[float, str], None]
 _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", "pipe": "|"}
+# The options that tabular files accept, with their defaults, and those of them that each other source accepts.
+_TABLE_OPTIONS: Final[dict[str, object]] = {
+    "skip_bad": False, "round": False, "encoding": None, "delimiter": None, "header": None,
+    "header_line": None, "no_quotes": False, "backslashes": None, "decimal": [], "dates": [], "first_year": FIRST_YEAR,
+    "type": [], "sheet": None, "rows": None, "skip_lines": "", "sums": None, "formulas": False,
+}  # fmt: skip
+_SOURCES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {
+    "dump": ("a dump", ("encoding", "skip_bad")),
+    "directory": ("a directory", ("delimiter", "formulas", "round", "skip_bad")),
+    "sqlite": ("an SQLite file", ()),
+    "server": ("a server", ()),
+}
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -85,7 +97,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
     text.add_argument(
         "--rows", metavar="MEMBER", help="JSON key whose value holds the rows; use . to import the whole object as one row"
     )
-    text.add_argument("--skip-lines", metavar="N,N-N", default="", help="line numbers and ranges to skip, such as 3,7-9")
+    text.add_argument(
+        "--skip-lines",
+        metavar="N,N-N",
+        default="",
+        help="line numbers and ranges to skip, such as 3,7-9; in a JSON array, element numbers",
+    )
     text.add_argument(
         "--sums",
         action="store_true",
@@ -159,7 +176,7 @@ def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
 
 
 def _server(args: argparse.Namespace, progress: Told) -> Report:
-    _refuse_key(args)
+    _refuse_unused(args, "server")
     database = options_of(args.source).get("database")
     shown = re.sub(r"//[^/]*@", "//", args.source.partition("?")[0])
     if not database:
@@ -172,9 +189,15 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
         )
 
 
-def _refuse_key(args: argparse.Namespace) -> None:
+def _refuse_unused(args: argparse.Namespace, kind: str) -> None:
+    """Refuse the options that would have no effect on this kind of source."""
     if args.primary_key:
         raise StartError("--primary-key applies only to CSV, JSON and workbooks; this source defines its own keys")
+    source, used = _SOURCES[kind]
+    for name, default in _TABLE_OPTIONS.items():
+        if name not in used and (value := getattr(args, name)) != default:
+            option = f"--{'no-' * (value is False)}{name.replace('_', '-')}"
+            raise StartError(f"{option} does not apply to {source}; omit it, or import the table from a CSV or JSON file")
 
 
 def _warn(hidden: str) -> None:
@@ -196,7 +219,7 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
     if args.source != "-" and not Path(name).exists():
         raise StartError(f"there is no file {name}")
     if Path(name).is_dir():
-        _refuse_key(args)
+        _refuse_unused(args, "directory")
         with closing(linked(args)) as link:
             into = _into_database(args) or _named_after(args.source)
             delimiter = _DELIMITERS.get(args.delimiter, args.delimiter)
@@ -205,11 +228,11 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
                 rounds=args.round, skip_bad=args.skip_bad,
             )  # fmt: skip
     with _kept(args.source) as path:
-        bring = _CALLS[kind_of(path, name)]
-        if bring is not _table:
-            _refuse_key(args)
+        kind = kind_of(path, name)
+        if kind != "table":
+            _refuse_unused(args, kind)
         with closing(linked(args)) as link:
-            return bring(link, path, name, args, progress)
+            return _CALLS[kind](link, path, name, args, progress)
 
 
 def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: Told) -> Report:
@@ -218,6 +241,8 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
         raise StartError(f"--first-year must be a four-digit year, not {args.first_year}")
     if args.header_line is not None and args.header_line < 1:
         raise StartError("--header-line must be at least 1; use --no-header if the file has no header")
+    if args.header_line and args.header is False:
+        raise StartError("--header-line contradicts --no-header; omit one of them")
     options = TableOptions(
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
@@ -283,6 +308,8 @@ def _lines(given: str) -> frozenset[int]:
     if not re.fullmatch(r"(?:\d+(?:-\d+)?(?:,|$))*", given):
         raise StartError(f"--skip-lines must be numbers and ranges, such as 3,7-9, not {given!r}")
     ranges = [[int(number) for number in part.split("-")] for part in given.split(",") if part]
+    if any(each[0] > each[-1] for each in ranges):
+        raise StartError(f"--skip-lines needs ascending ranges, such as 7-9, not {given!r}")
     return frozenset(line for each in ranges for line in range(each[0], each[-1] + 1))
 
 

@@ -6,6 +6,7 @@ NULL is an empty cell, and an empty string is "".  Bytes that are not text are w
 from __future__ import annotations
 
 import re
+import struct
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
@@ -20,6 +21,7 @@ _INNER_FORMULA: Final = r"[;,\t][^\w;,\t]*[=+\-@＝＋－＠]"
 """A formula after a character that a spreadsheet in another locale takes for the delimiter."""
 _MOMENTS: Final = frozenset({"date", "datetime", "timestamp", "time"})
 _IN_NUMBERS_AND_DATES: Final = frozenset("0123456789+-.:e ")
+_PLAIN_BELOW: Final = 1e15  # spreadsheets and SQLite show larger numbers with an exponent
 _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
 
 
@@ -62,6 +64,16 @@ def _writer(column: Column, form: Form, special: re.Pattern[str]) -> Any:
         return _cell(text_of(value, binary=column.is_binary), form, special)
 
     return write
+
+
+def single_precision(value: float) -> float:
+    return float(struct.unpack("f", struct.pack("f", value))[0])
+
+
+def float_number(column: Column, value: str) -> str:
+    """Return a FLOAT for a format that stores numbers, not their notation: 1.2345679e+08 would there be 123456790."""
+    stored = single_precision(float(value))
+    return f"{stored:.0f}" if stored.is_integer() and abs(stored) < _PLAIN_BELOW else column.float_text(repr(stored))
 
 
 def text_of(value: str | bytes, *, binary: bool) -> str:

@@ -13,11 +13,13 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
+from fauna.exporting.delimited import float_number
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.sql_text import group_end, masked
+from fauna.exporting.sqlite_defaults import defaults_of
 from fauna.link.exceptions import InterfaceError
 
-_DEFAULT: Final = re.compile(r"-?[0-9.]+|'(?:[^']|'')*'|current_timestamp\(?\)?", re.IGNORECASE)
+_BYTEWISE: Final = ("binary", "_nopad_bin", "_0900_bin")  # endings of the collations that compare like SQLite's BINARY
 _OWN_SYNTAX: Final = "/*!999999"
 _INTEGER_MAX: Final = 2**63 - 1
 _REAL_DIGITS: Final = 15
@@ -33,13 +35,15 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
     try:
         file.execute("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA foreign_keys = OFF")
         objects = source.objects()
-        _check_names([name for name, kind in objects.items() if kind not in ("VIEW", "SEQUENCE")])
+        tables = [name for name, kind in objects.items() if kind not in ("VIEW", "SEQUENCE")]
+        _check_names(tables)
         for name, kind in objects.items():
             if kind == "SEQUENCE":
                 left_out.append(f"{name}: a sequence")
             elif kind != "VIEW":
                 left_out += source.inexact_values(name) + _write_table(source, file, name, progress)
-        left_out += [note for name, kind in objects.items() if kind != "VIEW" for note in _broken_references(file, name)]
+        left_out += [note for name in tables for note in _broken_references(file, name)]
+        left_out += [f"{name}: its system versioning and history" for name in source.versioned()]
         readable = source.views([name for name, kind in objects.items() if kind == "VIEW"], left_out)
         views = {name: _view(source, name) for name in readable}
         for _ in range(len(views)):
@@ -84,7 +88,28 @@ def _programs(source: Snapshot) -> list[str]:
     return [each for sql in queries for each in source.strings(sql)]
 
 
-def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> list[str]:
+def _lost_type_rules(table: str, columns: Sequence[Column], collations: dict[str, str]) -> list[str]:
+    """List the restrictions of ENUM, SET and JSON columns, and the collations that SQLite does not have."""
+    lost: list[str] = []
+    changed: dict[str, list[str]] = {}
+    for column in columns:
+        if column.data_type in ("enum", "set"):
+            lost.append(f"{table}.{column.name}: its {column.data_type.upper()} members and their order; it accepts any text")
+        if column.is_json:
+            lost.append(f"{table}.{column.name}: the check that its values are valid JSON")
+        elif (collation := collations[column.name]) and not collation.endswith(_BYTEWISE):
+            changed.setdefault(collation, []).append(column.name)
+    for collation, names in changed.items():
+        rule = "ignores only the case of ASCII letters" if _ignores_case(collation) else "compares bytes, with trailing spaces"
+        lost.append(f"{table}: the collation {collation} of {', '.join(names)}; SQLite {rule}")
+    return lost
+
+
+def _ignores_case(collation: str) -> bool:
+    return collation.endswith("_ci")
+
+
+def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column], defaults: dict[str, str]) -> list[str]:
     """List the CHECK constraints, generation expressions, ON UPDATE clauses, defaults and protections that are not written."""
     lost = [f"{table}.{each.name}: its generation expression; the present values are kept" for each in columns if each.generated]
     sql = (
@@ -93,7 +118,7 @@ def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> li
     for name, extra, default in source.link.run(sql).rows:
         if "on update" in str(extra).lower():
             lost.append(f"{table}.{name}: its ON UPDATE clause")
-        if default not in (None, "NULL") and not _DEFAULT.fullmatch(str(default)):
+        if default not in (None, "NULL") and name not in defaults:
             lost.append(f"{table}.{name}: its default {default}")
     prefixed = source.strings(
         f"SELECT DISTINCT index_name FROM information_schema.statistics WHERE {_of(table)} AND non_unique = 0 AND sub_part > 0"
@@ -127,8 +152,13 @@ def _names(names: Iterable[str]) -> str:
 def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[str, int], None]) -> list[str]:
     """Write a table, and return the parts of its definition that are lost."""
     columns = source.columns(table, computed=True)
+    lost: list[str] = []
+    rows = source.link.run(f"SELECT column_name, collation_name FROM information_schema.columns WHERE {_of(table)}").rows
+    collations = {str(name): str(collation or "") for name, collation in rows}
+    defaults = defaults_of(source, source.table_definition(table, lost), columns, collations)
     long = _long_numbers(source, table, columns)
-    keys = _keys(source, table)
+    long |= {column.name for column in columns if _may_be_long(column) and _is_long(defaults.get(column.name, "0"))}
+    keys = _keys(source, table, lost)
     counted = source.strings(
         f"SELECT column_name FROM information_schema.columns WHERE {_of(table)} AND extra LIKE '%auto_increment%'"
     )
@@ -139,7 +169,7 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
         else [f"{table}.{name}: AUTO_INCREMENT, which SQLite has only for an integer primary key" for name in counted]
     )
     counted = counted if is_rowid else []
-    parts = _column_definitions(source, table, columns, counted, long)
+    parts = _column_definitions(source, table, columns, counted, long, defaults, collations)
     if "PRIMARY" in keys and not counted:
         parts.append(f"PRIMARY KEY ({_names(keys['PRIMARY'][1])})")
     parts += _foreign_keys(source, table)
@@ -157,7 +187,9 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
         for column in columns
         if column.name in long
     ]
-    return texts + uncounted + _lost_clauses(source, table, columns)
+    return (
+        texts + uncounted + _lost_clauses(source, table, columns, defaults) + lost + _lost_type_rules(table, columns, collations)
+    )
 
 
 def _long_numbers(source: Snapshot, table: str, columns: Sequence[Column]) -> set[str]:
@@ -185,25 +217,28 @@ def _of(table: str) -> str:
     return f"table_schema = DATABASE() AND table_name = {quote_for_any_mode(table)}"
 
 
-def _column_definitions(source: Snapshot, table: str, columns: Sequence[Column], counted: list[str], long: set[str]) -> list[str]:
+def _column_definitions(
+    source: Snapshot,
+    table: str,
+    columns: Sequence[Column],
+    counted: list[str],
+    long: set[str],
+    defaults: dict[str, str],
+    collations: dict[str, str],
+) -> list[str]:
     found = []
-    rows = source.link.run(
-        f"SELECT column_name, is_nullable, column_default, collation_name FROM information_schema.columns WHERE {_of(table)}"
-    ).rows
-    facts = {str(name): (nullable == "NO", default, str(collation or "")) for name, nullable, default, collation in rows}
+    required = source.strings(f"SELECT column_name FROM information_schema.columns WHERE {_of(table)} AND is_nullable = 'NO'")
     for column in columns:
-        required, default, collation = facts[column.name]
         text = f"{_id(column.name)} {'TEXT' if column.name in long else _declared(column)}"
         if column.name in counted:
             found.append(f"{_id(column.name)} INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL")
             continue
-        if required:
+        if column.name in required:
             text += " NOT NULL"
-        if collation and not collation.endswith("_bin"):
+        if _ignores_case(collations[column.name]):
             text += " COLLATE NOCASE"
-        if default is not None and _DEFAULT.fullmatch(str(default)):
-            literal = str(default).removesuffix("()")
-            text += f" DEFAULT '{literal}'" if column.name in long and "'" not in literal else f" DEFAULT {literal}"
+        if literal := defaults.get(column.name):
+            text += f" DEFAULT '{literal}'" if column.name in long else f" DEFAULT {literal}"
         found.append(text)
     return found
 
@@ -222,14 +257,22 @@ def _declared(column: Column) -> str:
     return declared.replace(" UNSIGNED", "")  # SQLite does not accept UNSIGNED after a size
 
 
-def _keys(source: Snapshot, table: str) -> dict[str, tuple[bool, list[str]]]:
-    """Return the table's indexes by name, each as (is unique, columns)."""
-    found: dict[str, tuple[bool, list[str]]] = {}
-    for name, several, column in source.link.run(
-        f"SELECT index_name, non_unique, column_name FROM information_schema.statistics WHERE {_of(table)} "
+def _keys(source: Snapshot, table: str, lost: list[str]) -> dict[str, tuple[bool, list[str]]]:
+    """Return the table's indexes by name, each as (is unique, columns); add what SQLite does not get to `lost`."""
+    parts: dict[tuple[str, bool, str], list[Any]] = {}
+    for name, several, kind, column in source.link.run(
+        f"SELECT index_name, non_unique, index_type, column_name FROM information_schema.statistics WHERE {_of(table)} "
         "ORDER BY index_name, seq_in_index"
     ).rows:
-        found.setdefault(str(name), (not int(several), []))[1].append(str(column))
+        parts.setdefault((str(name), not int(several), str(kind)), []).append(column)
+    found = {}
+    for (name, unique, kind), columns in parts.items():
+        if None in columns:
+            lost.append(f"{table}: the {'unique ' * unique}index {name}, which has an expression")
+            continue
+        if kind in ("FULLTEXT", "SPATIAL", "VECTOR"):
+            lost.append(f"{table}: {kind} search by the index {name}, which becomes an ordinary index")
+        found[name] = (unique, [str(column) for column in columns])
     return found
 
 
@@ -260,7 +303,7 @@ def _write_rows(source: Snapshot, file: Any, table: str, columns: Sequence[Colum
         for count, row in enumerate(rows, 1):
             if floats:
                 row = tuple(
-                    columns[place].float_text(value) if place in floats and value is not None else value
+                    float_number(columns[place], value) if place in floats and value is not None else value
                     for place, value in enumerate(row)
                 )
             file.execute(f"INSERT INTO {_id(table)} VALUES ({marks})", row)

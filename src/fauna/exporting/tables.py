@@ -20,6 +20,8 @@ from fauna.link.row import unique_names
 SCHEMA: Final = "schema.sql"
 DATA_FORMS: Final = ("csv", "tsv", "json", "jsonl")
 SIZE_COMMENT: Final = "-- Bytes of the data file: "
+DELIMITER_COMMENT: Final = "-- Delimiter of the data files, percent-encoded: "
+FORMULAS_COMMENT: Final = "-- Formulas in the data files are not escaped"
 STEP_ROWS: Final = 10_000
 _WARNINGS_SHOWN: Final = 5
 _FLOAT: Final = 4
@@ -149,6 +151,10 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     with text_output(directory / SCHEMA, replace=form.replace) as out:
         for text in statements(source, tables or None, rows=False, progress=told, left_out=left_out):
             out.write(text)
+        if form.delimited.delimiter != ("\t" if form.name == "tsv" else ","):
+            out.write(f"{DELIMITER_COMMENT}{quote(form.delimited.delimiter)}\n")
+        if form.delimited.formulas:
+            out.write(f"{FORMULAS_COMMENT}\n")
         for table, path in files.items():  # so that an import notices a file that was cut
             out.write(f"{SIZE_COMMENT}{path.stat().st_size} {quote(table)}\n")
     return list(dict.fromkeys(left_out))
@@ -164,7 +170,7 @@ def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Fo
             with source.rows(table, columns) as rows:
                 sheet = book.add_sheet(table, columns, _counted(rows, table, told))
             left_out += [f"the name {table}, which no sheet can have; its sheet is {sheet}"] * (sheet != table)
-    return left_out
+    return left_out + book.left_out
 
 
 def _all_tables(source: Snapshot) -> list[str]:
@@ -182,7 +188,7 @@ def _write(
     if form.name == "xlsx" and path is not None:
         with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
             book.add_sheet(name, columns, _counted(rows, name, told))
-        return []
+        return book.left_out
     changed: Counter[tuple[str, str]] = Counter()
     if form.name in ("json", "jsonl"):
         rows = _counting_inexact_json(columns, rows, changed)

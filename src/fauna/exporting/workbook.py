@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, Final
 from xml.sax.saxutils import escape, quoteattr
 
-from fauna.exporting.delimited import text_of
+from fauna.exporting.delimited import float_number, text_of
 from fauna.exporting.snapshot import Column
 from fauna.link.exceptions import InterfaceError
 
@@ -48,9 +48,12 @@ _STYLES: Final = (
 
 
 class Workbook:
+    """A workbook that is being written.  `left_out` lists what its sheets do not keep."""
+
     def __init__(self, archive: zipfile.ZipFile) -> None:
         self._archive = archive
         self._names: list[str] = []
+        self.left_out: list[str] = []
 
     def add_sheet(self, table: str, columns: Sequence[Column], rows: Iterable[Sequence[Any]]) -> str:
         """Write a table, and return the name of its sheet."""
@@ -63,13 +66,16 @@ class Workbook:
             )
             out.write(f'{_HEAD}<worksheet xmlns="{_MAIN}"><cols><col min="1" max="{len(columns)}" width="20" customWidth="1"/>')
             out.write(f'</cols><sheetData><row r="1">{header}</row>')
-            size = 0
+            size = blank = 0
             for number, row in enumerate(rows, 2):
                 cells = "".join(_cells(table, columns, letters, number, row))
+                blank += all(value in (None, "", b"") for value in row)
                 size += out.write(f'<row r="{number}">{cells}</row>')
                 if number > ROWS_MAX or size > zipfile.ZIP64_LIMIT // 4:
                     raise InterfaceError(0, f"{table} is too large for a sheet ({ROWS_MAX:,} rows, 512 MiB); export it as CSV")
             out.write("</sheetData></worksheet>")
+        if blank:
+            self.left_out.append(f"{table}: rows of only NULLs and empty strings ({blank:,}), which are blank; CSV keeps them")
         return self._names[-1]
 
     def _sheet_name(self, table: str) -> str:
@@ -126,7 +132,7 @@ def _cells(table: str, columns: Sequence[Column], letters: list[str], number: in
     for column, letter, value in zip(columns, letters, row, strict=True):
         if value is None:
             continue
-        text = column.float_text(value) if column.data_type == "float" else text_of(value, binary=column.is_binary)
+        text = float_number(column, value) if column.data_type == "float" else text_of(value, binary=column.is_binary)
         if len(text) > CELL_CHARS_MAX:
             why = f"{column.name} has {len(text):,} characters, but a cell holds at most {CELL_CHARS_MAX:,}"
             raise InterfaceError(0, f"{table}, row {number - 1}: {why}; export it as CSV or JSON")

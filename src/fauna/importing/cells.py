@@ -45,6 +45,17 @@ class Number(str):
     __slots__ = ()
 
 
+class LineRange(int):
+    """The number of the first line of a row that continues to the line `last`."""
+
+    last: int
+
+    def __new__(cls, first: int, last: int) -> LineRange:
+        lines = super().__new__(cls, first)
+        lines.last = last
+        return lines
+
+
 @dataclass(frozen=True, slots=True)
 class Malformed:
     """A placeholder for a row that cannot be split into cells."""

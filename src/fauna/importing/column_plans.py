@@ -161,6 +161,15 @@ def inexact_matches(matched: dict[str, ExistingColumn]) -> list[str]:
     ]
 
 
+def unused_types(matched: dict[str, ExistingColumn], types: dict[str, str]) -> Iterator[str]:
+    """Yield a note for each --type that differs from the type of the existing column."""
+    given = {name.lower(): sql_type.lower() for name, sql_type in types.items()}
+    for name, each in matched.items():
+        wanted = given.get(name.lower(), each.sql_type)
+        if literals.family(wanted) != literals.family(each.sql_type) or wanted not in (*WORDS, each.sql_type):
+            yield f"{each.name}: the existing column keeps its type {each.sql_type}, which --type does not change"
+
+
 def _without_spaces(name: str) -> str:
     return re.sub(r"[\s_-]+", "", unicodedata.normalize("NFKC", name)).casefold()
 
@@ -196,7 +205,7 @@ def _number_notes(column: Column, mark: str) -> Iterator[str]:
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
     forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
-    for seen in (None if units else column.styled, next(filter(None, forms), None)):
+    for seen in (None if units else column.styled, next(filter(None, forms), None), column.exponent_code):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
                 yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"

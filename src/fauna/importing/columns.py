@@ -32,6 +32,7 @@ _LEADING_ZERO: Final = re.compile(r"[-+]?(0[0-9]+)(?:[.,]([0-9]+))?")
 _ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
 # Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555.123.456, 10.100.100.200, 12E3.
 _LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+")
+_EXPONENT_CODE: Final = re.compile(r"[0-9]+[Ee][0-9]+")
 # Excel writes a whole number of 12 or more digits to CSV with only the first six.
 _SHORTENED: Final = re.compile(r"[1-9][.,][0-9]{1,5}E\+(?:1[1-9]|2[0-9])")
 _ISO_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9:.]+(?:Z|[+-][0-9:]+)?)?")
@@ -114,6 +115,8 @@ class Column:
     plus: Occurrences = field(default_factory=Occurrences)  # +49 is a code, unless the column is `signed`
     signed: bool = False
     like_code: bool = True  # all of them match `_LIKE_CODE`
+    exponent_code: Occurrences = field(default_factory=Occurrences)  # 12E3
+    quantities: bool = False  # some are neither plain digits nor such a code
     spellings: dict[str, str] = field(default_factory=dict)  # of fractions, by their digits without trailing zeros
     serial: str = ""  # the first one that may be a spreadsheet's day
     shortened: Occurrences = field(default_factory=Occurrences)  # 1.23457E+15
@@ -194,6 +197,10 @@ class Column:
     def _number(self, line: int, value: str, form: str) -> Occurrences:
         self.like_code = self.like_code and _LIKE_CODE.fullmatch(value) is not None
         self.signed = self.signed or value[0] == "-"
+        if form == "exponent" and _EXPONENT_CODE.fullmatch(value):
+            self.exponent_code.add(line, value)
+        elif not value.isdigit():
+            self.quantities = True
         if "E" in value and _SHORTENED.fullmatch(value):
             self.shortened.add(line, value)
         if form not in self.marks:

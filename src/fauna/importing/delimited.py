@@ -16,7 +16,7 @@ from typing import Final
 
 from fauna.exporting.delimited import NULL
 from fauna.importing import numbers
-from fauna.importing.cells import Cells, Malformed, Notices
+from fauna.importing.cells import Cells, LineRange, Malformed, Notices
 from fauna.link.exceptions import InterfaceError
 
 CELL_CHARS_MAX: Final = 1 << 26
@@ -64,7 +64,15 @@ class Format:
 
 def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
     """Yield each row with the number of its first line.  Quoted cells may span lines; blank lines are skipped."""
-    numbered = enumerate(lines, 1)
+    last = 0
+
+    def counted() -> Iterator[tuple[int, str]]:
+        nonlocal last
+        for text in lines:
+            last += 1
+            yield last, text
+
+    numbered = counted()
     if form.told:
         next(numbered, None)
     blank = 0  # the first of the blank lines before this one, which count only if a row follows
@@ -81,7 +89,8 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
                 notices.add(EMPTY_ROWS, empty, "")
             blank = 0
         if '"' in line and form.quotes or form.backslashes == "escape" and "\\" in line:
-            yield number, _simple(line, form) or _cell_by_cell(line, number, numbered, form, name, notices)
+            row = _simple(line, form) or _cell_by_cell(line, number, numbered, form, name, notices)
+            yield number if last == number else LineRange(number, last), row
         else:
             cells = [_plain(cell, number, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
             if cells.count(None) < len(cells) or NULL in line:

@@ -10,12 +10,12 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import unquote
 
-from fauna.exporting.tables import SCHEMA, SIZE_COMMENT
+from fauna.exporting.tables import DELIMITER_COMMENT, FORMULAS_COMMENT, SCHEMA, SIZE_COMMENT
 from fauna.importing import dump
 from fauna.importing.column_plans import COMPUTED
 from fauna.importing.columns import Conventions
 from fauna.importing.empty_database import Databases
-from fauna.importing.report import Report, Table
+from fauna.importing.report import Report
 from fauna.importing.session_zone import set_zone, zone_of
 from fauna.importing.table import TableOptions, import_table
 from fauna.link.exceptions import InterfaceError
@@ -25,7 +25,7 @@ _FORMS: Final = {"csv": ",", "tsv": "\t", "json": None, "jsonl": None}
 _CREATED: Final = re.compile(r"^CREATE TABLE `((?:[^`]|``)+)`", re.MULTILINE)
 _SPLIT_WRONGLY: Final = re.compile(r"no column of the file|expected \d+ cells")
 _SIZE: Final = re.compile(rf"^{SIZE_COMMENT}(\d+) (\S+)$", re.MULTILINE)
-_EMPTY_JSON_BYTES: Final = len("\ufeff[\n]\n".encode())
+_DELIMITER: Final = re.compile(rf"^{DELIMITER_COMMENT}(\S+)$", re.MULTILINE)
 
 
 def import_directory(
@@ -34,18 +34,22 @@ def import_directory(
 ) -> Report:  # fmt: skip
     """Import the directory into the database `into`, which must be new or empty.
 
-    `delimiter` and `formulas` must match the options of the export.
+    `delimiter` and `formulas` override the options that the export has recorded.
     """
     files = sorted(path for path in directory.iterdir() if path.suffix[1:] in _FORMS)
     if not (directory / SCHEMA).exists():
         raise InterfaceError(0, f"{name} is a directory without {SCHEMA}; import its files one at a time")
     if twice := [stem for stem, count in Counter(path.stem for path in files).items() if count > 1]:
         raise InterfaceError(0, f"{name} has several files for the table {unquote(twice[0])}; delete all but one")
+    script = (directory / SCHEMA).read_text("utf-8", "replace")
+    if not delimiter and (recorded := _DELIMITER.search(script)):
+        delimiter = unquote(recorded[1])
+    formulas = formulas or f"\n{FORMULAS_COMMENT}\n" in script
     zone = zone_of(link)
     databases = Databases(link, add=add)
     report = Report(name, "an exported directory", into)
     exact = TableOptions(
-        "utf-8-sig", ",", True, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas, backslashes="plain",
+        "utf-8-sig", ",", True, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas,
         rounds=rounds, skip_bad=skip_bad,
     )  # fmt: skip
 
@@ -60,15 +64,12 @@ def import_directory(
     try:
         databases.enter(into)
         define(triggers=False)
-        report.notes += _unmatched(directory, files)
+        report.notes += _unmatched(directory, script, files)
         link.run("SET foreign_key_checks = 0")
         set_zone(link, zone)
         for number, path in enumerate(files):
             usual = _FORMS[path.suffix[1:]]
-            if usual is None and path.stat().st_size <= _EMPTY_JSON_BYTES:
-                report.tables.append(Table(unquote(path.stem)))
-                continue
-            options = replace(exact, delimiter=usual and (delimiter or usual))
+            options = replace(exact, delimiter=usual and (delimiter or usual), backslashes=usual and "plain")
             progress(number / len(files), path.name)
             try:
                 done = import_table(link, path, str(path), (into, unquote(path.stem)), options, lambda done, what: None)
@@ -86,9 +87,8 @@ def import_directory(
     return report
 
 
-def _unmatched(directory: Path, files: list[Path]) -> Iterator[str]:
+def _unmatched(directory: Path, schema: str, files: list[Path]) -> Iterator[str]:
     """Report the tables without a data file, the files without a table, and the files that have changed their size."""
-    schema = (directory / SCHEMA).read_text("utf-8", "replace")
     tables, stems = {table.replace("``", "`") for table in _CREATED.findall(schema)}, {unquote(path.stem) for path in files}
     sizes = {unquote(table): int(size) for size, table in _SIZE.findall(schema)}
     for path in files:

@@ -69,6 +69,8 @@ def _doubts_about_numbers(column: Column, given: Conventions, convert: str) -> I
     mark, shown = given.mark_for(column), _marks_shown(column)
     if column.like_code and given.mark_for(column) != ",":
         yield f"because its values look like addresses, phone numbers or identifiers ({column.kinds['number']}){convert}"
+    if column.exponent_code.count and not column.quantities:
+        yield f"because some values look like identifiers ({column.exponent_code}){convert}"
     if column.respelled.count:
         yield f"because different values would become equal numbers ({column.respelled}){convert}"
     if column.beyond_double.count and not _fits_decimal(column.whole, column.fraction):

@@ -24,6 +24,10 @@ _COMMENT: Final = ("#", "//", "`" * 3)  # with the fence that Markdown has aroun
 _SPACE: Final = re.compile(r"\s*")
 
 
+class NoRows(InterfaceError):
+    """A JSON file without rows, which names no columns either."""
+
+
 class _Raw(str):
     """A number as it was written."""
 
@@ -58,7 +62,8 @@ def _content(file: TextFile) -> Iterator[tuple[int, str]]:
 
 def is_json(file: TextFile) -> bool:
     first = next(_content(file), (0, ""))[1].strip()
-    return _BEGINNING.match(first) is not None or first[:1] in ("[", "{") and bool(_endings(file) & {"json", "jsonl", "ndjson"})
+    named = bool(_endings(file) & {"json", "jsonl", "ndjson"})
+    return _BEGINNING.match(first) is not None or first == "[]" or first[:1] in ("[", "{", "") and named
 
 
 class Records:
@@ -77,6 +82,8 @@ class Records:
         one_per_line = len(head) == 2 and (not isinstance(head[0], ValueError) or isinstance(head[1], dict) and not self._opens())
         if not one_per_line:
             documents = _documents(file)
+            if path not in (None, WHOLE) and not (len(documents) == 1 and isinstance(documents[0], dict)):
+                raise InterfaceError(0, f"{file.name}: --rows applies only to a file with a single JSON object; omit it")
             self._loaded = self._rows_in(documents[0]) if len(documents) == 1 else documents
         elif path not in (None, WHOLE):
             raise InterfaceError(
@@ -155,7 +162,8 @@ class Records:
             if len(found) > NAMES_MAX:
                 raise InterfaceError(0, f"{self._file.name}: its objects have more than {NAMES_MAX:,} distinct member names")
         if not found:
-            raise InterfaceError(0, f"{self._file.name}: the file contains no objects")
+            refusal = NoRows if self._loaded == [] and not self.left_out else InterfaceError
+            raise refusal(0, f"{self._file.name}: the file contains no objects")
         if not _is_unicode("".join(found)):
             raise InterfaceError(
                 0, f"{self._file.name}: a member name contains half of a surrogate pair, which is not valid Unicode"

@@ -15,6 +15,7 @@ from functools import partial
 from typing import Final
 
 from fauna.catalog.literals import quote_plain
+from fauna.exporting.delimited import single_precision, text_of
 from fauna.importing import dates, numbers
 from fauna.importing.cells import Code, JsonString, Number, Text
 from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
@@ -40,6 +41,8 @@ _GEOMETRIES: Final = frozenset(
 )
 _WHITE_SPACE: Final = " \t\n\v\f\r"
 _FLOAT_BITS: Final = 24
+_FLOAT_DIGITS: Final = 6  # as many as a server prints
+_EXPONENT: Final = re.compile(r"[0-9][eE][-+]?[0-9]")
 _FLOAT_MAX_PRINTED: Final = 3.4028235e38  # the shortest spelling, which servers refuse as out of range
 _MEMBER: Final = re.compile(r"'((?:[^']|'')*)'")
 
@@ -69,7 +72,7 @@ def for_numbers(sql_type: str, mark: str) -> Literal:
     if word in ("float", "double", "real"):
         if scale is not None:
             return partial(_number, mark, partial(_scaled_float, scale, "f" if word == "float" else "d"))
-        return partial(_number, mark, _float if word == "float" and size <= _FLOAT_BITS else _double)
+        return partial(_float_cell, mark) if word == "float" and size <= _FLOAT_BITS else partial(_number, mark, _double)
     if word == "bit":
         return partial(_bit_field, mark)
     return partial(_number, mark, _year if word == "year" else partial(_fixed, scale or 0))
@@ -177,12 +180,24 @@ def _double(literal: str) -> str:
     return numbers.double_literal(stored)
 
 
+def _float_cell(mark: str, value: str) -> str:
+    return _number(mark, _float if _EXPONENT.search(value) else _plain_float, value)
+
+
+def _plain_float(literal: str) -> str:
+    """Convert a number without an exponent, whose zeros before the decimal point are significant."""
+    converted, value = _float(literal), float(literal)
+    if value.is_integer() and value != single_precision(float(converted)) and value != float(f"{value:.{_FLOAT_DIGITS}g}"):
+        raise Inexact(converted)
+    return converted
+
+
 def _float(literal: str) -> str:
     stored = float(literal)
     if abs(stored) > _FLOAT_MAX_PRINTED:
         raise ValueError(literal)
     stored = max(-FLOAT_MAX, min(stored, FLOAT_MAX))
-    if not numbers.converts_back(literal, struct.unpack("f", struct.pack("f", stored))[0]):
+    if not numbers.converts_back(literal, single_precision(stored)):
         raise Inexact(numbers.double_literal(stored))
     return numbers.double_literal(stored)
 
@@ -251,6 +266,10 @@ def _member(text: Literal, members: frozenset[str], is_set: bool, exact: bool, v
     exact  `members` is reliable; the server lists some characters as escapes or question marks
     """
     literal = text(value)
+    if _HEX.fullmatch(value) and value.lower() not in members:
+        member = bytes.fromhex(value[2:]).decode()
+        if text_of(member.encode(), binary=True) == value:  # as an export writes a binary member
+            literal = quote_plain(member)
     stored = literal[1:-1].replace("''", "'").lower().rstrip(" ")
     if stored and (exact or stored.isdigit()) and not members.issuperset(stored.split(",") if is_set else [stored]):
         raise ValueError(value)

@@ -16,7 +16,8 @@ _COMPARISONS: Final = {
     "<": operator.lt, "<=": operator.le, "=": operator.eq, "<>": operator.ne, ">": operator.gt, ">=": operator.ge,
 }  # fmt: skip
 _PLACEHOLDERS: Final = ("0", "#", "?")
-_OF_QUANTITIES: Final = frozenset("%,Ee?@")  # percentages, grouping, exponents, fractions; @ is the text format
+_OF_QUANTITIES: Final = frozenset("%Ee?@")  # percentages, exponents, fractions; @ is the text format
+_NO_GROUPING: Final = re.compile(r",(?![0#]{3})")  # such a comma scales the number
 _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
 _ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
@@ -82,6 +83,24 @@ def shows_day(number_format: str) -> bool:
     return bool(tokens & {"d", "y"}) or "m" in tokens and not tokens & {"h", "s"}
 
 
+def conditional_section(value: float, number_format: str) -> str | None:
+    """Return the section that a format's conditions choose for a number, or None if it has no conditions."""
+    if "[" not in number_format or not _CONDITION.search(number_format):
+        return None
+    tokens = _section_for(Decimal(repr(value)), _sections(number_format))
+    return "".join(token for token in tokens if not _CONDITION.fullmatch(token))
+
+
+@lru_cache(maxsize=256)
+def shows_time_or_date(section: str) -> bool:
+    tokens = _sections(section)[0]
+    return any(re.fullmatch(r"(?i)[dmyhs]|\[[hms]+\]", token) for token in tokens) and not has_digits(section)
+
+
+def shows_duration(section: str) -> bool:
+    return re.search(r"(?i)\[[hms]+\]", section) is not None
+
+
 def code_text(value: Decimal, number_format: str) -> str | None:
     """Return a number as its format shows it, if that format is one for codes with leading zeros; else None.
 
@@ -93,7 +112,7 @@ def code_text(value: Decimal, number_format: str) -> str | None:
         return None
     whole, _, fraction = f"{value:f}".partition(".")
     point = tokens.index(".") if "." in tokens else len(tokens)
-    if fraction or point < len(tokens):  # a quantity, whose unit is not part of the value
+    if fraction or point < len(tokens) or "," in tokens:  # a quantity, whose unit and grouping are not part of the value
         digits = whole.zfill(tokens[:point].count("0"))
         decimals = fraction.ljust(tokens[point:].count("0"), "0")
         return f"{digits}.{decimals}".rstrip(".") if digits != whole else None
@@ -113,13 +132,15 @@ def _pads(tokens: tuple[str, ...]) -> bool:
         _CURRENCY.fullmatch(token) or _CURRENCY_SIGN.search(_literal(token)) for token in tokens
     ):
         return False
+    if _NO_GROUPING.search("".join(token[0] for token in tokens)):
+        return False
     whole = tokens[: tokens.index(".")] if "." in tokens else tokens
     places = [place for place, token in enumerate(whole) if token in _PLACEHOLDERS]
     return bool(places) and any("0" in _literal(token) for token in whole[: places[-1]])
 
 
 def _section_for(value: Decimal, sections: tuple[tuple[str, ...], ...]) -> tuple[str, ...]:
-    """Choose the section that formats a number that is not negative."""
+    """Choose the section that formats a number, which may be negative only if the format has conditions."""
     conditions = [next(filter(None, map(_CONDITION.fullmatch, tokens)), None) for tokens in sections]
     if not any(conditions):
         return sections[2] if value == 0 and len(sections) > 2 else sections[0]

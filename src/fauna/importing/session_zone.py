@@ -20,7 +20,7 @@ _CACHED_OFFSETS: Final = 1 << 16
 
 
 def zone_of(link: Link) -> str:
-    return value_of(link, "SELECT @@time_zone") or "SYSTEM"
+    return value_of(link, "SELECT @@time_zone LIMIT 1") or "SYSTEM"
 
 
 def set_zone(link: Link, zone: str) -> None:

@@ -64,6 +64,8 @@ def _parser(source: Any, strings: Any) -> Any:
         def parse_cell(self, element: Any) -> Any:
             if element.get("t") is None and element.find(INLINE_STRING) is not None:
                 element.set("t", "inlineStr")
+            elif element.get("t") == "inlineStr" and element.find(INLINE_STRING) is None and element.findtext(VALUE_TAG):
+                element.set("t", "str")
             cell = super().parse_cell(element)
             if (formula := element.findtext(FORMULA_TAG)) is not None:
                 cell["formula"] = f"{{{formula}}}" if element.find(FORMULA_TAG).get("t") == "array" else formula

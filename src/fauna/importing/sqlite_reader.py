@@ -6,6 +6,7 @@ import math
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final, Literal
@@ -39,6 +40,13 @@ class Index:
 
 def quoted(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
+
+
+def stored_value(literal: str, declared: str) -> Any:
+    """Return the value that a column of the declared type stores for a literal."""
+    with closing(apsw.Connection(":memory:")) as scratch:
+        scratch.execute(f"CREATE TABLE t (c {declared and quoted(declared)}); INSERT INTO t VALUES ({literal})")
+        return next(scratch.execute("SELECT c FROM t"))[0]
 
 
 def _folded(value: Any) -> Any:
@@ -133,7 +141,7 @@ class SqliteFile:
         length = f"LENGTH(IIF(INSTR({name}, CHAR(0)), CAST({name} AS BLOB), {name}))"  # LENGTH stops at a NUL
         found = self.run(
             f"SELECT {classes}, MIN({name}) FILTER (WHERE {number}), MAX({name}) FILTER (WHERE {number}), MAX({length}), "
-            f"TOTAL({text} AND UNICODE(SUBSTR({name}, -1)) = 32), "
+            f"TOTAL({text} AND {name} COLLATE BINARY <> RTRIM({name})), "
             f"TOTAL(typeof({name}) = 'integer' AND {name} NOT BETWEEN -{1 << 53} AND {1 << 53}), {scales} FROM {quoted(table)}"
         )[0]
         integers, reals, texts, blobs, nulls = (int(count) for count in found[:5])

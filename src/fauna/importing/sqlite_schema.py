@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
@@ -11,8 +11,8 @@ from fauna.importing import keys, sqlite_expressions
 from fauna.importing.definitions import make
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
-from fauna.importing.sqlite_reader import Index, SqliteFile, quoted
-from fauna.importing.sqlite_types import ColumnStatistics, type_note, type_of
+from fauna.importing.sqlite_reader import Index, SqliteFile, quoted, stored_value
+from fauna.importing.sqlite_types import ColumnStatistics, keeps_value, type_note, type_of
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -118,6 +118,8 @@ class Schema:
         columns = []
         for place, column, declared, required, default, key_place, hidden in file.run(f"PRAGMA table_xinfo({quoted(name)})"):
             facts = file.facts(name, column, declared)
+            if default and default.endswith((" '", ' "')):
+                facts = replace(facts, padded=True)
             sql_type = type_of(declared, facts, in_key=column.lower() in in_keys or key_place > 0)
             if note := type_note(declared, sql_type, facts):
                 self._report.notes.append(f"{name}.{column}: {note}")
@@ -197,9 +199,22 @@ class Schema:
             for column in table.columns:
                 default = defaults.get(column.name)
                 if default and self._alter(table, f"MODIFY {self._column(table, column, default)}"):
+                    del defaults[column.name]
                     self._report.left_out.append(
                         f"{table.name}.{column.name}: its default {default}, which is not a valid {column.sql_type}"
                     )
+        for column in table.columns:
+            default = defaults.get(column.name)
+            if not default or default.upper().startswith("CURRENT_"):
+                continue
+            if not keeps_value(stored_value(default, column.declared), column.sql_type):
+                effect = f"is converted to {column.sql_type}, so new rows may get another value than in SQLite"
+                self._report.notes.append(f"{table.name}.{column.name}: its default {default} {effect}")
+
+    def restore_counter(self, table: Table) -> None:
+        """Set AUTO_INCREMENT again once the rows are inserted, because keys below 1 may have advanced it."""
+        if len(table.key) == 1 and (facts := table.key[0].facts).integers and facts.least < 1:
+            self._alter(table, f"AUTO_INCREMENT = {max(self._file.next_row_id(table.name), facts.greatest + 1, 1)}")
 
     def _make(self, table: Table, definition: str) -> None:
         self._report.notes += [f"{table.name}: {what}" for what in make(self._link.run, definition)]
@@ -238,6 +253,8 @@ class Schema:
         if default.upper().startswith("CURRENT_"):
             effect = "is in the session's time zone instead of UTC, and is converted to"
             self._report.notes.append(f"{table.name}.{column.name}: its default {default} {effect} {column.sql_type}")
+        if family(column.sql_type) == "binary" and re.fullmatch(r"[xX]'[0-9A-Fa-f]*'", default):
+            return default
         if _LITERAL.fullmatch(default) and not is_rounded(default.strip("'"), column.sql_type):
             return default
         self._report.left_out.append(f"{table.name}.{column.name}: its default {default}")

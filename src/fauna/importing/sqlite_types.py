@@ -22,6 +22,22 @@ _PARTS: Final = re.compile(
 )
 _MOMENTS: Final = frozenset({"date", "datetime", "timestamp", "time"})
 _TEXTS: Final = frozenset({"varchar", "char", "nvarchar", "nchar", "character", "varying character", "native character"})
+_SHORT_BYTES: Final = 255
+# The declared types that each type replaces without a note: synonyms, and the types that it only widens or adapts to a key.
+_STANDS_FOR: Final = {
+    "bigint": {*INT_BITS, "integer", "unsigned big int"},
+    "tinyint": {"bool", "boolean"},
+    "double": {"real", "float", "double precision"},
+    "decimal": {"numeric"},
+    "varchar": {*_TEXTS, "text", "clob"},
+    "longtext": {*_TEXTS, "text", "clob", "tinytext", "mediumtext"},
+    "varbinary": {"blob"},
+    "longblob": {"blob", "tinyblob", "mediumblob"},
+}
+_SQL_TEMPORAL: Final = {
+    "date": re.compile(r"\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?::[\d.]+)?)?"),
+    "time": re.compile(r"-?\d+:\d\d(?::[\d.]+)?"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,12 +81,34 @@ def _word(declared: str) -> str:
     return match["word"].lower() if match else ""
 
 
+def _sizes(declared: str) -> tuple[int, int]:
+    """Return a type's size and scale, each 0 if it has none."""
+    match = _PARTS.fullmatch(declared)
+    return (int(match["size"] or 0), int(match["scale"] or 0)) if match else (0, 0)
+
+
+def _is_equivalent(declared: str, sql_type: str) -> bool:
+    word, stored = _word(declared), _word(sql_type)
+    is_sized = _sizes(declared)[0] and stored not in (*INT_BITS, "double")
+    return (word == stored or word in _STANDS_FOR.get(stored, ())) and not (is_sized and _sizes(declared) != _sizes(sql_type))
+
+
+def keeps_value(value: object, sql_type: str) -> bool:
+    """Check whether a column that accepts an SQLite value stores it without reinterpreting or cutting it."""
+    kind = family(sql_type)
+    if not isinstance(value, str):
+        return value is None or kind == ("binary" if isinstance(value, bytes) else "number")
+    if kind in _SQL_TEMPORAL:
+        return _SQL_TEMPORAL[kind].fullmatch(value) is not None
+    return kind != "number" and not 0 < _sizes(sql_type)[0] < len(value)
+
+
 def is_temporal(declared: str) -> bool:
     return _word(declared) in _MOMENTS
 
 
 def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | None:
-    """Say why a column does not have the kind of type that it declares, or what its type reinterprets."""
+    """Say why a column does not have the type that it declares, or what its type reinterprets."""
     counts = {"integer": facts.integers, "real": facts.reals, "text": facts.texts, "blob": facts.blobs}
     held = " and ".join(f"{count:,} {kind}" for kind, count in counts.items() if count)
     stored, meant = family(sql_type), family(declared)
@@ -88,6 +126,8 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         notes.append(f"DOUBLE instead of {declared}, because some values have too many digits or binary rounding errors")
     elif _word(declared) in (*INT_BITS, "integer", "bool", "boolean") and facts.reals:
         notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
+    elif declared and not _is_equivalent(declared, sql_type):
+        notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if held else ""))
     return "; ".join(notes) or None
 
 
@@ -95,7 +135,9 @@ def type_of(declared: str, facts: ColumnStatistics, *, in_key: bool) -> str:
     """Return a type that holds all values unchanged.  All integer key columns get the same type, as foreign keys require."""
     match = _PARTS.fullmatch(declared)
     word = _word(declared)
-    size, scale = (int(match[name] or 0) if match else 0 for name in ("size", "scale"))
+    size, scale = _sizes(declared)
+    if word == "varbinary" and facts.blobs == facts.count and max(facts.chars, 1) <= size <= _SHORT_BYTES:
+        return f"VARBINARY({size})"
     if facts.blobs:
         return _binary(facts, in_key) if facts.blobs == facts.count else "LONGBLOB"
     if word in _MOMENTS - {"date"} and 0 < size <= SECOND_DIGITS and facts.second_digits <= size:
@@ -109,7 +151,7 @@ def type_of(declared: str, facts: ColumnStatistics, *, in_key: bool) -> str:
         return _integer(word, size, facts, unsigned=bool(match and match["unsigned"]), in_key=in_key)
     if word in _MOMENTS:
         return word.upper()
-    return _binary(facts, in_key) if "blob" in word else _text(word, size, facts, in_key)
+    return _binary(facts, in_key) if "blob" in word or "binary" in word else _text(word, size, facts, in_key)
 
 
 def _integer(word: str, size: int, facts: ColumnStatistics, *, unsigned: bool, in_key: bool) -> str:
@@ -148,4 +190,4 @@ def _text(word: str, size: int, facts: ColumnStatistics, in_key: bool) -> str:
 
 
 def _binary(facts: ColumnStatistics, in_key: bool) -> str:
-    return "VARBINARY(255)" if in_key and facts.chars <= 255 else "LONGBLOB"
+    return f"VARBINARY({_SHORT_BYTES})" if in_key and facts.chars <= _SHORT_BYTES else "LONGBLOB"

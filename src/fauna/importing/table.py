@@ -16,9 +16,10 @@ from fauna.catalog.literals import quote_name
 from fauna.client.database import MAIN
 from fauna.exporting.snapshot import is_generated, is_json_column
 from fauna.importing import column_plans, keys
-from fauna.importing.cells import Cells, Notices
+from fauna.importing.cells import Cells, LineRange, Notices
 from fauna.importing.column_plans import ColumnPlan
 from fauna.importing.columns import FORMULA_TEXT, AmbiguousInput, Column, Conventions, only_dashes
+from fauna.importing.json_rows import NoRows
 from fauna.importing.literals import Inexact
 from fauna.importing.report import Report, Table
 from fauna.importing.session_zone import UTC_ZONE, SessionZone, set_zone, zone_of
@@ -98,7 +99,8 @@ class _Bad:
     def __call__(self, line: int, why: str) -> None:
         self.count += 1
         if len(self.shown) < BAD_KEPT:
-            self.shown.append(f"line {line}: {why}")
+            extent = f"; this row spans lines {line}-{line.last}" if isinstance(line, LineRange) else ""
+            self.shown.append(f"line {line}: {why}{extent}")
 
     def listed(self) -> list[str]:
         return self.shown + ([f"{self.count - BAD_KEPT:,} more rows"] if self.count > BAD_KEPT else [])
@@ -113,14 +115,20 @@ def import_table(
     link: Link, path: Path, name: str, into: tuple[str | None, str], options: TableOptions, progress: Callable[[float, str], None]
 ) -> Report:
     """Import `path` atomically into the table `into` (database, table), creating the table if necessary."""
-    source = opened(path, name, options.source())
+    database, table = into[0] or value_of(link, "SELECT DATABASE() LIMIT 1") or MAIN, into[1]
+    try:
+        source = opened(path, name, options.source())
+    except NoRows:
+        if not _columns_of(link, database, table):
+            raise
+        _require_empty(link, database, table, options)
+        return Report(name, "a table", database, {"form": "JSON"}, [Table(table)])
     bad, notices = _Bad(), Notices(source.layout.header + 1 if source.layout.header else source.layout.first)
     seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
     zone = zone_of(link)
     set_modes(link)
-    database, table = into[0] or value_of(link, "SELECT DATABASE()") or MAIN, into[1]
     known = _columns_of(link, database, table)
-    written = source.layout.written
+    written = [_unescaped_name(each, source, options) for each in source.layout.written]
     if written and len(set(written)) == len(written) and {each.name for each in known}.issuperset(written):
         source = replace(source, layout=replace(source.layout, renamed=()))  # the table has these very names
         for column, exact in zip(seen.columns, written, strict=True):
@@ -129,8 +137,8 @@ def import_table(
     _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:
         bad.stop(name, "--skip-bad leaves these rows out, --type COLUMN=text imports a column as text")
-    if known and not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, table)} LIMIT 1") is not None:
-        raise InterfaceError(0, f"{database}.{table} is not empty; use --add to append to it")
+    if known:
+        _require_empty(link, database, table, options)
     with transaction(link) if known else _made(link, database, table, decisions, key) as made:
         if made and options.types:
             decisions = _as_created(source, decisions, seen.columns, _columns_of(link, database, made), options)
@@ -154,6 +162,16 @@ def import_table(
     ]
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
+
+
+def _require_empty(link: Link, database: str, table: str, options: TableOptions) -> None:
+    if not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, table)} LIMIT 1") is not None:
+        raise InterfaceError(0, f"{database}.{table} is not empty; use --add to append to it")
+
+
+def _unescaped_name(name: str, source: TableSource, options: TableOptions) -> str:
+    """Remove the apostrophe that a CSV export puts before a column name that looks like a formula."""
+    return name[1:] if not (options.formulas or source.declares) and FORMULA_TEXT.match(name) else name
 
 
 def _planned(
@@ -255,8 +273,7 @@ class _Seen:
 
 def _seen(source: TableSource, options: TableOptions, bad: Told, notices: Notices, progress: Callable[[int], None]) -> _Seen:
     """Collect the column statistics, and check for a first row of units and a last row of totals."""
-    guarded = not (options.formulas or source.declares)  # an export to CSV puts an apostrophe before a name like a formula
-    columns = [Column(name[1:] if guarded and FORMULA_TEXT.match(name) else name) for name in source.layout.names]
+    columns = [Column(_unescaped_name(name, source, options)) for name in source.layout.names]
     count, last = 0, (0, list[str | None]())
     for line, cells in source.rows(bad, notices):
         if not count and options.sums is None and only_dashes(cells):
@@ -331,6 +348,7 @@ def _known_columns(
     notes = [f"columns left out because the table does not have them: {', '.join(more)}"] if more else []
     notes += [f"columns that are not in the file get their default values: {', '.join(absent)}"] if absent else []
     notes += column_plans.inexact_matches(places)
+    notes += column_plans.unused_types(places, options.types)
     return [
         column_plans.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
         if column.name in places

@@ -11,9 +11,10 @@ from pathlib import Path
 from typing import Final
 
 from fauna.importing import dates, delimited, json_rows, layout, workbook
-from fauna.importing.cells import Cells, Malformed, Notices
+from fauna.importing.cells import Cells, LineRange, Malformed, Notices
 from fauna.importing.delimited import DELIMITERS
 from fauna.importing.text_file import TextFile, text_file
+from fauna.link.exceptions import InterfaceError
 
 SAMPLE_ROWS: Final = 200
 Told = Callable[[int, str], None]
@@ -40,6 +41,16 @@ class SourceOptions:
     rows: str | None = None
     quotes: bool = True
     backslashes: str | None = None
+
+    def refuse_unused(self, name: str, form: str, *used: str) -> None:
+        """Refuse the format-specific options other than `used`."""
+        given = {
+            "--encoding": self.encoding, "--delimiter": self.delimiter, "--no-quotes": not self.quotes,
+            "--backslashes": self.backslashes, "--sheet": self.sheet, "--rows": self.rows,
+        }  # fmt: skip
+        for option, value in given.items():
+            if value and option not in used:
+                raise InterfaceError(0, f"{name}: {option} does not apply to {form}; omit it")
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +86,8 @@ class TableSource:
         """Yield the rows that have the table's width, and report the others to `bad`."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced
         for line, cells in self.read(notices):
+            if skipped and isinstance(line, LineRange):
+                self._check_skipped(line, notices)
             if line < first or line in skipped:
                 continue
             if isinstance(cells, Malformed):
@@ -99,9 +112,21 @@ class TableSource:
                 cells = cells[:width]
             yield line, cells
 
+    def _check_skipped(self, row: LineRange, notices: Notices) -> None:
+        """Refuse to skip only a later part of a row, and report lines that are skipped with their row's first one."""
+        later = range(row + 1, row.last + 1)
+        if row in self.skipped and not self.skipped.issuperset(later):
+            notices.add("--skip-lines leaves out all lines of a row", max(row, self.layout.first), f"lines {row}-{row.last}")
+        elif row not in self.skipped and not self.skipped.isdisjoint(later):
+            raise InterfaceError(
+                0, f"{self.name}: lines {row}-{row.last} are one row, which cannot be skipped in part: "
+                f"--skip-lines {row}-{row.last} leaves it out, --no-quotes ignores quotes"
+            )  # fmt: skip
+
 
 def opened(path: Path, name: str, options: SourceOptions) -> TableSource:
     if workbook.is_workbook(path):
+        options.refuse_unused(name, "a workbook", "--sheet")
         return _sheet(workbook.Sheet(path, name, options.sheet), name, options)
     file = text_file(path, name, options.encoding)
     source = _json(file, options) if options.delimiter is None and json_rows.is_json(file) else _delimited(file, options)
@@ -124,10 +149,13 @@ def _padded(cells: Cells | Malformed, width: int) -> Cells | Malformed:
 
 
 def _json(file: TextFile, options: SourceOptions) -> TableSource:
+    options.refuse_unused(file.name, "JSON", "--encoding", "--rows")
     records = json_rows.Records(file, options.rows)
     told = {"form": "JSON"} | ({"rows": records.path} if records.path else {})
     if records.arrays:
         source = _laid_out(file.name, partial(records.rows, None), told, options, titles=False)
+    elif options.header not in (None, True):
+        raise InterfaceError(0, f"{file.name}: --no-header and --header-line do not apply to JSON objects; omit them")
     else:
         names = records.names()
         source = TableSource(file.name, partial(records.rows, names), layout.named(list(names)), told, skipped=options.skipped)
@@ -135,6 +163,7 @@ def _json(file: TextFile, options: SourceOptions) -> TableSource:
 
 
 def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
+    options.refuse_unused(file.name, "delimited text", "--encoding", "--delimiter", "--no-quotes", "--backslashes")
     form = delimited.recognised(
         file.lines(), file.name, options.delimiter, quotes=options.quotes, backslashes=options.backslashes
     )

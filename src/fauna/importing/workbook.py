@@ -143,6 +143,9 @@ class Sheet:
                         notices.add(EMPTY_ROWS, empty, "")
                     _notice_units([cell for cell in row if not _is_serial(cell, book)], units, number, notices)
                     yield number, [_cell(cell, book, number, notices) for cell in row]
+                elif any(cell.data_type != "n" for cell in row):  # empty strings count also at the end of the sheet
+                    for empty in range(last + 1, number + 1):
+                        notices.add(EMPTY_ROWS, empty, "")
                 else:
                     continue
                 last = number
@@ -166,7 +169,10 @@ def _attachments(path: Path, sheet: PurePosixPath) -> list[str]:
 def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:
     """Report columns that show or mix units.  `units` holds each column's unit so far, and is updated."""
     for cell in row:
-        if not isinstance(cell.value, int | float) or not (unit := number_formats.unit_of(cell.number_format or "")).symbol:
+        if cell.data_type != "n" or cell.value is None:
+            continue
+        shown = cell.number_format or ""
+        if not (unit := number_formats.unit_of(number_formats.conditional_section(cell.value, shown) or shown)).symbol:
             continue
         notices.add(f"column {cell.column_letter} shows a currency or unit, which is not stored", line, unit.symbol)
         if unit.differs(units.setdefault(cell.column, unit)):
@@ -213,16 +219,20 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
 
 def _is_serial(cell: Any, book: Any) -> bool:
     """Return whether the cell is a number of days that its format shows as a date or time."""
-    return cell.data_type == "n" and cell.value is not None and cell._style_id in book._date_formats
+    if cell.data_type != "n" or cell.value is None:
+        return False
+    section = number_formats.conditional_section(cell.value, cell.number_format or "")
+    return number_formats.shows_time_or_date(section) if section else cell._style_id in book._date_formats
 
 
 def _serial_text(cell: Any, book: Any) -> str | None:
     """Return the date or duration that a number of days stands for; None if the workbook's calendar has no such day."""
+    section = number_formats.conditional_section(cell.value, cell.number_format or "")
     try:
         passed = timedelta(days=cell.value // 1, milliseconds=round(cell.value % 1 * _DAY_MILLISECONDS))
-        if cell._style_id in book._timedelta_formats:
+        if number_formats.shows_duration(section) if section else cell._style_id in book._timedelta_formats:
             return _duration_text(passed)
-        if not number_formats.shows_day(cell.number_format or "") and passed < timedelta(hours=dates.HOURS_MAX + 1):
+        if not number_formats.shows_day(section or cell.number_format or "") and passed < timedelta(hours=dates.HOURS_MAX + 1):
             return _duration_text(passed)
         if book.epoch == dates.SERIAL_ZERO and 0 <= passed.days <= _FALSE_LEAP_DAY:
             if passed.days == _FALSE_LEAP_DAY or not passed:
