@@ -11,6 +11,8 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
+from fauna.exporting.snapshot import Snapshot
+from fauna.exporting.visibility import hidden_objects
 from fauna.importing import mysql_server
 from fauna.link.exceptions import Error
 from tests.harness import Server
@@ -74,6 +76,41 @@ def test_as_of_one_moment(source: Server, tmp_path: Path) -> None:
             )[0]
         assert pairs[0] == pairs[1] == pairs[2] > 0
         assert db.query("SELECT COUNT(*) FROM z")[0][0] > pairs[0]
+
+
+def test_ddl_waits_for_a_snapshot(mariadb_server: Server) -> None:
+    with database.connect(uri=uri(mariadb_server)) as db:
+        db.execute("CREATE DATABASE locked")
+        db.execute("USE locked")
+        db.execute("CREATE TABLE a (n INT)")
+        db.execute("CREATE TABLE z (n INT) PARTITION BY HASH (n) PARTITIONS 2")
+        try:
+            with database.connect(uri=uri(mariadb_server)) as reader:
+                snapshot = Snapshot(reader._link, "locked")
+                db.execute("INSERT INTO z VALUES (1)")
+                with snapshot.rows("a", []) as rows:
+                    assert not list(rows)
+                for ddl in ("RENAME TABLE z NOWAIT TO y", "ALTER TABLE z NOWAIT TRUNCATE PARTITION p0"):
+                    with pytest.raises(Error, match="Lock wait timeout"):
+                        db.execute(ddl)
+                assert snapshot.strings("SELECT n FROM z") == []
+                Snapshot(reader._link, "locked", ["a"])
+                db.execute("RENAME TABLE z NOWAIT TO y")
+        finally:
+            db.execute("DROP DATABASE locked")
+
+
+@pytest.mark.parametrize(("select", "everything", "count"), [("wild", "wi%", 3), ("wil%", "w%", 3), ("wi%", "wild", 0)])
+def test_only_one_matching_grant_counts(mariadb_server: Server, select: str, everything: str, count: int) -> None:
+    mariadb_server.query("CREATE DATABASE wild")
+    mariadb_server.query(f"GRANT SELECT ON `{select}`.* TO wild IDENTIFIED BY '{mariadb_server.password}'")
+    try:
+        mariadb_server.query(f"GRANT ALL ON `{everything}`.* TO wild")
+        with database.connect(uri=uri(mariadb_server).replace("root:", "wild:")) as db:
+            assert len(hidden_objects(Snapshot(db._link, "wild"))) == count
+    finally:
+        mariadb_server.query("DROP USER wild")
+        mariadb_server.query("DROP DATABASE wild")
 
 
 def test_what_there_is_not_is_told(mariadb_server: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -172,10 +172,31 @@ def test_hidden_objects(grant: str, source: Server, tmp_path: Path, capsys: pyte
         assert all(each in err for each in told) and ("the source account" in err) == bool(told), err
 
 
+def test_what_mysql_does_not_show(source: Server, target: Server, capsys: pytest.CaptureFixture[str]) -> None:
+    if source.name != "mysql9":
+        pytest.skip("only MySQL 9 has all of these")
+    command = ["import", uri(source, "unshown"), "--uri", uri(target, "")]
+    source.query("CREATE DATABASE unshown")
+    with database.connect(uri=uri(source, "unshown")) as db:
+        db.execute("SET sql_generate_invisible_primary_key = ON")
+        db.execute("CREATE TABLE t (e ENUM('👍', '👎'))")
+        db.execute("CREATE LIBRARY l LANGUAGE JAVASCRIPT AS 'export function f() {}'")
+        assert main(command) == 1 and "store each member in a row" in capsys.readouterr().err
+        db.execute("INSERT INTO t VALUES (1), (2)")
+        db.execute("SET GLOBAL show_gipk_in_create_table_and_information_schema = OFF")
+        try:
+            assert main(command) == 0 and "left out: the library l" in capsys.readouterr().err
+        finally:
+            db.execute("SET GLOBAL show_gipk_in_create_table_and_information_schema = ON")
+    assert target.query("SELECT my_row_id, e FROM unshown.t ORDER BY 1") == ((1, "👍"), (2, "👎"))
+
+
 def test_an_export_loads_there(source: Server, tmp_path: Path) -> None:
     with database.connect(path=tmp_path / "data") as db:
         sample.fill(db._link, "shop")
         db.execute("CREATE TABLE d (u CHAR(36) DEFAULT uuid(), j JSON DEFAULT json_array(), t TEXT DEFAULT 'x', KEY (u) IGNORED)")
+        for table in ("c1", "c2"):
+            db.execute(f"CREATE TABLE {table} (x INT, CHECK (x > 0), CONSTRAINT small CHECK (x < 9))")
         db.execute("CREATE TRIGGER r BEFORE INSERT ON d FOR EACH ROW SET NEW.t = 'y'")
     assert main(["export", "--path", str(tmp_path / "data"), "-D", "shop", "-o", str(tmp_path / "shop.sql")]) == 0
     assert main(["import", str(tmp_path / "shop.sql"), "--uri", uri(source, ""), "--into", "shop"]) == 0

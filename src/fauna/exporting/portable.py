@@ -14,12 +14,25 @@ _DEFAULT: Final = re.compile(r" DEFAULT (?P<value>(?P<function>\w+)\(|`_*`|(?P<l
 _IGNORED: Final = re.compile(r"\s+(?:\w+ )?KEY .* (IGNORED),?")
 _JSON_STORAGE: Final = re.compile(r"longtext(?: CHARACTER SET utf8mb4)? COLLATE utf8mb4_bin")
 _IN_CAST: Final = re.compile(r"(?<=charset utf8mb4) collate utf8mb4_0900_ai_ci(?=\))", re.IGNORECASE)  # MySQL's default
+_CHECK_NAME: Final = re.compile(r"(?<=\n  )CONSTRAINT `_*`(?= CHECK )")
 _MARIADB_MODES: Final = frozenset({"NO_AUTO_CREATE_USER"})
 
 
 def portable_table(definition: str) -> str:
     """Respell the output of SHOW CREATE TABLE, which has one column or index on each line."""
     return "\n".join(map(_portable_line, definition.split("\n")))
+
+
+def with_unique_check_names(definition: str, used: set[str]) -> str:
+    """Hide from MySQL the names of checks that are in `used`, and add the others: there a name is unique in its database."""
+
+    def clause(found: re.Match[str]) -> str:
+        text = definition[found.start() : found.end()]
+        is_repeated = text.casefold() in used
+        used.add(text.casefold())
+        return f"/*M! {text} */" if is_repeated and "*" not in text else text  # a name must not end or nest the comment
+
+    return replaced(definition, _CHECK_NAME, clause)
 
 
 def set_sql_mode(sql_mode: str) -> str:

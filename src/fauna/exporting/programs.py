@@ -53,6 +53,9 @@ def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
         f"SELECT routine_name FROM information_schema.routines WHERE routine_schema = {schema} AND routine_type = 'PACKAGE'"
     )
     left_out += [f"the package {name}: packages are not supported" for name in source.strings(packages)]
+    if not source.is_mariadb and source.strings("SHOW TABLES FROM information_schema LIKE 'LIBRARIES'"):  # MySQL 9.2
+        libraries = source.strings(f"SELECT library_name FROM information_schema.libraries WHERE library_schema = {schema}")
+        left_out += [f"the library {name}: libraries are not supported" for name in libraries]
     yield from _triggers(source, schema, left_out)
     for name in source.strings(f"SELECT event_name FROM information_schema.events WHERE event_schema = {schema}"):
         mode, zone = source.shown("EVENT", name, 1), source.shown("EVENT", name, 2)

@@ -5,12 +5,13 @@ from __future__ import annotations
 import contextlib
 import re
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
+from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
 from fauna.exporting.exact import STRING, decoded, exact_table
 from fauna.exporting.portable import portable_table
 from fauna.exporting.sql_text import masked
@@ -29,6 +30,8 @@ ALL_ROWS: Final = "sql_select_limit = 18446744073709551615"
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
 _DENIED: Final = frozenset({1142, 1143, 1227, 1370})
+_LOCK_ATTEMPTS: Final = 10
+_NO_SUCH_TABLE, _LOCK_TIMEOUT, _DEADLOCK = 1146, 1205, 1213
 _COLUMN_LINE: Final = re.compile(r"^ +`_+` ", re.MULTILINE)
 _BYPASSES_POLICIES: Final = re.compile(r"GRANT ALL PRIVILEGES ON \*\.\* .* WITH GRANT OPTION")
 _DEFINER: Final = re.compile(
@@ -103,6 +106,12 @@ def is_faunadb(link: Link) -> bool:
     return "faunadb" in str(next(iter(link.run("SELECT CONCAT(VERSION(), @@version_comment)").rows))[0]).lower()
 
 
+def is_cluster(link: Link) -> bool:
+    """Tell a FaunaDB cluster from a single server, which has the same version but does not replace MySQL's collations."""
+    probe = "SELECT COLLATION(_utf8mb4'a' COLLATE utf8mb4_0900_ai_ci)"
+    return is_faunadb(link) and next(iter(link.run(probe).rows))[0] == SUBSTITUTE_COLLATIONS["utf8mb4_0900_ai_ci"]
+
+
 def sequence_position(link: Link, name: str) -> str:
     """Return the statement that moves a copy of the sequence past the values that this one may have given.  name is quoted."""
     (row,) = link.run(f"SELECT next_not_cached_value, minimum_value, maximum_value, start_value, increment FROM {name}").rows
@@ -121,9 +130,12 @@ def is_json_column(name: str, data_type: str, definition: str) -> bool:
 
 
 class Snapshot:
-    """A snapshot transaction, which needs exclusive use of `link` until it is closed."""
+    """A snapshot transaction, which needs exclusive use of `link` until it is closed.
 
-    def __init__(self, link: Link, database: str) -> None:
+    tables  the tables and views that will be read, if not all of the database
+    """
+
+    def __init__(self, link: Link, database: str, tables: Collection[str] | None = None) -> None:
         self.link = link
         self.database = database
         self.is_mariadb = is_mariadb(link)
@@ -133,9 +145,57 @@ class Snapshot:
             link.run("SET system_versioning_asof = DEFAULT")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
-        link.run("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
-        link.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        if not self.is_mariadb:
+            with contextlib.suppress(Error):  # MySQL has generated primary keys since 8.0.30
+                link.run("SET show_gipk_in_create_table_and_information_schema = ON")
         link.run(f"USE {quote_name(database)}")
+        if self.is_faunadb and not is_cluster(link):  # its snapshot covers DDL, or a read fails
+            self._begin()
+        elif not any(self._begin_with_locks(tables) for _ in range(_LOCK_ATTEMPTS)):
+            raise InterfaceError(0, f"the tables of {database} keep being created, renamed or dropped; try again later")
+
+    def _begin(self) -> None:
+        """Start the transaction.  FaunaDB takes the snapshot of all shards now, other servers at the first read."""
+        self.link.run("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+        self.link.run("START TRANSACTION WITH CONSISTENT SNAPSHOT" if self.is_faunadb else "START TRANSACTION")
+
+    def _begin_with_locks(self, tables: Collection[str] | None) -> bool:
+        """Take a shared metadata lock on each table, and the snapshot; return False if DDL has interfered.
+
+        InnoDB's snapshot does not cover RENAME TABLE or DDL on partitions, so these must wait until the transaction ends.
+        """
+        engines = self._engines(tables)
+        self.link.run("COMMIT")
+        self._begin()
+        try:
+            locked = [name for name in engines if self._reads(name, 0)]  # LIMIT 0 opens a table without taking a snapshot
+            for name in {engines[name]: name for name in locked if engines[name]}.values():
+                self._reads(name, 1)  # each engine takes its snapshot at its first read
+        except Error as problem:
+            if problem.errno not in (_NO_SUCH_TABLE, _DEADLOCK):
+                raise
+            return False
+        return self._engines(tables) == engines
+
+    def _engines(self, tables: Collection[str] | None) -> dict[str, str]:
+        """Return the engine of each of `tables`, or of all tables; '' for a view."""
+        engines = {name: engine for name, (_, engine) in sorted(self.sizes().items())}
+        kinds = self.objects()
+        return {
+            name: engine
+            for name, engine in engines.items()
+            if kinds.get(name) != "SEQUENCE" and (engine if tables is None else name in tables)
+        }
+
+    def _reads(self, table: str, count: int) -> bool:
+        """Read `count` rows; return False if the table is damaged or forbidden, which matters only once it is copied."""
+        try:
+            self.link.run(f"SELECT 1 FROM {quote_name(table)} LIMIT {count}")
+        except Error as problem:
+            if not self.link.open or problem.errno in (_NO_SUCH_TABLE, _LOCK_TIMEOUT, _DEADLOCK):
+                raise
+            return False
+        return True
 
     def objects(self) -> dict[str, str]:
         """Return the type of each object by name: 'BASE TABLE', 'VIEW', 'SEQUENCE' …"""
@@ -321,9 +381,7 @@ class Snapshot:
 
     @contextlib.contextmanager
     def rows(self, table: str, columns: list[Column]) -> Iterator[Iterator[tuple[Any, ...]]]:
-        """Yield the table's rows, with values as str, bytes or None.  Afterwards the table may be altered, although the
-        transaction continues.
-        """
+        """Yield the table's rows, with values as str, bytes or None.  A lock that only this read has taken is released."""
         self.link.run("SAVEPOINT before_table")
         selected = ", ".join(column.selected for column in columns) or "1"
         answer = self.link.run(f"SELECT {selected} FROM {quote_name(table)}", stream=True, as_text=True)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.exporting.portable import set_sql_mode
+from fauna.exporting.portable import set_sql_mode, with_unique_check_names
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.sql_text import replaced
@@ -39,6 +39,7 @@ def statements(
     """
     left_out = [] if left_out is None else left_out
     objects, versioned = source.objects(), source.versioned()
+    check_names: set[str] = set()
     yield f"-- {_one_line(source.database)}, by faunadb export\n"
     yield f"-- Database collation: {source.collation()}\n"  # a comment, so that no existing database is altered
     yield f"-- Server version: {_one_line(source.strings('SELECT VERSION()')[0])}\n{_HEAD}"
@@ -47,7 +48,7 @@ def statements(
             yield f"\n{source.shown('SEQUENCE', name)};\n{source.position(name)};\n"
     for name, kind in objects.items():
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):
-            yield f"\n{source.table_definition(name, left_out)};\n"
+            yield f"\n{with_unique_check_names(source.table_definition(name, left_out), check_names)};\n"
             left_out += source.inexact_values(name)
             if rows:
                 if name in versioned:

@@ -16,9 +16,12 @@ from fauna.link.interface import Link
 
 _NAME: Final = r"\*|`(?:[^`]|``)*`"
 _GRANT: Final = re.compile(
-    rf"(?P<verb>GRANT|REVOKE) (?P<privileges>.+?) ON (?P<database>{_NAME})\.(?P<table>{_NAME}) (?:TO|FROM) ", re.DOTALL
+    rf"(?P<verb>GRANT|REVOKE) (?P<privileges>.+?) ON (?P<database>{_NAME})\.(?P<table>{_NAME}) (?:TO|FROM) "
+    r"(?P<grantee>(?:`[^`]*`|\S)+)",
+    re.DOTALL,
 )
 _ALL: Final = "ALL PRIVILEGES"
+_PARTIAL_REVOKES: Final = "SHOW VARIABLES LIKE 'partial_revokes'"  # makes % and _ ordinary characters in grants
 _UNKNOWN_VARIABLE: Final = 1193
 _LISTS_ROUTINES: Final = frozenset({"EXECUTE", "ALTER ROUTINE", "CREATE ROUTINE", "SHOW_ROUTINE", "SHOW CREATE ROUTINE"})
 
@@ -40,7 +43,8 @@ def hidden_objects(source: Snapshot, *, programs: bool = True) -> list[str]:
         grants = [found for line in source.strings("SHOW GRANTS") if (found := _GRANT.match(line))]
     except Error as problem:
         return [f"any objects that the account cannot see; its grants are unknown: {problem.message}"]
-    held = _privileges(grants, source.database)
+    wildcards = source.is_mariadb or not any(row[1] == "ON" for row in source.link.run(_PARTIAL_REVOKES).rows)
+    held = _privileges(grants, source.database, wildcards=wildcards)
     if _ALL in held:
         return []
     scope = f"ON {quote_name(source.database)}.*"
@@ -57,20 +61,41 @@ def _reads_routine_table(source: Snapshot, grants: list[re.Match[str]]) -> bool:
     return source.is_mariadb and bool({"SELECT", _ALL} & _privileges(grants, "mysql", "`proc`"))
 
 
-def _privileges(grants: list[re.Match[str]], database: str, table: str = "*") -> set[str]:
-    """Return the privileges on all of `database`, or on the quoted `table` in it."""
+def _privileges(grants: list[re.Match[str]], database: str, table: str = "*", *, wildcards: bool = True) -> set[str]:
+    """Return the privileges that the account is certain to have on all of `database`, or on the quoted `table` in it."""
     held: set[str] = set()
+    matching: dict[str, list[re.Match[str]]] = {}  # by user or role
     for grant in grants:
-        if grant["table"] in ("*", table) and _covers(grant["database"], database):
-            named = {each.strip() for each in grant["privileges"].split(",")}
-            held = held | named if grant["verb"] == "GRANT" else held - named - {_ALL}
-    return held
+        is_named = grant["database"] == quote_name(database)
+        if grant["verb"] == "REVOKE":
+            held -= _named(grant) | {_ALL} if is_named else set()
+        elif grant["database"] == "*" or is_named and grant["table"] == table != "*":
+            held |= _named(grant)
+        elif grant["table"] == "*" and (_covers(grant["database"], database) if wildcards else is_named):
+            matching.setdefault(grant["grantee"], []).append(grant)
+    return held.union(*map(_applied, matching.values()))
+
+
+def _named(grant: re.Match[str]) -> set[str]:
+    return {each.strip() for each in grant["privileges"].split(",")}
+
+
+def _applied(grants: list[re.Match[str]]) -> set[str]:
+    """Return the privileges from one grantee's grants that match a database.
+
+    A server applies only one of them, and prefers a name without wildcards.  Servers order patterns differently, so only the
+    privileges that all patterns give are certain.
+    """
+    exact = [grant for grant in grants if not {"%", "_"} & set(_pattern_parts(grant["database"]))]
+    limited = [named for named in map(_named, exact or grants) if _ALL not in named]
+    return set.intersection(*limited) if limited else {_ALL}
+
+
+def _pattern_parts(granted: str) -> list[str]:
+    return re.findall(r"\\.|.", granted[1:-1].replace("``", "`"), re.DOTALL)
 
 
 def _covers(granted: str, database: str) -> bool:
     """Match a database against the name in a grant, which is a LIKE pattern."""
-    if granted == "*":
-        return True
-    parts = re.findall(r"\\.|.", granted[1:-1].replace("``", "`"), re.DOTALL)
-    pattern = "".join({"%": ".*", "_": "."}.get(part) or re.escape(part[-1]) for part in parts)
+    pattern = "".join({"%": ".*", "_": "."}.get(part) or re.escape(part[-1]) for part in _pattern_parts(granted))
     return re.fullmatch(pattern, database, re.DOTALL) is not None

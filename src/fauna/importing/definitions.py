@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final
 
+from fauna.catalog.literals import quote_for_any_mode
+from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
 from fauna.exporting.portable import INVISIBLE_INDEX
+from fauna.exporting.snapshot import is_cluster
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.substitutes import substituted
 from fauna.link.exceptions import Error
@@ -85,6 +88,17 @@ def default_collation_notes(definition: str) -> list[str]:
         for line, mask in zip(definition.split("\n"), _masked_lines(definition), strict=True)
         if _UTF8MB4_TEXT.search(rest := _DECIDED.sub("", mask)) and _COMPARISON.search(rest)
     ]
+
+
+def cluster_collation_notes(link: Link, databases: Collection[str]) -> Iterator[str]:
+    """Report the collations of columns that a cluster shows under their own names, but replaces in comparisons."""
+    if not is_cluster(link):
+        return
+    schemas = ", ".join(map(quote_for_any_mode, databases))
+    for name, substitute in SUBSTITUTE_COLLATIONS.items():
+        used = f"SELECT 1 FROM information_schema.columns WHERE table_schema IN ({schemas}) AND collation_name = '{name}' LIMIT 1"
+        if not name.endswith("_bin") and list(link.run(used).rows):
+            yield f"a cluster compares {name} columns by {substitute}, so some characters sort and match differently"
 
 
 def _masked_lines(definition: str) -> Iterator[str]:

@@ -21,6 +21,7 @@ from fauna.importing import invalid_members, sequence_tables
 from fauna.importing.definitions import (
     NOT_SUPPORTED,
     UNKNOWN_COLLATION,
+    cluster_collation_notes,
     default_collation_notes,
     from_mysql,
     ineffective_program,
@@ -103,6 +104,11 @@ class _Run:
     generated: list[str] = field(default_factory=list)
     computing: list[str] = field(default_factory=list)  # the objects that have expressions
     source: str = ""  # the dump's own database, according to its comments or its last USE
+    floats: list[tuple[str, str]] = field(default_factory=list)  # the FLOAT columns, by table and name
+    with_0900: set[str] = field(default_factory=set)  # the databases whose definitions name a 0900 collation
+    refused_mode: Error | None = None  # why the script's current sql_mode is not in effect
+    has_begun: bool = False  # the script, not the import, has started the open transaction
+    has_written: bool = False  # in the open transaction
 
     def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
         """Yield the lines, and recognise the comments that describe the source."""
@@ -134,6 +140,11 @@ class _Run:
         if syntax.SKIPPED_WRITE.match(piece.sql) and is_faunadb(self.link):
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, which is in a comment for another server version")
             return
+        if self.refused_mode and (program := syntax.PROGRAM.match(piece.sql)) and program["kind"].upper() != b"VIEW":
+            self._failed(self.refused_mode, piece)  # under another mode it would compute other results
+            return
+        if not self.link.in_transaction:
+            self.has_begun = self.has_written = False
         chosen = syntax.DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
             return
@@ -149,6 +160,8 @@ class _Run:
         table = syntax.TABLE.match(piece.sql)
         if insert is None and default_collation(self.version) and is_faunadb(self.link):
             piece = self._for_later_server(piece, is_table=table is not None)
+        if insert is None and b"_0900_" in piece.sql:
+            self.with_0900.add(self.database)
         if table is not None:
             self._define(piece, name_in(table), creates=table["verb"].upper() == b"CREATE")
         elif sequence := syntax.SEQUENCE.match(piece.sql):
@@ -286,6 +299,7 @@ class _Run:
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
         if syntax.SHORT_YEAR.search(masked(text)) and not self.is_export:
             self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
+        self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(masked(text))]
         if creates and sequence_tables.is_sequence(text):
             self.sequence_tables.append((self.database, table))
         self.computing += [table] if has_expressions(text) else []
@@ -313,6 +327,9 @@ class _Run:
             self.skipped[table, "IGNORE has removed because they break a key"] += int(duplicates[1])
 
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
+        sets_mode = syntax.SET.match(piece.sql) and not syntax.WRITES.match(piece.sql) and syntax.SQL_MODE.search(piece.sql)
+        if sets_mode:
+            self.refused_mode = None
         try:
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
             if answer.warnings and (insert is not None or syntax.WRITES.match(piece.sql)):
@@ -324,7 +341,12 @@ class _Run:
         except Error as problem:
             if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION) or not self._made_without(piece):
                 self._failed(problem, piece)
+                if sets_mode:
+                    self.refused_mode = problem
             return
+        if syntax.BEGIN.match(piece.sql):
+            self.has_begun, self.has_written = True, False
+        self.has_written |= answer.affected_rows > 0 and answer.shape is None
         if answer.affected_rows and syntax.DELETE.match(piece.sql):
             self.report.notes.append(
                 f"line {piece.line}: {summary(piece)} has removed {answer.affected_rows:,} rows of the target"
@@ -335,6 +357,7 @@ class _Run:
             self.size += len(piece.sql)
             if self.size > COMMIT_BYTES and self.link.in_transaction:
                 self.link.run("COMMIT")
+                self.link.run("START TRANSACTION")  # for the script, its transaction is still open
                 self.size = 0
 
     def _added_rows(self, insert: re.Match[bytes], answer: Answer) -> int:
@@ -404,6 +427,11 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
                 run.statement(piece, splitter)
                 progress(min(file.tell() / size, 1.0), f"{sum(run.rows.values()):,} rows")
         if link.in_transaction:
+            if run.has_written and (run.has_begun or value_of(link, "SELECT @@autocommit + 0") == "0"):
+                run.report.notes.append(
+                    "the script ends in an open transaction, which the import has committed although a server would roll it "
+                    "back; the file may be truncated"
+                )
             link.run("COMMIT")
         for database, table in run.sequence_tables if is_faunadb(link) else ():
             if not sequence_tables.convert(link, database, table):
@@ -431,11 +459,19 @@ def _closing_notes(run: _Run) -> Iterator[str]:
     for table in run.versioned:
         if run.rows.get(table) and not run.has_history:
             yield f"{table}: the dump has no history of its rows; the history begins with this import"
+    floats = [f"{table}.{column}" for table, column in run.floats if run.rows.get(table)]
+    if floats and run.version and not run.is_export:
+        yield (
+            f"dump programs print six digits of a FLOAT, so the values of {listed(floats)} may be rounded; "
+            "an import from the running server is exact"
+        )
     if run.generated and run.version:
         yield (
             f"the generated columns {listed(run.generated)} were computed again and may differ from the source's; "
             "an import from the running server compares them"
         )
+    if run.with_0900:
+        yield from cluster_collation_notes(run.link, run.with_0900)
     if run.version and is_faunadb(run.link):
         yield from dialect_notes(run.version, run.computing)
 

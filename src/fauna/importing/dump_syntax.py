@@ -39,6 +39,9 @@ DELETE: Final = re.compile(_BEFORE + rb"DELETE\s", re.IGNORECASE)
 BINARY_TYPE: Final = re.compile(r"\s(?:\w*blob|(?:var)?binary\(|bit\b|geometry|point|linestring|polygon)", re.IGNORECASE)
 TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
 SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
+SQL_MODE: Final = re.compile(rb"(?<![\w@])(?:@@)?sql_mode\s*:?=", re.IGNORECASE)  # in a SET statement
+BEGIN: Final = re.compile(_BEFORE + rb"(?:START\s+TRANSACTION|BEGIN(?!\s+NOT\b))\b", re.IGNORECASE)
+FLOAT_COLUMN: Final = re.compile(r"""[(,]\s*(`_*`|"_*"|\w+)\s+float\b(?!\s*\()""", re.IGNORECASE)  # in masked text
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
 REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
 PROGRAM: Final = re.compile(

@@ -16,6 +16,7 @@ from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import (
     FLAT_GEOMETRY,
+    cluster_collation_notes,
     default_collation_notes,
     from_mysql,
     ineffective_program,
@@ -39,6 +40,11 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 _TRANSACTIONAL: Final = frozenset({"innodb", "rocksdb", "tokudb", "ndbcluster", "xtradb", ""})
+_DUPLICATE_MEMBER: Final = 1291
+_UNREAD_MEMBERS: Final = (
+    " (the source shows emoji and the like as ?, so such a member can be read only from a row that holds it; "
+    "store each member in a row, or make the column VARCHAR in the source)"
+)
 _CHANGED: Final = 1412  # a table was altered after the snapshot began
 
 
@@ -118,6 +124,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         progress(1.0, "comparing the views")
         report.notes += view_notes(link, old, views)
     if is_faunadb(link):
+        report.notes += cluster_collation_notes(link, [report.database])
         report.notes += dialect_notes(old.strings("SELECT VERSION()")[0], [*computing, *views])
 
 
@@ -175,8 +182,9 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     try:
         lost += make(link.run, definition) + lost_encryption(definition)
     except Error as problem:
+        reason = problem.message + _UNREAD_MEMBERS * (problem.errno == _DUPLICATE_MEMBER and "?" in problem.message)
         raise InterfaceError(
-            problem.errno, f"{report.source}: the table {name} cannot be created: {problem.message}; nothing is imported"
+            problem.errno, f"{report.source}: the table {name} cannot be created: {reason}; nothing is imported"
         ) from None
     report.left_out += [f"{name}: {what}" for what in lost]
     return definition

@@ -1,0 +1,42 @@
+"""A script's settings and omissions that change the result of its import are reported."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.importing.importer import Importer
+
+TABLE, ROW = "CREATE TABLE t (f FLOAT, g FLOAT(9, 2));\n", "INSERT INTO t VALUES (1, 2);\n"
+
+
+def told(importer: Importer, script: str) -> str:
+    importer.clear()
+    outcome = importer.run(importer.file("t.sql", script))
+    assert not outcome.refused, outcome.told
+    return outcome.told
+
+
+@pytest.mark.parametrize(
+    ("script", "is_open"),
+    [
+        (ROW, False),
+        (f"BEGIN; {ROW}", True),
+        (f"START TRANSACTION; {ROW} COMMIT; {ROW}", False),
+        (f"SET autocommit = 0; {ROW}", True),
+        (f"SET autocommit = 0; {ROW} COMMIT; SELECT * FROM t;", False),
+    ],
+)
+def test_an_open_transaction(importer: Importer, script: str, is_open: bool) -> None:
+    assert ("open transaction" in told(importer, TABLE + script)) == is_open
+
+
+def test_rounded_floats(importer: Importer) -> None:
+    assert "the values of t.f may be rounded" in told(importer, "-- Server version 8.4.2\n" + TABLE + ROW)
+    assert not told(importer, TABLE + ROW)
+
+
+def test_a_program_is_not_created_under_another_mode(importer: Importer) -> None:
+    script = """SET sql_mode = 'SIMULTANEOUS_ASSIGNMENT'; SET @saved_sql_mode = '';
+        CREATE PROCEDURE p() UPDATE t SET f = g, g = f; SET sql_mode = @saved_sql_mode; CREATE PROCEDURE q() SELECT 1;"""
+    assert "(CREATE PROCEDURE p)" in told(importer, TABLE + ROW + script)
+    assert importer.texts("SELECT routine_name FROM information_schema.routines WHERE routine_schema = 'x'") == [("q",)]
