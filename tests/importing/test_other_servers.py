@@ -136,10 +136,13 @@ def test_every_column_attribute_arrives(
         expected = [*expected, "stamped: the history", "versioned: the history"]
     assert len(lost) == len(expected) and all(what in "\n".join(lost) for what in expected), lost
     notes = [note for note in report["notes"] if "has no transactions" not in note]
-    if source.name == "mariadb118":
-        expected = [] if way == "live" else ["stamped: the dump has no history", "versioned: the dump has no history"]
-    else:
-        expected = ["v_casts: "]  # its CAST(… AS CHAR) has the target's default collation
+    expected = ["now follow the rules of MariaDB 10.11"]
+    if way != "live":
+        expected.append("were computed again")
+        if source.name == "mariadb118":
+            expected += ["stamped: the dump has no history", "versioned: the dump has no history"]
+    if way == "dump":
+        expected += ["six digits of a FLOAT", "lacks its database's collation"]
     if way == "live":
         expected.append("the time: a_view_of_a_view, v_join")  # not compared: they call a stored function
     assert len(notes) == len(expected) and all(what in "\n".join(notes) for what in expected), notes
