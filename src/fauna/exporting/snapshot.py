@@ -366,9 +366,7 @@ class Snapshot:
             return []
         changed = "SUM(CAST(CONVERT(CONVERT({0} USING utf8mb4) USING {1}) AS BINARY) <> CAST({0} AS BINARY))"
         sums = ", ".join(changed.format(quote_name(name), quote_name(charset)) for name, charset in columns)
-        self.link.run("SAVEPOINT before_table")
         [counts] = self.link.run(f"SELECT {sums} FROM {quote_name(table)}").rows
-        self.link.run("ROLLBACK TO SAVEPOINT before_table")
         return [
             f"{table}.{name}: in {int(count):,} of its values, {charset} codes that have no Unicode character of their own; "
             "they become ? or an equivalent code; make the column binary in the source to keep them"
@@ -381,8 +379,7 @@ class Snapshot:
 
     @contextlib.contextmanager
     def rows(self, table: str, columns: list[Column]) -> Iterator[Iterator[tuple[Any, ...]]]:
-        """Yield the table's rows, with values as str, bytes or None.  A lock that only this read has taken is released."""
-        self.link.run("SAVEPOINT before_table")
+        """Yield the table's rows, with values as str, bytes or None."""
         selected = ", ".join(column.selected for column in columns) or "1"
         answer = self.link.run(f"SELECT {selected} FROM {quote_name(table)}", stream=True, as_text=True)
         try:
@@ -396,7 +393,6 @@ class Snapshot:
                 raise InterfaceError(0, f"{table}: the text {problem.object[:40]!r} is not valid Unicode; {hint}") from None
             raise
         answer.close()
-        self.link.run("ROLLBACK TO SAVEPOINT before_table")
 
 
 def short_float(text: str) -> str:
