@@ -70,10 +70,8 @@ def _databases(view: str) -> set[str]:
 
 def _difference(link: Link, old: Snapshot, name: str) -> str:
     try:
-        # The rollback releases the view's metadata locks.
-        with _between(old.link, "SAVEPOINT before_view", "ROLLBACK TO SAVEPOINT before_view"):
-            columns = old.columns(name)
-            theirs = _checksums(old.link, name, columns)
+        columns = old.columns(name)
+        theirs = _checksums(old.link, name, columns)
         if theirs.rows > ROWS_MAX:
             return f"its rows were not compared: it has more than {ROWS_MAX:,}"
         ours = _checksums(link, name, columns)
