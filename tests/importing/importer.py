@@ -47,7 +47,8 @@ class Importer:
             return Outcome(True, err.getvalue(), [], [])
         report = json.loads(out.getvalue())
         columns = report["tables"][0]["columns"]
-        told = "\n".join(report["notes"] + report["left_out"])
+        warnings = [line for line in err.getvalue().splitlines() if line.startswith("warning:")]
+        told = "\n".join(report["notes"] + report["left_out"] + warnings)
         return Outcome(False, told, [each["name"] for each in columns], [each["type"] for each in columns])
 
     def texts(self, sql: str = "SELECT * FROM x.t") -> list[tuple[Any, ...]]:

@@ -42,14 +42,16 @@ def test_options_without_effect(importer: Importer, tmp_path: Path) -> None:
     importer.clear()
     for path, option in [
         (sqlite_file(importer, "CREATE TABLE t (a)"), "--type=a=skip"),
-        (tmp_path, "--no-header"),
+        (importer.file("u.sql", "CREATE TABLE t (a INT);\nINSERT INTO t VALUES (1);\n"), "--no-header"),
         (importer.file("t.sql", "CREATE TABLE t (a INT);\n"), "--skip-lines=1"),
         (importer.file("t.csv", "a\n1\n"), "--sheet=s"),
         (importer.file("t.json", '[{"a":1}]'), "--no-quotes"),
     ]:
+        importer.clear()
         outcome = importer.run(path, option)
-        assert outcome.refused and f"{option.partition('=')[0]} does not apply" in outcome.told
-    assert export(importer, tmp_path / "x.sql", "--delimiter=;") == 1
+        assert outcome.refused == option.startswith(("--type", "--skip-lines"))
+        assert f"{option.partition('=')[0]} does not apply" in outcome.told
+    assert export(importer, tmp_path / "x.sql", "--delimiter=;") == 0
 
 
 def test_whole_numbers_in_float(importer: Importer) -> None:

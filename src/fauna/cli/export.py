@@ -57,7 +57,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     form = _form(args)
-    _refuse_unused(form, args)
+    _warn_of_unused(form, args)
     progress = Progress("export", quiet=args.json)
     counts: dict[str, int] = {}
     with closing(linked(args, existing=True)) as link:
@@ -65,7 +65,7 @@ def run(args: argparse.Namespace) -> int:
         if database is None:
             raise StartError("no database selected; give one with -D NAME")
         refuse_masks(link)
-        source = Snapshot(link, str(database))
+        source = Snapshot(link, str(database), () if args.query is not None else args.tables or None)
         total = max(sum(size for size, _ in source.sizes().values()), 1)
 
         def told(table: str, count: int) -> None:
@@ -107,13 +107,14 @@ def _form(args: argparse.Namespace) -> str:
     return form
 
 
-def _refuse_unused(form: str, args: argparse.Namespace) -> None:
-    if args.delimiter and form not in ("csv", "tsv"):
-        raise StartError(f"--delimiter does not apply to the {form} format; omit it")
-    if args.bom and form not in _TEXT:
-        raise StartError(f"--bom does not apply to the {form} format; omit it")
-    if args.tables and args.query is not None:
-        raise StartError("give either table names or --query, not both")
+def _warn_of_unused(form: str, args: argparse.Namespace) -> None:
+    for is_unused, message in (
+        (args.delimiter and form not in ("csv", "tsv"), f"--delimiter does not apply to the {form} format"),
+        (args.bom and form not in _TEXT, f"--bom does not apply to the {form} format"),
+        (args.tables and args.query is not None, "table names do not apply together with --query"),
+    ):
+        if is_unused:
+            print(f"warning: {message}", file=sys.stderr)
 
 
 def _text_form(form: str, args: argparse.Namespace) -> tables.Form:

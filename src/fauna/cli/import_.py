@@ -176,7 +176,7 @@ def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
 
 
 def _server(args: argparse.Namespace, progress: Told) -> Report:
-    _refuse_unused(args, "server")
+    _check_unused(args, "server")
     database = options_of(args.source).get("database")
     shown = re.sub(r"//[^/]*@", "//", args.source.partition("?")[0])
     if not database:
@@ -189,15 +189,17 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
         )
 
 
-def _refuse_unused(args: argparse.Namespace, kind: str) -> None:
-    """Refuse the options that would have no effect on this kind of source."""
+def _check_unused(args: argparse.Namespace, kind: str) -> None:
+    """Warn of options that have no effect on this kind of source, and refuse those that ask for other rows or columns."""
     if args.primary_key:
         raise StartError("--primary-key applies only to CSV, JSON and workbooks; this source defines its own keys")
     source, used = _SOURCES[kind]
     for name, default in _TABLE_OPTIONS.items():
         if name not in used and (value := getattr(args, name)) != default:
             option = f"--{'no-' * (value is False)}{name.replace('_', '-')}"
-            raise StartError(f"{option} does not apply to {source}; omit it, or import the table from a CSV or JSON file")
+            if name in ("type", "skip_lines"):
+                raise StartError(f"{option} does not apply to {source}; omit it, or import the table from a CSV or JSON file")
+            print(f"warning: {option} does not apply to {source}", file=sys.stderr)
 
 
 def _warn(hidden: str) -> None:
@@ -219,7 +221,7 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
     if args.source != "-" and not Path(name).exists():
         raise StartError(f"there is no file {name}")
     if Path(name).is_dir():
-        _refuse_unused(args, "directory")
+        _check_unused(args, "directory")
         with closing(linked(args)) as link:
             into = _into_database(args) or _named_after(args.source)
             delimiter = _DELIMITERS.get(args.delimiter, args.delimiter)
@@ -230,7 +232,7 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
     with _kept(args.source) as path:
         kind = kind_of(path, name)
         if kind != "table":
-            _refuse_unused(args, kind)
+            _check_unused(args, kind)
         with closing(linked(args)) as link:
             return _CALLS[kind](link, path, name, args, progress)
 

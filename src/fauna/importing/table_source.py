@@ -42,15 +42,13 @@ class SourceOptions:
     quotes: bool = True
     backslashes: str | None = None
 
-    def refuse_unused(self, name: str, form: str, *used: str) -> None:
-        """Refuse the format-specific options other than `used`."""
+    def unused(self, form: str, *used: str) -> tuple[str, ...]:
+        """Return notes on the format-specific options other than `used`."""
         given = {
             "--encoding": self.encoding, "--delimiter": self.delimiter, "--no-quotes": not self.quotes,
             "--backslashes": self.backslashes, "--sheet": self.sheet, "--rows": self.rows,
         }  # fmt: skip
-        for option, value in given.items():
-            if value and option not in used:
-                raise InterfaceError(0, f"{name}: {option} does not apply to {form}; omit it")
+        return tuple(f"{option} does not apply to {form}" for option, value in given.items() if value and option not in used)
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,12 +124,12 @@ class TableSource:
 
 def opened(path: Path, name: str, options: SourceOptions) -> TableSource:
     if workbook.is_workbook(path):
-        options.refuse_unused(name, "a workbook", "--sheet")
-        return _sheet(workbook.Sheet(path, name, options.sheet), name, options)
+        source = _sheet(workbook.Sheet(path, name, options.sheet), name, options)
+        return replace(source, notes=options.unused("a workbook", "--sheet"))
     file = text_file(path, name, options.encoding)
     source = _json(file, options) if options.delimiter is None and json_rows.is_json(file) else _delimited(file, options)
     encoding = {"encoding": f"{file.encoding} ({file.why})" if file.why else file.encoding}
-    return replace(source, recognised=encoding | source.recognised, notes=file.doubts)
+    return replace(source, recognised=encoding | source.recognised, notes=(*source.notes, *file.doubts))
 
 
 def _sheet(sheet: workbook.Sheet, name: str, options: SourceOptions) -> TableSource:
@@ -149,21 +147,21 @@ def _padded(cells: Cells | Malformed, width: int) -> Cells | Malformed:
 
 
 def _json(file: TextFile, options: SourceOptions) -> TableSource:
-    options.refuse_unused(file.name, "JSON", "--encoding", "--rows")
+    notes = options.unused("JSON", "--encoding", "--rows")
     records = json_rows.Records(file, options.rows)
     told = {"form": "JSON"} | ({"rows": records.path} if records.path else {})
     if records.arrays:
         source = _laid_out(file.name, partial(records.rows, None), told, options, titles=False)
-    elif options.header not in (None, True):
-        raise InterfaceError(0, f"{file.name}: --no-header and --header-line do not apply to JSON objects; omit them")
     else:
+        if options.header not in (None, True):
+            notes += ("--no-header and --header-line do not apply to JSON objects",)
         names = records.names()
         source = TableSource(file.name, partial(records.rows, names), layout.named(list(names)), told, skipped=options.skipped)
-    return replace(source, declares=True, sparse=not records.arrays, left_out=tuple(records.left_out))
+    return replace(source, declares=True, sparse=not records.arrays, left_out=tuple(records.left_out), notes=notes)
 
 
 def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
-    options.refuse_unused(file.name, "delimited text", "--encoding", "--delimiter", "--no-quotes", "--backslashes")
+    notes = options.unused("delimited text", "--encoding", "--delimiter", "--no-quotes", "--backslashes")
     form = delimited.recognised(
         file.lines(), file.name, options.delimiter, quotes=options.quotes, backslashes=options.backslashes
     )
@@ -172,7 +170,7 @@ def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
         source.recognised["delimiter"] = DELIMITERS.get(form.delimiter, form.delimiter)
     if form.backslashes == "escape":
         source.recognised["escapes"] = "backslashes"
-    return replace(source, quotes_all=form.quotes and delimited.quotes_all(file.lines(), form))
+    return replace(source, quotes_all=form.quotes and delimited.quotes_all(file.lines(), form), notes=notes)
 
 
 def _laid_out(name: str, read: Read, told: dict[str, str], options: SourceOptions, *, titles: bool = True) -> TableSource:
