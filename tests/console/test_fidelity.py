@@ -114,7 +114,7 @@ def test_a_result_is_exported_whole_or_says_that_it_is_not(tab: Tab, db: str) ->
     assert Path(download.value.path()).read_text().splitlines()[2499:] == ['{"seq":2500,"seq_2":-2500}']
     tab.click("Export")
     tab.click("Download")
-    tab.sees("Run the statement alone to read the other rows.", tab.dialog)
+    tab.sees("Run the statement again, alone, to read the other rows.", tab.dialog)
 
 
 def test_the_statement_of_a_filter_means_the_same_in_another_zone(tab: Tab, db: str, sql: Sql) -> None:
@@ -253,3 +253,28 @@ def test_a_grant_joins_the_existing_one_on_a_name_with_an_underscore(tab: Tab, s
     tab.open("access", db="my_shop", account="clerk@%").click("INSERT my_shop.*: not granted")
     tab.click("Grant", tab.dialog)
     tab.sees("GRANT SELECT, INSERT ON `my_shop`.*")
+
+
+@pytest.mark.parametrize(
+    ("steps", "rows"),
+    [
+        (["ALTER TABLE t MODIFY id VARCHAR(9)", "INSERT INTO t VALUES ('01', '5')"], (("01", "5"), ("1", "7"))),
+        (["RENAME TABLE t TO u", "DELETE FROM u", "INSERT INTO u VALUES (1, '7')", "RENAME TABLE u TO t"], ((1, "7"),)),
+        (["ALTER TABLE t MODIFY v VARCHAR(3)", "ALTER TABLE t MODIFY v INT"], ((1, 7),)),
+    ],
+)
+def test_a_restore_stores_its_preview(tab: Tab, db: str, sql: Sql, steps: list[str], rows: Any) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, v ENUM('5', '7'))", "INSERT INTO t VALUES (1, '7')", *steps, "UPDATE t SET v = '5'")
+    tab.open("data", db=db, table="t", row='["1"]').click("Restore", tab.page.locator(".versions"))
+    tab.click("Restore", tab.dialog)
+    tab.sees("Restored the row.")
+    assert sql("SELECT * FROM t ORDER BY id") == rows
+
+
+def test_a_restore_that_would_store_an_enums_position_is_refused(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, v ENUM('5', '7'))", "INSERT INTO t VALUES (1, '7')", "UPDATE t SET v = '5'")
+    sql("ALTER TABLE t MODIFY v VARCHAR(3)", "ALTER TABLE t MODIFY v INT")
+    tab.open("data", db=db, table="t", row='["1"]').click("Restore", tab.page.locator(".versions > li").last)
+    tab.click("Restore", tab.dialog)
+    tab.sees("has been renamed or changed since this version")
+    assert sql("SELECT v FROM t") == ((5,),)

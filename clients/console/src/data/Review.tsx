@@ -59,7 +59,11 @@ function ConflictView({ conflict: { edit, current }, resolve }: { conflict: Conf
   return (
     <section class="card">
       <h3 class="mono">{title(edit)}</h3>
-      {!current && <p>{gone}</p>}
+      {!current && (
+        <p>
+          {gone} {t("A row policy that forbids the change has the same effect.")}
+        </p>
+      )}
       {rows.length > 0 && (
         <Listing label={title(edit)} head={[t("Column"), t("You saw"), t("It is now"), t("Your change")]} rows={rows} />
       )}

@@ -30,11 +30,13 @@ import {
   toRow,
   valuesOf,
 } from "./table";
-import { type Column, isInstant, literal, readExpression, shortestFloat, unstorable } from "./values";
+import { type Column, equals, isInstant, literal, readExpression, shortestFloat, unstorable } from "./values";
 
 interface Version {
   op: string;
   us: number;
+  /** The last instant at which it was current; NaN if it still is. */
+  lastUs: number;
   transaction: string;
   user: string;
   values: Map<string, Cell>;
@@ -64,9 +66,10 @@ async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
   const { columns, rows } = await queryInZone(sql, { signal });
   const own = columns!.slice(5);
   const cell = (value: Cell, index: number) => (value && own[index].type === "bit" ? BigInt(`0x${value}`).toString() : value);
-  const versions = rows.map(([op, start, , transaction, user, ...values]): Version => ({
+  const versions = rows.map(([op, start, end, transaction, user, ...values]): Version => ({
     op: op!,
     us: parseTime(start!),
+    lastUs: parseTime(end ?? "") - 1,
     transaction: transaction!,
     user: user!,
     values: new Map(values.map((value, index) => [own[index].name, cell(value, index)])),
@@ -74,6 +77,15 @@ async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
   await readExactFloats(table, key, versions, signal);
   return { sql, versions, binary: new Set(own.filter((each) => each.binary && each.type !== "bit").map((each) => each.name)) };
 }
+
+const unpadded = (column: Column, cell: Cell | undefined) =>
+  column.kind === "text" ? cell : cell?.replace(/(\.\d*?)0+$/, "$1").replace(/\.$/, "");
+const changedSince = (column: Column) =>
+  new Error(
+    t("The column {column} has been renamed or changed since this version. Restore its values with SQL.", {
+      column: column.name,
+    }),
+  );
 
 /** Refuse a version whose values cannot be copied by name, because a column has been renamed or narrowed since. */
 function mustFit(table: Table, then: Table, old: Row, version: Version) {
@@ -83,16 +95,9 @@ function mustFit(table: Table, then: Table, old: Row, version: Version) {
     const at = place(then, column);
     // fauna.history follows a column through renames, and a read of the past does not.
     const [value, listed] = [old.cells[at], version.values.get(column.name)];
-    const unpadded = (cell: Cell | undefined) =>
-      column.kind === "text" ? cell : cell?.replace(/(\.\d*?)0+$/, "$1").replace(/\.$/, "");
-    const agrees = old.digests[at] ? listed?.startsWith(value!) : unpadded(value) === unpadded(listed);
+    const agrees = old.digests[at] ? listed?.startsWith(value!) : unpadded(column, value) === unpadded(column, listed);
     const isApproximate = then.columns[at]?.kind === column.kind && (column.kind === "float" || column.kind === "double");
-    if (at < 0 ? hasLost : !isApproximate && (!agrees || unstorable(column, value)))
-      throw new Error(
-        t("The column {column} has been renamed or changed since this version. Restore its values with SQL.", {
-          column: column.name,
-        }),
-      );
+    if (at < 0 ? hasLost : !isApproximate && (!agrees || unstorable(column, value))) throw changedSince(column);
   }
 }
 
@@ -100,12 +105,15 @@ function mustFit(table: Table, then: Table, old: Row, version: Version) {
 function Restore({ table, rowKey, version, close }: { table: Table; rowKey: string[]; version: Version; close(): void }) {
   const condition = ` WHERE ${keyCondition(table, rowKey)}`;
   const plan = useLoad(async (signal) => {
-    const then = await tableAt(table.database, table.name, table, version.us, signal);
-    const [[current], [old]] = await Promise.all([
+    // An import or an online schema change fills a table under another name, which it has lost by the version's end.
+    const at = version.lastUs;
+    const then = await tableAt(table.database, table.name, table, at, signal);
+    const [[current], [old, twin]] = await Promise.all([
       readRows(table, undefined, condition, signal),
-      readRows(then, version.us, condition, signal),
+      readRows(then, at, condition, signal),
     ]);
     if (!old) throw new Error(t("This version cannot be read any more."));
+    if (twin) throw changedSince(table.columns[table.key[0]]);
     mustFit(table, then, old, version);
     const kept = table.columns.filter((column) => !column.generated && then.columns.some((each) => each.name === column.name));
     // An existing row gets only the values that differ. A masked value looks unchanged, so it stays as it is.
@@ -113,7 +121,6 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
       const [here, there] = [table.columns.indexOf(column), then.columns.findIndex((each) => each.name === column.name)];
       return current.cells[here] !== old.cells[there] || current.digests[here] !== old.digests[there];
     };
-    const isKey = (column: Column) => table.key.includes(table.columns.indexOf(column));
     const restorable = current ? kept.filter(differs) : kept;
     if (!restorable.length) throw new Error(t("No visible value differs."));
     const differing = new Set(restorable.map((column) => column.name));
@@ -123,20 +130,23 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
     // Assigning such a column keeps its ON UPDATE clause from replacing the version's value.
     restorable.push(...kept.filter((column) => /on update/i.test(column.extra) && !restorable.includes(column)));
     const list = restorable.map((column) => name(column.name));
-    const read = table.columns
-      .filter((column) => isKey(column) || restorable.includes(column))
-      .map((column) => name(column.name));
-    const source = (convert: Convert) => {
+    function write(convert: Convert) {
       const key = rowKey.map((value, part) => (isInstant(table.columns[table.key[part]]) ? convert(value) : value));
-      const past = `${table.sql} FOR SYSTEM_TIME AS OF '${convert(exactTime(version.us))}'`;
-      return `SELECT ${(current ? read : list).join(", ")} FROM ${past} WHERE ${keyCondition(table, key)}`;
-    };
-    const assignments = list.map((each) => `t.${each} = was.${each}`).join(", ");
-    const joined = table.key.map((index) => name(table.columns[index].name)).map((each) => `t.${each} = was.${each}`);
-    const write = (convert: Convert) =>
-      current
-        ? `UPDATE ${table.sql} AS t\nJOIN (${source(convert)}) AS was\nON ${joined.join(" AND ")}\nSET ${assignments}`
-        : `INSERT INTO ${table.sql} (${list.join(", ")})\n${source(convert)}`;
+      const past = `${table.sql} FOR SYSTEM_TIME AS OF '${convert(exactTime(at))}'`;
+      const source = `SELECT ${list.join(", ")} FROM ${past} WHERE ${keyCondition(table, key)}`;
+      const assignments = list.map((each) => `t.${each} = was.${each}`).join(", ");
+      const target = table.key.map((index, part) => `t.${equals(table.columns[index], key[part])}`).join(" AND ");
+      return current
+        ? `UPDATE ${table.sql} AS t\nJOIN (${source}) AS was\nSET ${assignments}\nWHERE ${target}`
+        : `INSERT INTO ${table.sql} (${list.join(", ")})\n${source}`;
+    }
+    // The server converts these by its own rules, such as an ENUM to its position, so the result is compared with the preview.
+    const converted = restorable.filter(
+      (column) =>
+        !column.hashed &&
+        !column.encrypted &&
+        (!then.columns.includes(column) || /^(enum|set|binary|float\(|double\()/.test(column.type)),
+    );
     const before = current ? valuesOf(table, current) : null;
     const restored = [...valuesOf(then, old)].filter(([column]) => restorable.some((each) => each.name === column));
     return {
@@ -144,6 +154,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
       write,
       secrets,
       differing,
+      converted,
       current: current as Row | undefined,
       before,
       after: new Map([...(before ?? []), ...restored]),
@@ -153,14 +164,20 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
 
   const apply = () =>
     writing(async (session) => {
-      const { sql, write, current } = plan.value!;
+      const { sql, write, current, converted, after } = plan.value!;
       await session.run("BEGIN");
-      const [locked] = (await session.query(`SELECT ${selectList(table)} FROM ${table.sql}${condition} FOR UPDATE`)).rows;
+      const lock = async () =>
+        (await session.query(`SELECT ${selectList(table)} FROM ${table.sql}${condition} FOR UPDATE`)).rows[0];
+      const locked = await lock();
       if (locked && current ? !sameRow(toRow(table, locked), current) : locked || current) {
         plan.reload();
         throw new Error(t("The data has changed since the preview, so nothing was written. This is the new preview."));
       }
       await session.run(await inServerZone(session, write), { logged: shownInZone(sql) });
+      const stored = converted.length ? await lock() : undefined;
+      const values = stored && valuesOf(table, toRow(table, stored));
+      const wrong = converted.find((each) => unpadded(each, values?.get(each.name)) !== unpadded(each, after.get(each.name)));
+      if (wrong) throw changedSince(wrong);
       offerUndo(t("Restored the row."), (await session.run("COMMIT")).last_commit);
       close();
     });

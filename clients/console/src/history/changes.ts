@@ -44,7 +44,7 @@ export async function findChange(table: Table, key: string[], us: number, signal
   const conditions = [
     `time = '${exactUtc(us)}'`,
     `\`database\` = ${text(table.database)}`,
-    `\`table\` = ${text(table.name)}`,
+    `\`table\` IN (${text(table.name)}, ${text(`${table.name}~importing`)})`,
     ...plain.map((value) => `\`key\` REGEXP '[:"]0*${value.replace(/^0+(?=\d)/, "")}[",}]'`),
   ];
   const found = await records(`SELECT position, \`key\` FROM fauna.changes${where(conditions)} LIMIT 100000`, { signal });

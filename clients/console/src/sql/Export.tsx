@@ -17,7 +17,9 @@ const BYTES_MAX = 500_000_000;
 
 /** Return a value's text for a file. A TIMESTAMP carries its offset, because an import reads one without as UTC. */
 function exported(column: Column, value: string): string {
-  if (column.kind === "float") return shortestFloat(value);
+  // Without an exponent, an import takes the trailing zeros of a large FLOAT as exact.
+  if (column.kind === "float")
+    return Math.abs(Number(value)) > 2 ** 24 ? Number(shortestFloat(value)).toExponential() : shortestFloat(value);
   return isInstant(column) && !column.inServerZone && offsetMinutes.value && /^[1-9]/.test(value) ? value + zone() : value;
 }
 

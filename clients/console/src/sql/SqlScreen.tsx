@@ -71,7 +71,7 @@ function Results({ tab }: { tab: Tab }) {
   async function* source(signal: AbortSignal) {
     // The rows that follow can be read only once, by an export or by scrolling.
     if (continues && (!tab.cursor || outcome !== tab.outcomes.value.at(-1)))
-      throw new Error(t("Run the statement alone to read the other rows."));
+      throw new Error(t("Run the statement again, alone, to read the other rows."));
     let cursor = continues ? tab.cursor : null;
     if (continues) tab.cursor = null;
     yield { columns: columns!, rows };
@@ -128,7 +128,7 @@ function Results({ tab }: { tab: Tab }) {
             {outcome.warnings.length > 3 && t("{n} more warnings", { n: outcome.warnings.length - 3 })}
             {partial &&
               (!continues
-                ? t("Run the statement alone to read the other rows.")
+                ? t("Run the statement again, alone, to read the other rows.")
                 : rows.length >= ROWS_MAX && t("Export the result to get the other rows."))}
           </span>
           {committed && !lacks("history") && (
