@@ -17,6 +17,7 @@ from fauna.catalog.lineage import continues
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite import store
+from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import CURRENT, ROW_START, Layout
 from fauna.catalog.values import keeps_values, text_of
 from fauna.chain.encoding import Header
@@ -123,6 +124,7 @@ def row_history(
             for layout in shard.past.versions.layouts(f"t{each}"):
                 table = _table_at(definitions, each, layout.row_start)
                 found += _versions(shard, layout, table, latest, names, key, secrets, secret, zone)
+    found = _since_unique(found, names)
     if not found:
         shown = ", ".join([str(value) for _, value in key])
         raise error("NO_SUCH_ROW", f"{schema}.{name}", shown)
@@ -130,6 +132,18 @@ def row_history(
     return RowHistory(
         tuple([(column.name, sql_type) for column, sql_type in columns]), _told(shards, found, columns, names, zone)
     )
+
+
+def _since_unique(found: Sequence[_Found], names: Sequence[Column]) -> list[_Found]:
+    """Drop the versions up to the last time at which several rows had the key, before it became the primary key."""
+    key = [(column.number, column.sql_type) for column in names]
+    earlier = [each for each in found if [(column.number, column.sql_type) for column in key_columns(each.table)] != key]
+    shared_until = latest_end = 0
+    for each in sorted(earlier, key=lambda version: version.row_start):
+        if each.row_start < latest_end:
+            shared_until = max(shared_until, min(latest_end, each.row_end))
+        latest_end = max(latest_end, each.row_end)
+    return [each for each in found if each.row_end > shared_until]
 
 
 def _definitions(first: ChainedShard, schema: str, name: str) -> list[_Definition]:

@@ -141,6 +141,8 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     schema = name.schema or session.database
     if schema is None:
         raise error("NO_DB")
+    if (schema, name.name) in session.temporaries.by_name:
+        raise error("VERS_NOT_VERSIONED", name.name)
     now = storage.catalog.relation(schema, name.name)
     if not isinstance(now, Table):
         raise error("NO_SUCH_TABLE", schema, name.name)
@@ -171,7 +173,7 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
             changes += transaction.writer(shard).exchange(_back(now, layout, time_us), [now.physical])
     past.check_kept(then.id, time_us)  # again, now that the versions have been read
     _check(session, transaction, [now])
-    if preview is None:
+    if preview is None and changes:
         _advance_counters(session, transaction, [now])
     return _end(session, changes, preview)
 
@@ -217,7 +219,7 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
 def _form(session: State, table: Table) -> object:
     """Return a comparable description of the table's row format, and of what decides a row's id and shard."""
     columns = [
-        (column.number, column.name, column.sql_type, column.generated, column.nullable, column.secret)
+        (column.number, column.name, column.sql_type, column.declared, column.generated, column.nullable, column.secret)
         for column in table.columns
     ]
     bound = session.remote is not None or any(column.is_encrypted for column in table.columns)

@@ -247,3 +247,16 @@ def test_history_finds_exactly_its_key_and_keeps_a_reused_name_apart(db: Databas
     db.execute("ALTER TABLE p DROP v, ADD v INT")
     assert db.query("CALL fauna.history('p', '1', '2020-01-01')")[-1]["v_2"] == 5
     assert errno(db, "CALL fauna.history('p', 1, '2020-01-01 10:00')") == 1032
+
+
+def test_a_temporary_table_hides_the_permanent_one(db: Database) -> None:
+    db.execute("CREATE TEMPORARY TABLE t (id INT)")
+    assert errno(db, "FLASHBACK TABLE t TO TIMESTAMP NOW(6)") == 4124
+
+
+def test_history_does_not_mix_rows_that_shared_todays_key(db: Database) -> None:
+    db.execute("CREATE TABLE p (a INT PRIMARY KEY, b INT NOT NULL) SINGLE")
+    db.execute("INSERT INTO p VALUES (1, 5), (2, 5)")
+    db.execute("DELETE FROM p WHERE a = 2")
+    db.execute("ALTER TABLE p DROP PRIMARY KEY, ADD PRIMARY KEY (b)")
+    assert [(row.op, row.a) for row in db.query("CALL fauna.history('p', 5)")] == [("INSERT", 1)]
