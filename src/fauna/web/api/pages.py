@@ -22,7 +22,7 @@ PAGE_RESULTS_MAX: Final = 1000
 NUMERIC_TYPES: Final = frozenset({"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double"})
 _DIGITS_MAX: Final = 65
 _MATCHED: Final = re.compile(r"Rows matched: (\d+)")
-_COMMIT: Final = re.compile(r"\s*COMMIT\b", re.IGNORECASE)
+_COMMIT: Final = re.compile(r"\s*(COMMIT|XA\s+PREPARE)\b", re.IGNORECASE)
 
 
 class Runner:
@@ -30,7 +30,7 @@ class Runner:
 
     read_only  only the statements of `read_scope` are allowed
     stopping   set by another thread to end a batch before its next statement
-    committed  the last statement was COMMIT, so an open transaction is the empty one that it has chained
+    committed  the last statement was COMMIT or XA PREPARE, so ending the session rolls nothing back
     """
 
     def __init__(self, connection: Connection, *, read_only: bool, autocommits: bool = False) -> None:
@@ -77,7 +77,9 @@ class Runner:
                 while self._result is not None:
                     result = self._read(page, rows)
                     result.statement, result.truncated = number, bool(self._ahead)
-                    deque(self._rows, maxlen=0)  # the remaining rows may fail or have side effects
+                    if result.truncated:
+                        deque(self._rows, maxlen=0)  # the remaining rows may fail or have side effects
+                        self._add_outcome(result)
                     self._advance()
                     if len(page.results) > len(statements) + PAGE_RESULTS_MAX:
                         raise error("UNKNOWN_ERROR", "the batch has too many results; send the statement by itself")
@@ -187,10 +189,14 @@ class Runner:
                 return result
             result.rows.append(row)
             self._room -= sum([len(cell) for cell in row if cell]) + 4 * len(row)
+        self._add_outcome(result)
+        return result
+
+    def _add_outcome(self, result: Result) -> None:
+        assert self._result is not None
         result.affected_rows, insert_id, result.warnings, result.info = self._result.outcome()
         matched = _MATCHED.match(result.info)
         result.matched_rows, result.insert_id = int(matched[1]) if matched else result.affected_rows, str(insert_id)
-        return result
 
 
 def values_of(params: Sequence[Any]) -> list[Value]:
