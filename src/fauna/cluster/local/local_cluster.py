@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import shutil
 import sys
@@ -104,11 +105,15 @@ class LocalCluster:
             raise StartError(f"cannot read {directory / FILE_NAME}: {problem!r}") from None
 
     def save(self) -> None:
+        """Write the description, unless another user owns it, whose supervisor could then no longer read it."""
+        path = self.directory / FILE_NAME
+        if path.exists() and (owner := path.stat().st_uid) not in (0, os.geteuid()):
+            raise StartError(f"{path} belongs to the user with id {owner}; run this command as that user")
         content = {
             "format": _FORMAT if self.shards == 1 else _SHARDED_FORMAT, "coordinator": str(self.coordinator), "port": self.port,
             "programs": [asdict(program) for program in self.programs],
         }  # fmt: skip
-        write_private(self.directory / FILE_NAME, json.dumps(content, indent=1).encode())
+        write_private(path, json.dumps(content, indent=1).encode())
 
     def program(self, name: str) -> Program:
         found = next((program for program in self.programs if program.name == name), None)
