@@ -31,6 +31,7 @@ from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
 from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
+from fauna.rowstore.values import IRREGULAR_DATE
 from fauna.rowstore.violations import OVERFLOW, engine_error
 from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject, RaisedByTrigger
 from fauna.shard.interrupt import Watch
@@ -46,6 +47,7 @@ SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 _READY_ROWS: Final = 256
 _PEEKED_MAX: Final = 100_000
 _FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
+_DATE_MODES: Final = ("ALLOW_INVALID_DATES", "NO_ZERO_DATE", "NO_ZERO_IN_DATE")
 _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
 _PROBE: Final = "fauna_reservation"
 _PINNED_WAIT_S: Final = 1.5
@@ -150,10 +152,16 @@ class Transaction(RemoteTransaction):
     def writer(self, shard: int) -> RemoteStatements:
         return RemoteStatements(self, latest=True)
 
-    def prefix(self, layout: Layout, *, strict: bool = False, **overrides: object) -> str:
-        """Return the SET STATEMENT that makes a statement independent of the connection's settings."""
+    def prefix(self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object) -> str:
+        """Return the SET STATEMENT that makes a statement independent of the connection's settings.
+
+        The generated columns and checks of the writes in `statements` get the session's date modes, unless those modes could
+        alter a date that the query node has already accepted."""
         settings, deadline_s = self.host.settings, self.host.watch.deadline_s
-        modes = "NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES" + ",STRICT_ALL_TABLES" * strict
+        dates = ",ALLOW_INVALID_DATES"
+        if statements and layout.has_expressions and not any(IRREGULAR_DATE in each for each in statements):
+            dates = "".join([f",{mode}" for mode in _DATE_MODES if mode in settings["sql_mode"]])
+        modes = "NO_AUTO_VALUE_ON_ZERO" + dates + ",STRICT_ALL_TABLES" * strict
         modes += ",ERROR_FOR_DIVISION_BY_ZERO" * ("ERROR_FOR_DIVISION_BY_ZERO" in settings["sql_mode"])
         values = {
             **{name: int(settings[name]) for name in _COPIED},
@@ -176,7 +184,7 @@ class Transaction(RemoteTransaction):
 
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         """Write rows, and raise the first error."""
-        return self.run_on(layout, statements, Effect.WRITES, self.prefix(layout, strict=strict))
+        return self.run_on(layout, statements, Effect.WRITES, self.prefix(layout, statements, strict=strict))
 
     def before_scan(self, lock: str) -> str:
         """Return the locking clause of a scan for which the statement has chosen `lock`."""

@@ -41,6 +41,8 @@ _NUMBERED: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
 _TIME_MAX_US: Final = (839 * 3600) * 1_000_000 - 1
 _EXACT_IN_DOUBLE: Final = 1 << 53
 _YEARS: Final = range(1901, 2156)
+IRREGULAR_DATE: Final = "_ascii'"
+"""The start of a date column's literal that only some SQL modes accept, such as February 31 or a zero date."""
 _MOMENT: Final = re.compile(r"(\d{4})-(\d\d)-(\d\d)(?: (?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.(\d{1,6}))?)?", re.ASCII)
 # The character sets in which every stored text converts to Unicode and back unchanged.
 _REVERSIBLE: Final = frozenset({"utf8mb4", "utf8mb3", "utf8", "ucs2", "utf16", "utf16le", "utf32", "latin1", "binary"})
@@ -174,8 +176,10 @@ def _encoder(held: SqlType) -> Callable[[Any], str]:
     kind = held.kind
     if kind in BYTES:
         return _bytes
-    if kind in CHARS or kind in DATETIMES:
+    if kind in CHARS:
         return text_literal
+    if kind in DATETIMES:
+        return _date_literal
     if kind in FLOATS:
         return lambda value: f"{value:.17e}"
     if kind is Kind.TIME:
@@ -224,6 +228,15 @@ def _is_moment_of(text: str, held: SqlType) -> bool:
     found = _MOMENT.fullmatch(text)
     if found is None or (len(text) > 10) == (held.kind is Kind.DATE) or len(found[4] or "") != held.scale:
         return False
+    return _is_in_calendar(found)
+
+
+def _date_literal(text: str) -> str:
+    found = _MOMENT.fullmatch(text)
+    return text_literal(text) if found is None or _is_in_calendar(found) else f"{IRREGULAR_DATE}{text}'"
+
+
+def _is_in_calendar(found: re.Match[str]) -> bool:
     try:
         date(int(found[1]), int(found[2]), int(found[3]))
     except ValueError:

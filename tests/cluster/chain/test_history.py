@@ -144,6 +144,25 @@ def test_flashback(client, key):
     assert (rows(client, "SELECT * FROM t"), rows(client, "SELECT * FROM c")) == (before, [(1,), (2,)])
 
 
+def test_flashback_keeps_generated_values(client):
+    run(client, "SET time_zone = '+05:00'", "CREATE TABLE t (at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED, v INT AS (1))")
+    run(client, "INSERT INTO t (at) VALUES ('2020-01-02 01:00')", "SET @then = UNIX_TIMESTAMP(NOW(6))", "DELETE FROM t")
+    run(client, "SET time_zone = '+00:00'")
+    assert errno(client, "FLASHBACK TABLE t TO TIMESTAMP FROM_UNIXTIME(@then)") == 1235
+    run(client, "SET time_zone = '+05:00'", "FLASHBACK TABLE t TO TIMESTAMP FROM_UNIXTIME(@then)")
+    assert rows(client, "SELECT DAY(day) FROM t") == [(2,)]
+
+
+def test_generated_columns_follow_the_sessions_date_modes(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, d DATE, x VARCHAR(10), g DATE AS (CAST(x AS DATE)) STORED)")
+    assert errno(client, "INSERT INTO t (id, x) VALUES (1, '2020-02-31')") == 1292
+    run(client, "INSERT IGNORE INTO t (id, x) VALUES (1, '2020-02-31')", "SET @then = NOW(6)", "DELETE FROM t")
+    run(client, "FLASHBACK TABLE t TO TIMESTAMP @then")
+    run(client, "SET STATEMENT sql_mode = 'ALLOW_INVALID_DATES' FOR INSERT INTO t (id, d) VALUES (2, '2020-02-31')")
+    run(client, *[f"UPDATE t SET id = {number + 1} WHERE id = {number}" for number in range(2, 8)])
+    assert rows(client, "SELECT id, CONCAT(d), g FROM t") == [(1, None, None), (8, "2020-02-31", None)]
+
+
 def test_a_waiting_stream_gets_a_transaction_that_can_be_proved(cluster, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)")
     [(earlier,)], begin = run(client, "CALL fauna.checkpoint()"), now(client)

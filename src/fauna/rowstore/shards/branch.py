@@ -146,10 +146,10 @@ class Branch(LoggedTransaction):
 
     # ── requests ──
 
-    def prefix(self, layout: Layout, *, strict: bool = False, **overrides: object) -> str:
+    def prefix(self, layout: Layout, statements: Sequence[str] = (), *, strict: bool = False, **overrides: object) -> str:
         # With this setting MariaDB would take a snapshot of its own at the first locking read.
         checks = self.whole.has_snapshot and not self.alone and self.host.settings["innodb_snapshot_isolation"]
-        return super().prefix(layout, strict=strict, **{"innodb_snapshot_isolation": int(checks), **overrides})
+        return super().prefix(layout, statements, strict=strict, **{"innodb_snapshot_isolation": int(checks), **overrides})
 
     def before_scan(self, lock: str) -> str:
         if self.probing:

@@ -23,7 +23,7 @@ class LoggedTransaction(Transaction):
     redo: RedoLog
 
     def log(self, layout: Layout, statements: Sequence[str], affected: int, *, strict: bool) -> None:
-        prefix = self.prefix(layout, strict=strict, **_FOR_RECOVERY)
+        prefix = self.prefix(layout, statements, strict=strict, **_FOR_RECOVERY)
         self.redo.add(self._applied, Batch(prefix, [*statements], affected))
 
     def rollback_to(self, name: str | None) -> None:

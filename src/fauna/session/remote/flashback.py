@@ -92,6 +92,12 @@ class ShardRows:
         layout = self._layout
         self._send(layout.delete(self.key(row)) for row in removed)
         self._send(layout.insert([layout.row_text(cast(Any, self._values(row)))]) for row in added)
+        has_generated = any(column.generated and column.stored for column in layout.table.columns)
+        if has_generated and any(self.current(row) != row for row in added):
+            raise unsupported(
+                f"FLASHBACK that would change a generated value of {layout.table.name}; "
+                "set the time_zone and sql_mode with which its row was written"
+            )
         if layout.table.auto_column is not None and isinstance(self._transaction, ShardedTransaction):
             for value in [self._values(row)[layout.auto] for row in added]:
                 self._transaction.note_id(layout.table, from_unsigned(value) if isinstance(value, bytes) else int(value))
