@@ -82,3 +82,11 @@ def test_a_statement_without_a_session_commits_whatever_the_default(api, db):
         assert api.rows(f"SELECT COUNT(*) FROM {db}.t") == [["0"]]
     finally:
         api.rows("SET GLOBAL autocommit = 1")
+
+
+def test_a_replaced_row_has_a_proof_of_its_old_values(api, db):
+    for sql in ("CREATE TABLE r (k CHAR PRIMARY KEY, v INT)", "INSERT r VALUES ('a', 1), ('b', 2)", "REPLACE r VALUES ('a', 3)"):
+        api.query(sql, database=db)
+    position = api.rows(f"CALL fauna.changes('start', 100, 0, '{db}.r')")[-1][0]
+    found = api.ok("POST", "/api/proofs", {"position": position})
+    assert fauna.verify_proof(found["old_proof"], found["old_checkpoint"]).change.values_before == {"k": "a", "v": 1}

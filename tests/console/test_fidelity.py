@@ -278,3 +278,18 @@ def test_a_restore_that_would_store_an_enums_position_is_refused(tab: Tab, db: s
     tab.click("Restore", tab.dialog)
     tab.sees("has been renamed or changed since this version")
     assert sql("SELECT v FROM t") == ((5,),)
+
+
+def test_a_binary_filter_matches_whole_bytes(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (b VARBINARY(2) PRIMARY KEY)", "INSERT INTO t VALUES (X'5c61'), (X'c65c')")
+    for operator, value, found in (("contains", "c6", "0xc65c"), ("starts with", "5C", "0x5c61")):
+        tab.open("data", db=db, table="t", where=f'[["b", "{operator}", "{value}"]]')
+        expect(tab.page.get_by_role("gridcell")).to_have_text([f"2 B {found}"])
+
+
+def test_compare_cancels_equal_rows_of_a_large_table_without_a_key(tab: Tab, db: str, sql: Sql) -> None:
+    fill = "INSERT INTO t SELECT seq, 'a', 0.1, POINT(1, 2), '[]', 1, 'x' FROM seq_"
+    sql("CREATE TABLE t (n INT, s CHAR(1), f FLOAT, p POINT, j JSON, b BIT, e ENUM('x'))", fill + "1_to_600")
+    ((before,),) = sql("SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS SIGNED)")
+    sql("DELETE FROM t", fill + "600_to_2", "UPDATE t SET s = 'A' WHERE n = 500")
+    expect(tab.open("data", db=db, table="t", at=str(before), to="now").page.locator(".diff .mark")).to_have_text(["−", "−", "+"])

@@ -166,7 +166,7 @@ function RowGrid({
     });
     if (!found) return { cells, label: "+", mark: "added" };
     const label = count(index - added.length + 1);
-    if (found.present === null) return { cells, label: `− ${label}`, mark: "gone", hint: t("This row no longer exists.") };
+    if (found.present === null) return { cells, label: `− ${label}`, mark: "gone", hint: t("No row has exactly this key now.") };
     return edit.deleted ? { cells, label: `− ${label}`, mark: "removed" } : { cells, label };
   }
 

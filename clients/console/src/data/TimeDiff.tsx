@@ -19,8 +19,11 @@ import {
   readRows,
   type Row,
   sameRow,
+  selectList,
   type Table,
   tableAt,
+  tieBreaker,
+  toRow,
   valuesOf,
 } from "./table";
 
@@ -95,14 +98,15 @@ async function compare(
   const unchanged = (old?: Row, recent?: Row) => !hasSecrets && !altered && old && recent && sameRow(old, recent);
 
   /** List the rows as removed and added, except for pairs of equal ones. */
-  function withoutKey() {
-    const added = [...after];
-    const removed = before.filter((old) => {
-      const twin = added.findIndex((recent) => unchanged(old, recent));
-      return twin < 0 || !added.splice(twin, 1);
-    });
+  async function withoutKey() {
+    const list = [selectList(newer), ...newer.columns.map(tieBreaker)].join(", ");
+    const [left, right] = [asOf(from) + ended, asOf(to) + begun].map((rest) => `SELECT ${list} FROM ${newer.sql}${rest}`);
+    const except = async (one: string, other: string) =>
+      (await queryInZone(`${one} EXCEPT ALL ${other} LIMIT ${ROWS_MAX + 1}`, { signal })).rows.map((row) => toRow(newer, row));
+    const [removed, added] =
+      hasSecrets || altered ? [before, after] : await Promise.all([except(left, right), except(right, left)]);
     const changes = [...removed.map((row) => change(row, undefined)), ...added.map((row) => change(undefined, row))];
-    return { sql, cut, altered, replaced, changes };
+    return { sql, cut: Math.max(removed.length, added.length) > ROWS_MAX, altered, replaced, changes };
   }
   const lacksKey = (table: Table, rows: Row[]) =>
     !table.key.length || rows.some((row) => table.key.some((index) => row.cells[index] === null));

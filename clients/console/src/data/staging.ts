@@ -111,9 +111,13 @@ function converted(edit: Edit, convert: Convert): Edit {
   return { ...edit, values: new Map(values), seen: edit.seen && { ...edit.seen, cells: cells! } };
 }
 
-/** Order edits so that a key is freed before it is used again. */
+/** Order edits so that a key is freed before it is used again, and a reference is moved before its parent is deleted. */
 export function inOrder(edits: Edit[]): Edit[] {
-  const rank = (edit: Edit) => (edit.deleted ? 0 : edit.seen ? 1 : 2);
+  const movesReference = ({ table, values }: Edit) =>
+    table.foreignKeys.some((key) => key.parent === table.name && key.columns.some((each) => values.has(each))) &&
+    !table.indexes.some((index) => index.unique && index.columns.some((each) => values.has(each)));
+  const deletes = edits.some((edit) => edit.deleted);
+  const rank = (edit: Edit) => (edit.deleted ? 1 : !edit.seen ? 3 : deletes && movesReference(edit) ? 0 : 2);
   return [...edits].sort((a, b) => rank(a) - rank(b));
 }
 

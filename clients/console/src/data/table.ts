@@ -286,7 +286,7 @@ export const isFilter = (item: unknown) =>
 
 /** Return why a filter would not match the values as the grid shows them. */
 export function unsuitable(column: Column, operator: Filter[1], value: string): string | undefined {
-  if (operator.length === 1) return malformed(column, value);
+  if (operator.length === 1 || column.kind === "bytes") return malformed(column, value);
   return column.kind === "float" && !operator.endsWith("NULL") ? t("Compare a FLOAT with =, < or >.") : undefined;
 }
 
@@ -296,7 +296,9 @@ export function filterCondition(table: Table, [columnName, operator, value]: Fil
   const column = table.columns.find((each) => each.name === columnName);
   const wrong = column && unsuitable(column, operator, value);
   if (wrong) throw new Error(`${columnName}: ${wrong}`);
-  const subject = column?.kind === "bytes" ? `LOWER(HEX(${quoted}))` : column ? readExpression(column) : quoted;
+  if (column?.kind === "bytes" && operator.length > 1)
+    return `LOCATE(${comparand(column, value)}, CAST(${quoted} AS BINARY)) ${operator === "contains" ? "> 0" : "= 1"}`;
+  const subject = column ? readExpression(column) : quoted;
   if (operator === "contains" || operator === "starts with")
     return `${subject} LIKE ${pattern(operator === "contains" ? "%" : "", value, "%")}`;
   const sign = { "≠": "<>", "≤": "<=", "≥": ">=" }[operator as string] ?? operator;
@@ -306,7 +308,7 @@ export function filterCondition(table: Table, [columnName, operator, value]: Fil
 export type Sort = { column: string; descending: boolean } | undefined;
 
 /** Return an expression whose order separates values that the collation, or a sort's length limit, treats as equal. */
-function tieBreaker(column: Column): string {
+export function tieBreaker(column: Column): string {
   if (column.kind === "bytes" || isLong(column)) return digestExpression(column);
   return column.kind === "text" ? `CAST(${name(column.name)} AS BINARY)` : name(column.name);
 }

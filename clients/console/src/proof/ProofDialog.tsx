@@ -6,12 +6,19 @@ import { request } from "../lib/api";
 import { download } from "../lib/bytes";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
-import { Await, Button, Code, Dialog } from "../ui/kit";
+import { Await, Button, Checkbox, Code, Dialog } from "../ui/kit";
 import { DocumentFields, type Documents, Result } from "./Checker";
 
-async function fetchProof(target: ProofTarget, signal: AbortSignal): Promise<Documents> {
-  const { proof, checkpoint, public_key: key } = await request<Record<string, string>>("POST", "proofs", target, signal);
-  return { proof, checkpoint, key };
+/** Return the proof of a change, and that of its old values if a second change records them. */
+async function fetchProofs(target: ProofTarget, signal: AbortSignal): Promise<Documents[]> {
+  const {
+    proof,
+    checkpoint,
+    public_key: key,
+    old_proof,
+    old_checkpoint,
+  } = await request<Record<string, string>>("POST", "proofs", target, signal);
+  return [{ proof, checkpoint, key }, ...(old_proof ? [{ proof: old_proof, checkpoint: old_checkpoint, key }] : [])];
 }
 
 function Checked({ fetched }: { fetched: Documents }) {
@@ -35,25 +42,32 @@ function Checked({ fetched }: { fetched: Documents }) {
 }
 
 export default function ProofDialog({ find }: { find(signal: AbortSignal): Promise<ProofTarget> }) {
-  const loaded = useLoad(async (signal) => fetchProof(await find(signal), signal), [find]);
+  const loaded = useLoad(async (signal) => fetchProofs(await find(signal), signal), [find]);
+  const [old, setOld] = useState(false);
+  const shown = loaded.value?.at(old ? -1 : 0);
   const save = (name: string, text: string) => (
     <Button icon={Download} onClick={() => download(name, [text])}>
       {name}
     </Button>
   );
-  const actions = loaded.value && (
+  const actions = shown && (
     <>
       <a class="button" href="verify.html" download>
         <Download aria-hidden />
         verify.html
       </a>
-      {save("checkpoint.json", loaded.value.checkpoint)}
-      {save("proof.json", loaded.value.proof)}
+      {save("checkpoint.json", shown.checkpoint)}
+      {save("proof.json", shown.proof)}
     </>
   );
   return (
     <Dialog title={t("Proof")} close={() => (proving.value = null)} actions={actions} wide>
-      <Await from={loaded}>{(fetched) => <Checked fetched={fetched} />}</Await>
+      {loaded.value?.length === 2 && (
+        <Checkbox checked={old} set={setOld}>
+          {t("Two changes record this update. Show the proof of the old values")}
+        </Checkbox>
+      )}
+      <Await from={loaded}>{() => <Checked key={shown!.proof} fetched={shown!} />}</Await>
     </Dialog>
   );
 }

@@ -139,7 +139,7 @@ export class Tab {
   /** Add a reply's results to the outcomes; the first may continue the last outcome. */
   private take(sql: string, reply: Reply) {
     this.inTransaction.value = reply.in_transaction;
-    [this.cursor, this.escapes] = [reply.cursor, reply.backslash_escapes];
+    [this.cursor, this.escapes, this.lastCommit] = [reply.cursor, reply.backslash_escapes, reply.last_commit];
     if (reply.autocommit === this.sessionIsManual) this.manual.value = this.sessionIsManual = !reply.autocommit;
     for (const [index, result] of reply.results.entries()) {
       const partial = !!reply.cursor && index === reply.results.length - 1;
@@ -163,6 +163,7 @@ export class Tab {
   }
 
   private async runOne(session: Session, { sql }: Statement, isLast: boolean) {
+    const before = this.lastCommit;
     let reply = await session.send(sql, { rows: PAGE, logged: SECRET.test(sql) ? null : sql });
     this.take(sql, reply);
     // A statement goes on only as its rows are read. Only a final query may wait for the user to scroll.
@@ -171,9 +172,8 @@ export class Tab {
       this.take(sql, (reply = await fetchMore(reply.cursor, 10_000)));
     }
     const last = this.outcomes.value.at(-1)!;
-    if (reply.last_commit && reply.last_commit !== this.lastCommit && !/^\s*(CREATE|ALTER|DROP|RENAME|GRANT|REVOKE)\b/i.test(sql))
+    if (reply.last_commit && reply.last_commit !== before && !/^\s*(CREATE|ALTER|DROP|RENAME|GRANT|REVOKE)\b/i.test(sql))
       last.transaction = reply.last_commit;
-    this.lastCommit = reply.last_commit;
     this.outcomes.value = [...this.outcomes.value];
     return reply.database;
   }

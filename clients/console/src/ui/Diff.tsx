@@ -48,6 +48,7 @@ export function ChangedValues({ before, after, binary, differing }: Omit<RowChan
                   <Value value={now} binary={isBinary} />
                 </ins>
               )}
+              {before && after && old === now && <span class="muted"> {t("The difference is not in the part shown.")}</span>}
             </dd>
           </div>
         );

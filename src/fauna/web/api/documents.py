@@ -219,11 +219,15 @@ class ProofOf(Given):
 
 
 class Proof(Struct):
-    """A proof and the checkpoint that it leads to, each as JSON text, and the key that signed the checkpoint."""
+    """A proof and the checkpoint that it leads to, each as JSON text, and the key that signed the checkpoint.
+
+    If two changes record the event, `proof` has its new values and `old_proof` its old ones."""
 
     proof: str
     checkpoint: str
     public_key: str
+    old_proof: str | None = None
+    old_checkpoint: str | None = None
 
 
 class NewToken(Given):

@@ -214,7 +214,7 @@ async def prove(call: Call) -> d.Proof:
     else:
         rows = await call.rows("CALL fauna.block_proof(?, ?, ?, ?)", given.block, given.shard, given.change, given.checkpoint)
     proof, checkpoint = map(str, rows[0])
-    return d.Proof(proof, checkpoint, json.loads(checkpoint)["public_key"])
+    return d.Proof(proof, checkpoint, json.loads(checkpoint)["public_key"], *(rows[1] if rows[1:] else ()))
 
 
 # ── tokens ──
