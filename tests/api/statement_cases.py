@@ -221,3 +221,6 @@ def test_the_state_is_current_after_a_result_set_or_an_error(api: Client, db: st
 def test_a_parameter_is_not_part_of_the_text(api: Client, db: str) -> None:
     result = api.query("SELECT ? 'x', ? FROM t WHERE id = ?", "a", "b", 1, database=db)["results"][0]
     assert ([each["name"] for each in result["columns"]], result["rows"]) == (["x", "?"], [["a", "b"]])
+    assert api.rows(f"SELECT id FROM {db}.t WHERE id = 0--? AND id < 9", 1) == [["1"]]
+    result = api.query("SELECT (SELECT 1 FROM t LIMIT 1) AS one, ? FROM t", "a", database=db)["results"][0]
+    assert result["columns"][1]["name"] == "?"

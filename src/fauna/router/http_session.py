@@ -42,6 +42,10 @@ _CLAUSE_TAKES_LITERALS: Final = {
     "SELECT": False, "BY": False, "RETURNING": False, "FROM": True, "WHERE": True, "HAVING": True, "LIMIT": True, "SET": True,
     "VALUES": True, "VALUE": True, "CALL": True,
 }  # fmt: skip
+_BEFORE_VALUES: Final = frozenset(
+    {"=", "<", ">", "<=", ">=", "<>", "!=", "<=>", "(", ",", "+", "-", "*", "LIKE", "BETWEEN", "AND", "LIMIT", "OFFSET"}
+)
+_SEPARATORS: Final = " =<>(),+-*"
 _COM_QUERY: Final = b"\x03"
 
 
@@ -240,18 +244,29 @@ def _takes_literals(text: str, flags: int) -> bool:
 
     A literal can become a column name or a sort position, or be concatenated with the next string.
     """
-    clause = ""
+    clauses, previous = [""], ""  # by depth of parentheses
     for token, following in itertools.pairwise(tokenize(text, flags)):
-        clause = token.key if token.key in _CLAUSE_TAKES_LITERALS else clause
-        if token.key == "?" and (not _CLAUSE_TAKES_LITERALS.get(clause) or following.kind == STRING):
+        if token.key == "(":
+            clauses.append(clauses[-1])
+        elif token.key == ")" and len(clauses) > 1:
+            clauses.pop()
+        elif token.key in _CLAUSE_TAKES_LITERALS:
+            clauses[-1] = token.key
+        elif token.key == "?" and not (
+            previous in _BEFORE_VALUES and following.kind != STRING and all(map(_CLAUSE_TAKES_LITERALS.get, clauses))
+        ):
             return False
+        previous = token.key
     return True
 
 
 def _with_arguments(text: str, arguments: Params, flags: int) -> str:
+    """Replace the markers with literals.  A space is added only where it is needed, because one after `--` begins a comment."""
     markers = [token for token in tokenize(text, flags) if token.key == "?"]
     for marker, (sql_type, value) in zip(reversed(markers), reversed(arguments), strict=True):
-        text = text[: marker.start] + f" {_literal(sql_type, value, flags)} " + text[marker.end :]
+        before, after = text[: marker.start], text[marker.end :]
+        left, right = ("" if neighbour in _SEPARATORS else " " for neighbour in (before[-1:], after[:1]))
+        text = f"{before}{left}{_literal(sql_type, value, flags)}{right}{after}"
     return text
 
 
