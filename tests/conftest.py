@@ -37,7 +37,8 @@ STARTUP = str(Path(__file__).with_name("startup"))
 FORK_SERVER = pytest.StashKey[ForkServer]()
 
 # Fixed examples, so that a failure is caused by the change under test.  HYPOTHESIS_PROFILE=default looks for new ones.
-hypothesis.settings.register_profile("repeatable", derandomize=True)
+# Time limits would fail tests on a busy machine.
+hypothesis.settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=["too_slow"])
 hypothesis.settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "repeatable"))
 
 
