@@ -293,3 +293,20 @@ def test_compare_cancels_equal_rows_of_a_large_table_without_a_key(tab: Tab, db:
     ((before,),) = sql("SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS SIGNED)")
     sql("DELETE FROM t", fill + "600_to_2", "UPDATE t SET s = 'A' WHERE n = 500")
     expect(tab.open("data", db=db, table="t", at=str(before), to="now").page.locator(".diff .mark")).to_have_text(["−", "−", "+"])
+
+
+def test_each_editor_tab_keeps_its_database(tab: Tab, db: str) -> None:
+    tab.open("sql", db="information_schema").run(f"USE {db}")
+    tab.sees("0 rows affected")
+    tab.click("New query")
+    tab.sees("Results appear here.")
+    tab.run("USE mysql")
+    tab.sees("0 rows affected")
+    tab.page.get_by_role("link", name=f"USE {db}").click()
+    expect(tab.page.get_by_role("textbox", name="SQL editor")).to_have_text(f"USE {db}")
+    tab.run("SELECT DATABASE()")
+    expect(tab.cell(0, 0)).to_have_text(db)
+    tab.run(f"DROP DATABASE {db}")
+    tab.sees("0 rows affected")
+    tab.run("SELECT DATABASE()")
+    expect(tab.cell(0, 0)).to_have_text("NULL")

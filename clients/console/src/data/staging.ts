@@ -31,7 +31,7 @@ export interface Conflict {
 /** The staged edits of all tables, by id. */
 export const staged = signal(new Map<string, Edit>());
 let added = 0;
-/** The ids of new rows that are being committed, or have been. Staging one again would insert it twice. */
+/** The ids of edits that are being committed, and of new rows that have been: staging one again would insert it twice. */
 const sent = new Set<string>();
 
 addEventListener("beforeunload", (event) => staged.peek().size && event.preventDefault());
@@ -137,12 +137,11 @@ async function lock(session: Session, { table, seen }: Edit): Promise<Row | null
 
 /** Commit the edits of a table as one transaction. Returns its id, or the conflicts that prevented it. */
 export async function commit(edits: Edit[]) {
-  const inserts = edits.filter((edit) => !edit.seen);
-  for (const edit of inserts) sent.add(edit.id);
+  for (const edit of edits) sent.add(edit.id);
   try {
     return await write(edits);
   } finally {
-    for (const edit of inserts) if (staged.value.has(edit.id)) sent.delete(edit.id);
+    for (const edit of edits) if (edit.seen || staged.value.has(edit.id)) sent.delete(edit.id);
   }
 }
 

@@ -10,9 +10,9 @@ export class Session {
     readonly stream: string,
   ) {}
 
-  static async open(database?: string): Promise<Session> {
+  static async open(): Promise<Session> {
     const stream = await streamId();
-    return new Session((await request<{ id: string }>("POST", "sessions", { database, stream })).id, stream);
+    return new Session((await request<{ id: string }>("POST", "sessions", { stream })).id, stream);
   }
 
   send = (sql: string, options: Options = {}): Promise<Reply> => send(sql, { ...options, session: this.id });

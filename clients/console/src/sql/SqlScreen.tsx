@@ -16,7 +16,7 @@ import { Badge, Button, Checkbox, Code, Empty, Notice, Problem, Progress } from 
 import { Editor } from "./Editor";
 import { ExportButton } from "./Export";
 import { isPlan, Plan } from "./Plan";
-import { closeTab, type Finder, openTab, type Outcome, ROWS_MAX, split, type Tab, tabs, TABS_MAX } from "./tabs";
+import { closeTab, type Finder, openTab, type Outcome, ROWS_MAX, saveTabs, split, type Tab, tabs, TABS_MAX } from "./tabs";
 
 const caption = (sql: string) =>
   sql
@@ -167,7 +167,9 @@ function Workspace({ tab }: { tab: Tab }) {
 
   async function run(find: Finder) {
     const after = await tab.run(find, db);
-    if (after !== db) setParams({ db: after }, true);
+    if (after === db) return;
+    tab.selected = after;
+    if (last.tab === tab) setParams({ db: after }, true);
   }
   function selected(): Finder {
     const { state } = view.current!;
@@ -228,6 +230,13 @@ export default function SqlScreen() {
 
   const tab = (last.tab =
     tabs.value.find((each) => each.id === id) ?? tabs.value.find((each) => each === last.tab) ?? tabs.value[0]);
+  // The top bar selects the database of the tab that is shown, and switching to another tab brings back that tab's own.
+  const [db, previous] = [database.value, useRef(tab)];
+  useLayoutEffect(() => {
+    if (previous.current !== tab && tab.selected) setParams({ db: tab.selected }, true);
+    else if (q === undefined) ((tab.selected = db), saveTabs());
+    previous.current = tab;
+  }, [tab, db, q]);
   const close = (each: Tab) =>
     (!each.inTransaction.value || confirm(t("Close this tab and roll back its transaction?"))) && closeTab(each);
   return (

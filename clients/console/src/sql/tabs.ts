@@ -1,6 +1,17 @@
 // The editor's tabs. Each has its own session, which lasts while the page is open; the texts survive a reload.
 import { signal } from "@preact/signals";
-import { ApiError, type Cell, errno, fetchMore, me, type Reply, request, type ResultColumn, warningsOf } from "../lib/api";
+import {
+  ApiError,
+  type Cell,
+  checked,
+  errno,
+  fetchMore,
+  me,
+  type Reply,
+  request,
+  type ResultColumn,
+  warningsOf,
+} from "../lib/api";
 import { t } from "../lib/i18n";
 import { changed, holdStream, streamId } from "../lib/live";
 import { Session } from "../lib/session";
@@ -88,6 +99,8 @@ export class Tab {
   constructor(
     readonly id: string,
     text: string,
+    /** The database that was selected when the tab was last shown, or that its last run chose. */
+    public selected?: string | null,
   ) {
     this.text.value = text;
   }
@@ -108,13 +121,18 @@ export class Tab {
     this.release ??= holdStream();
     if (this.session && this.session.stream !== (await streamId())) throw this.lost();
     if (!this.session) {
-      [this.session, this.database, this.lastCommit] = [await Session.open(database), database, null];
+      [this.session, this.database, this.lastCommit] = [await Session.open(), undefined, null];
       const reply = await this.session.run("DO 0", { logged: null });
       [this.sessionIsManual, this.escapes] = [!reply.autocommit, reply.backslash_escapes];
     }
-    if (database !== undefined && database !== this.database) await this.session.run(`USE ${name(database)}`);
+    if (database !== undefined && database !== this.database) {
+      const reply = await this.session.send(`USE ${name(database)}`);
+      // If the selected database has been dropped, a session without one can still create or choose another.
+      if (reply.error?.errno !== 1049 || reply.database !== null) checked(reply);
+      this.database = reply.database ?? undefined;
+    }
     if (this.manual.value !== this.sessionIsManual) await this.session.run(`SET autocommit = ${this.manual.value ? 0 : 1}`);
-    [this.database, this.sessionIsManual] = [database, this.manual.value];
+    this.sessionIsManual = this.manual.value;
     return this.session;
   }
 
@@ -235,19 +253,21 @@ export class Tab {
 }
 
 const storageName = () => `sql.${me.peek()!.account}`;
-export const tabs = signal(stored<[string, string][]>(storageName(), [["1", ""]]).map(([id, text]) => new Tab(id, text)));
+export const tabs = signal(
+  stored<[string, string, (string | null)?][]>(storageName(), [["1", ""]]).map((saved) => new Tab(...saved)),
+);
 
 /** Save the texts, except those that set a password. */
 export const saveTabs = () =>
   store(
     storageName(),
-    tabs.value.map((tab) => [tab.id, SECRET.test(tab.text.value) ? "" : tab.text.value]),
+    tabs.value.map((tab) => [tab.id, SECRET.test(tab.text.value) ? "" : tab.text.value, tab.selected]),
   );
 
 export function openTab(text = ""): Tab {
   const reusable = text ? tabs.value.find((tab) => tab.text.value === text || !tab.text.value) : undefined;
   const tab = reusable ?? new Tab(String(Math.max(0, ...tabs.value.map((each) => Number(each.id))) + 1), text);
-  tab.text.value = text;
+  [tab.text.value, tab.selected] = [text, undefined];
   if (!reusable) tabs.value = [...tabs.value, tab];
   saveTabs();
   return tab;
