@@ -28,7 +28,7 @@ from fauna.catalog.schema import Table, is_reserved
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import ROW_END, Layout
 from fauna.catalog.sqlite.row_versions import SCHEMA as VERSIONS
-from fauna.chain.encoding import DELETE, INSERT, RESHARDING, UPDATE, Change
+from fauna.chain.encoding import DELETE, INSERT, RESHARDING, UPDATE, Change, Header
 from fauna.clock import shown
 from fauna.ddl.sqlite.partitions import value_without_partition
 from fauna.errors import SqlError, error, unsupported
@@ -419,23 +419,32 @@ def _undone(session: State, name: str) -> list[_Undo]:
     """Return the rows to restore, newest change first."""
     past = _past(session)
     past.catch_up(past.now_us())  # learn the current layouts
-    found = False
     undone: list[_Undo] = []
-    for shard in _chained(session):
+    for header in _blocks(_chained(session), name):
+        if session.remote is not None and header.user == RESHARDING:
+            raise unsupported(f"FLASHBACK TRANSACTION '{name}', which moved rows between shards")
         layouts: dict[int, Sequence[Layout]] = {}
-        for height in shard.chain.blocks_of(name):
-            found, header = True, shard.chain.header(height)
-            if session.remote is not None and header is not None and header.user == RESHARDING:
-                raise unsupported(f"FLASHBACK TRANSACTION '{name}', which moved rows between shards")
-            for change, time_us in shard.chain.changes_of(height):
-                undo = _undo(session, shard.number, change, time_us, name, layouts)
-                if undo is not None:
-                    undone += _copies(session, undo) if placement_of(undo.table).kind == "BROADCAST" else _at_home(session, undo)
-                if len(undone) > _CHANGES_MAX:
-                    raise unsupported(f"FLASHBACK TRANSACTION of more than {_CHANGES_MAX} changes")
-    if not found:
-        raise error("NO_SUCH_TRANSACTION", name)
+        for change, time_us in _chained(session)[header.shard].chain.changes_of(header.height):
+            undo = _undo(session, header.shard, change, time_us, name, layouts)
+            if undo is not None:
+                undone += _copies(session, undo) if placement_of(undo.table).kind == "BROADCAST" else _at_home(session, undo)
+            if len(undone) > _CHANGES_MAX:
+                raise unsupported(f"FLASHBACK TRANSACTION of more than {_CHANGES_MAX} changes")
     return undone[::-1]
+
+
+def _blocks(shards: Sequence[ChainedShard], name: str) -> list[Header]:
+    """Return all blocks of one transaction: the latest with this gtrid, which XA clients reuse, or the one with this block."""
+    named = [header for shard in shards for height in shard.chain.blocks_of(name) if (header := shard.chain.header(height))]
+    if not named:
+        raise error("NO_SUCH_TRANSACTION", name)
+    latest = max(named, key=lambda header: header.time_us)
+    if latest.gtrid in (name, "") or not latest.shards:
+        return [header for header in named if header.shard in latest.shards or header.time_us == latest.time_us]
+    whole = _blocks(shards, latest.gtrid)
+    if latest not in whole:
+        raise unsupported(f"FLASHBACK TRANSACTION '{name}', which spans shards and whose XA id has been used again")
+    return whole
 
 
 def _undo(

@@ -260,3 +260,14 @@ def test_history_does_not_mix_rows_that_shared_todays_key(db: Database) -> None:
     db.execute("DELETE FROM p WHERE a = 2")
     db.execute("ALTER TABLE p DROP PRIMARY KEY, ADD PRIMARY KEY (b)")
     assert [(row.op, row.a) for row in db.query("CALL fauna.history('p', 5)")] == [("INSERT", 1)]
+
+
+def test_a_name_stands_for_one_whole_transaction(db: Database) -> None:
+    for write in ("INSERT INTO t (id) SELECT seq FROM seq_4_to_20", "DELETE FROM t WHERE id = 1"):
+        for statement in ("XA START 'x'", write, "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'"):
+            db.execute(statement)
+    db.execute(f"FLASHBACK TRANSACTION '{last(db)}'")
+    assert db.query("SELECT COUNT(*) FROM t").scalar() == 20
+    db.execute("DELETE FROM t")
+    db.execute(f"FLASHBACK TRANSACTION '0:{db.query('SELECT MAX(height) FROM fauna.blocks WHERE shard = 0').scalar()}'")
+    assert db.query("SELECT COUNT(*) FROM t").scalar() == 20
