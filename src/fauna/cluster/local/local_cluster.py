@@ -105,7 +105,7 @@ class LocalCluster:
             raise StartError(f"cannot read {directory / FILE_NAME}: {problem!r}") from None
 
     def save(self) -> None:
-        """Write the description, unless another user owns it, whose supervisor could then no longer read it."""
+        """Write the description.  Another user's file is refused, because that user's supervisor could not read the new one."""
         path = self.directory / FILE_NAME
         if path.exists() and (owner := path.stat().st_uid) not in (0, os.geteuid()):
             raise StartError(f"{path} belongs to the user with id {owner}; run this command as that user")

@@ -42,7 +42,7 @@ def finish(session: State, errno: int) -> None:
 
 def _record(session: State, statement: Statement) -> None:
     now_s, digests, batch = time(), session.digests, statement.batch
-    if digests is None:  # a statement that was put off is kept in every session
+    if digests is None:  # sessions without statistics also keep a retried statement in `untimed`
         return
     if statement.errno == _PARSE_ERROR:  # a secret without quotes would pass for a name
         digest = digests.named(None, UNREADABLE, now_s)
