@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from fauna.access.acl import Name
+from fauna.router.chain.last_commit import LastCommits
 from fauna.router.chain.services import ClusterChain
 from fauna.router.chain.version_tables import VersionTables
 from fauna.router.metadata.global_variables import GroupSettings
@@ -18,6 +19,7 @@ from fauna.rowstore.server import RawRow, ask
 from fauna.rowstore.shards.store import ShardedStore
 from fauna.rowstore.store import RowStore, SessionView
 from fauna.session.instance.instance import Instance
+from fauna.session.remote.stamped_commits import StampedCommits
 from fauna.session.state import State
 from fauna.sql.fauna_schema import ShardFacts
 
@@ -29,6 +31,7 @@ class NodeServices:
         self.mover = mover
         self.chain = ClusterChain(instance, shards, shards.tls)
         self.chain.install()
+        self._last_commits = LastCommits(self.chain.past.shards)
         self._instance = instance
         self._first = shards.groups[0].target
         self._shards = shards
@@ -46,7 +49,9 @@ class NodeServices:
             session.instance.secrets.settle_shared,
         )
         shards = self._shards
-        return ShardedStore(lambda shard: RowLink(shards.groups[shard].target, session), self._engines, view, shards.coordination)
+        return ShardedStore(
+            lambda shard: RowLink(shards.groups[shard].target, session, shard), self._engines, view, shards.coordination
+        )
 
     def ask_shard(self, shard: int, query: str) -> Sequence[RawRow]:
         if not self._shards.is_up(shard):
@@ -56,6 +61,9 @@ class NodeServices:
 
     def shard_facts(self, shard: int) -> ShardFacts:
         return facts_of(self._shards, shard, self._instance.storage.catalog)
+
+    def last_commit(self, commits: StampedCommits) -> str | None:
+        return self._last_commits.name(commits) if commits.unresolved else commits.name
 
     def is_local(self, connection: int) -> bool:
         return connection in self._first.kills.ids or connection <= 0

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple, TypeVar
 
+from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, StaleCatalog
 from fauna.router.backend.collector import Collector
@@ -188,6 +189,7 @@ class Link:
         other = Link(self._target, {})
         other.backend, self.backend = self.backend, other.backend
         self.backend.aborts, self.backend.author = other.backend.aborts, other.backend.author
+        self.backend.next_tag, other.backend.next_tag = other.backend.next_tag, self.backend.next_tag
         return other
 
     def stop(self) -> None:
@@ -221,6 +223,9 @@ class Link:
     def author(self) -> str | None:
         return self.backend.author if self._target.pool.keeps_chain else None
 
+    def stamp(self) -> CommitStamp:
+        return self.backend.stamp()
+
     @property
     def aborts(self) -> int:
         return self.backend.aborts
@@ -241,10 +246,11 @@ class RowLink(Link):
     has_written  the row store has written since this was last cleared, which may have changed LAST_INSERT_ID() there
     """
 
-    def __init__(self, target: Target, session: State) -> None:
+    def __init__(self, target: Target, session: State, shard: int) -> None:
         super().__init__(target, {})
         self.settings = SharedSettings(session)
         self.backend.author = f"{session.client.user}@{session.client.host}"
+        self.backend.next_tag = lambda: session.stamped_commits.next_tag(shard)
         self.has_written = False
         self._watch = session.watch
 

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, TypeVar
 
 from fauna.errors import SqlError
 
-if TYPE_CHECKING:  # a standalone server imports this module, but never needs that one
+if TYPE_CHECKING:  # a standalone server imports this module, but never needs these
+    from fauna.cluster.chain.stamp import CommitStamp
     from fauna.rowstore.steps import Steps
 
 RawRow = Sequence[bytes | None]
@@ -110,6 +111,10 @@ class ShardServer(Server, Protocol):
     @property
     def author(self) -> str | None:
         """Return the account that commits are stamped with, or None if the shard keeps no chain."""
+        ...
+
+    def stamp(self) -> CommitStamp:
+        """Return a new stamp for a commit on this shard."""
         ...
 
     @property

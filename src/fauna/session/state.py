@@ -36,6 +36,7 @@ from fauna.session.plan_scope import PlanScope
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.session.privileges.security_context import SecurityContext
 from fauna.session.privileges.visibility import must_see
+from fauna.session.remote.stamped_commits import StampedCommits
 from fauna.session.routines.cache import RoutineCache
 from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
@@ -169,6 +170,7 @@ class State:
         self.transactions: Transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
         if self.remote is not None:
             self.transactions.remote, self.sequences.remote = self.remote, self.remote.sequences
+            self.stamped_commits: StampedCommits = StampedCommits()
 
     def refresh_privileges(self) -> None:
         """Reload the privileges of the account and role.  Any thread may call this after an account has changed."""
@@ -287,7 +289,8 @@ class State:
         if name == "in_transaction":
             return int(self.transactions.explicit)
         if name == "last_commit":
-            return self.transactions.last_commit.name() if self.remote is None else None  # a ledger numbers blocks later
+            node = self.instance.node if self.remote is not None else None
+            return self.transactions.last_commit.name() if node is None else node.last_commit(self.stamped_commits)
         if name == "timestamp":
             return self.variables.values["timestamp"] or time.time()
         return self.variables.get(name, scope)

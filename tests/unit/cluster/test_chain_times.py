@@ -12,7 +12,7 @@ from fauna.cluster.mariadb.settings import binlog_expiry_s
 
 
 def test_a_stamp_counts_only_at_the_start_of_a_statement():
-    stamp = CommitStamp(7, "*/ä`@h", "xa.1+/=", (0, 2), 9)
+    stamp = CommitStamp(7, "*/ä`@h", "xa.1+/=", (0, 2), 9, "0a1b")
     assert [*stamps_in(f"{stamp.comment()}INSERT".encode())] == [*stamps_in(stamp.savepoint().encode())] == [stamp]
     assert [*stamps_in(f"INSERT INTO t VALUES ('{stamp.comment()}')".encode())] == []
 

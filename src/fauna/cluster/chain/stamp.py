@@ -12,14 +12,16 @@ from typing import Final, NamedTuple
 
 _PREFIX: Final = "fauna_stamp"
 _FIELDS: Final = rf"{_PREFIX}_(\d{{1,18}})_((?:[0-9a-f]{{2}})*)(?:_((?:[0-9a-f]{{2}})+)_(\d+(?:x\d+)*)_(\d+))?"
-_COMMENT: Final = re.compile(rf"/\*{_FIELDS}\*/".encode())
-_SAVEPOINT: Final = re.compile(rf"SAVEPOINT [`\"]?{_FIELDS}".encode())
+# The tag is placed where the ledgers of earlier releases ignore it, so that all ledgers seal the same blocks.
+_COMMENT: Final = re.compile(rf"/\*{_FIELDS}\*/(?:/\*{_PREFIX}_tag([0-9a-f]+)\*/)?".encode())
+_SAVEPOINT: Final = re.compile(rf"SAVEPOINT [`\"]?{_FIELDS}(?:_tag([0-9a-f]+))?".encode())
 
 
 class CommitStamp(NamedTuple):
-    """A stamp. Only a transaction on several shards has the last three fields.
+    """A stamp. Only a transaction on several shards has `gtrid`, `shards` and `after`.
 
     after  the number of a GTID on this shard; no transaction between that one and this one conflicts with this one
+    tag    identifies the commit to its session, for @@last_commit
     """
 
     time_us: int = 0
@@ -27,23 +29,26 @@ class CommitStamp(NamedTuple):
     gtrid: str = ""
     shards: tuple[int, ...] = ()
     after: int = 0
+    tag: str = ""
 
     def _text(self) -> str:
         text = f"{_PREFIX}_{self.time_us}_{self.user.encode('utf-8', 'replace').hex()}"
         return f"{text}_{self.gtrid.encode().hex()}_{'x'.join(map(str, self.shards))}_{self.after}" if self.gtrid else text
 
     def comment(self) -> str:
-        return f"/*{self._text()}*/"
+        return f"/*{self._text()}*/" + (self.tag and f"/*{_PREFIX}_tag{self.tag}*/")
 
     def savepoint(self) -> str:
-        return f"SAVEPOINT {self._text()}"
+        return f"SAVEPOINT {self._text()}" + (self.tag and f"_tag{self.tag}")
 
 
 def stamps_in(statement: bytes) -> Iterator[CommitStamp]:
     """Yield the stamps with which a logged statement begins."""
     found = _SAVEPOINT.match(statement) or _COMMENT.match(statement)
     while found is not None:
-        time_us, user, gtrid, shards, after = [each.decode() for each in found.groups(b"")]
+        time_us, user, gtrid, shards, after, tag = [each.decode() for each in found.groups(b"")]
         user, gtrid = [bytes.fromhex(each).decode(errors="replace") for each in (user, gtrid)]
-        yield CommitStamp(int(time_us), user, gtrid, tuple([int(each) for each in shards.split("x") if each]), int(after or 0))
+        yield CommitStamp(
+            int(time_us), user, gtrid, tuple([int(each) for each in shards.split("x") if each]), int(after or 0), tag
+        )
         found = _COMMENT.match(statement, found.end())

@@ -3,7 +3,7 @@
     process.py      the main loop; acquiring.py finds a file that the binlog continues
     node.py         the state that its threads share
     sealing.py      one transaction as one block: row_changes.py, definitions.py and logged_ddl.py
-    store.py        the file; tables.py: a table's form in it
+    store.py        the file; tables.py: a table's form in it; commit_tags.py: the sessions of recent commits
     primary.py      the ticks and table copies that the primary's ledger writes to the binlog
     service.py      the requests of other nodes; comparison.py: verification
 

@@ -7,12 +7,13 @@ from typing import Any, Final
 
 from fauna.binlog.events import Rows
 from fauna.binlog.query import Query
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Sequence, Table, is_reserved
 from fauna.chain.encoding import RESHARDING
 from fauna.cluster.chain.commit_times import in_time_order
 from fauna.cluster.chain.schema import MOVING, message_in
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.chain.windows import Window
+from fauna.ledger.node import commit_tags
 from fauna.ledger.node.definitions import CatalogChange
 from fauna.ledger.node.logged_ddl import ALTERED, combined, effects_of
 from fauna.ledger.node.row_changes import RowChanges
@@ -36,7 +37,7 @@ class WindowSealer:
                 stamp = stamp._replace(user=RESHARDING)
             if (gap := group.gap(time_us)) is not None:
                 store.add_gap(ALL_TABLES, gap[0], _APART, gap[1])
-            self._apply(window.items(group))
+            self._apply(window.items(group), stamp)
             state.done += 1
             store.commit(stamp if store.shard.height else CommitStamp(time_us))
         state.position, state.done, state.closed_us = str(window.position), 0, max(state.closed_us, window.closed_us)
@@ -44,17 +45,24 @@ class WindowSealer:
         store.commit(CommitStamp())
         store.publish()
 
-    def _apply(self, items: Iterable[Rows | Query | bytes]) -> None:
-        parts = []
+    def _apply(self, items: Iterable[Rows | Query | bytes], stamp: CommitStamp) -> None:
+        parts, has_rows = [], False
         for item in items:
             if isinstance(item, Rows):
                 self._rows.apply(item)
+                has_rows = has_rows or self._is_of_user_table(item)
             elif isinstance(item, Query):
                 self._note_ddl(item)
             else:
                 parts.append(item)
         if parts:
             self._take_message(message_in(parts))
+        commit_tags.record(self._store, stamp.time_us, stamp.tag if has_rows or parts else "", has_rows=has_rows)
+
+    def _is_of_user_table(self, event: Rows) -> bool:
+        """Tell whether an event changes neither the audit trail nor a sequence."""
+        database, name = event.table.database, event.table.name
+        return not is_reserved(database) and not isinstance(self._store.catalog.relation(database, name), Sequence)
 
     def _note_ddl(self, query: Query) -> None:
         store, state = self._store, self._state

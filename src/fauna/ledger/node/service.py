@@ -21,6 +21,7 @@ from fauna.chain.unpacking import ZstdUnpacker
 from fauna.cluster.chain.requests import SOCKET, WORKING, decoded, encoded
 from fauna.errors import FaunaError, SqlError
 from fauna.follow.file_copies import FileCopies
+from fauna.ledger.node import commit_tags
 from fauna.ledger.node.acquiring import must_have_room
 from fauna.ledger.node.comparison import Comparison
 from fauna.ledger.node.node import Node
@@ -124,6 +125,9 @@ class _Connection:
     def call_headers_at(self, times_us: list[int]) -> list[tuple[int, bytes]]:
         with self._store.shard.chain.reading() as blocks:
             return [(time_us, header.encode()) for time_us, header in blocks.headers_at(times_us).items()]
+
+    def call_tagged(self, since_us: int, first: str, last: str) -> tuple[str, str | None] | None:
+        return commit_tags.find(self._store, since_us, first, last)
 
     def call_changes(self, first: int, last: int) -> list[list[bytes] | None]:
         """Return the changes of the first few of these blocks; None for a block that has parts."""

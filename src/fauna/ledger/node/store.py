@@ -29,6 +29,7 @@ _CREATE: Final = (
     "CREATE INDEX IF NOT EXISTS fauna_gaps_by_end ON fauna_gaps (table_id, end_us)",
     "CREATE TABLE IF NOT EXISTS fauna_unconfirmed (table_id INTEGER, row INTEGER, UNIQUE (table_id, row))",
     "CREATE TABLE IF NOT EXISTS fauna_overwritten (node TEXT, name TEXT, key TEXT, time_us INTEGER)",
+    "CREATE TABLE IF NOT EXISTS fauna_commit_tags (number INTEGER PRIMARY KEY, time_us INTEGER, tag TEXT, has_rows INTEGER)",
 )
 
 

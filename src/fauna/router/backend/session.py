@@ -138,7 +138,7 @@ class BackendSession:
     position    on a replica, the position that it has waited for
     pace        the time that its writes have taken, for the throttle
     telling     rewrites an error that names tables for the client
-    author      the account that its commits are stamped with
+    author      the account that its commits are stamped with, and `next_tag` the source of their tags
     aborts      the number of rolled-back transactions that have been reported
     unread      the flags of the `outcome` that is still on the connection
     leaving     is called before the session gives up a connection with an unread outcome, or after it has lost one
@@ -152,6 +152,7 @@ class BackendSession:
         self.killed = False
         self.position = ""
         self.author = ""
+        self.next_tag: Callable[[], str] = str
         self._needs_stamp = False  # the open transaction has written
         self._is_stamping = False  # the reply that is being read precedes the command's own
         self.pace = WritePace()
@@ -346,13 +347,16 @@ class BackendSession:
         else:
             self._send_command(backend, self._stamped(payload))
 
+    def stamp(self) -> CommitStamp:
+        return CommitStamp(time_ns() // 1000, self.author, tag=self.next_tag())
+
     def take_stamp(self) -> str:
         """Return the statement that the caller must run before COMMIT, or ''."""
         is_needed, self._needs_stamp = self._needs_stamp and self.in_transaction, False
-        return CommitStamp(time_ns() // 1000, self.author).savepoint() if is_needed else ""
+        return self.stamp().savepoint() if is_needed else ""
 
     def _stamped(self, payload: bytes) -> bytes:
-        return payload[:1] + CommitStamp(time_ns() // 1000, self.author).comment().encode() + payload[1:]
+        return payload[:1] + self.stamp().comment().encode() + payload[1:]
 
     def _after_stamping(self, backend: BackendConnection) -> None:
         """Send the command itself. If stamping has failed, the command reports the cause or commits with an inexact time."""

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from fauna.clock import shown
 from fauna.cluster.chain.requests import LedgerConnection
-from fauna.cluster.chain.schema import tick
+from fauna.cluster.chain.schema import CLOCK, tick
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import SqlError, error, unsupported
 from fauna.router.shards.groups import ShardGroup, ShardGroups
@@ -140,6 +140,15 @@ class ShardLedgers:
         except SqlError as problem:
             if problem.errno not in _TICK_AGAIN:
                 raise
+
+    def close_commits(self) -> int:
+        """Close and return a time that is sealed only after all commits so far, even if this node's clock is behind."""
+        self._groups.bridge.must_be_in_thread()
+        with self._groups.aside(self.number) as server:
+            rows = ask(server, f"SELECT closed FROM {CLOCK} LOCK IN SHARE MODE WAIT 5")[0].rows
+        time_us = max([time.time_ns() // 1000, *[int(row[0] or 0) + 1 for row in rows]])
+        self.close_time(time_us)
+        return time_us
 
     def close(self) -> None:
         with self._lock:

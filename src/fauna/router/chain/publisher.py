@@ -22,6 +22,7 @@ from fauna.errors import FaunaError, SqlError
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.shards.groups import ShardGroup, ShardGroups
 from fauna.rowstore.server import COMMIT, Effect, Server, ask
+from fauna.session.state import State
 
 log = logging.getLogger("fauna")
 _STATE: Final = f"SELECT digest, phase FROM {schema.CATALOG}"
@@ -34,7 +35,7 @@ class Publisher:
     def __init__(self, shards: ShardGroups) -> None:
         self.await_copies: Callable[[], None] = lambda: None
         self._shards = shards
-        self._author = ""
+        self._session: State | None = None  # whose DDL statement is running
         self._digests: list[tuple[Catalog, str]] = []  # of the last two catalogs
         self._is_finished = True
 
@@ -62,16 +63,16 @@ class Publisher:
         return False
 
     @contextmanager
-    def defining(self, author: str) -> Iterator[None]:
+    def defining(self, session: State) -> Iterator[None]:
         """Run a DDL statement, which calls `publish` if it changes anything."""
-        self._author = author
+        self._session = session
         try:
             self.publish(phase=schema.DEFINING)
             yield
         finally:
             if not self._is_finished and not self._shards.cache.loaded.header.intent:
                 self.publish()
-            self._author = ""
+            self._session = None
 
     def publish(self, after: Catalog | None = None, before: Catalog | None = None, *, phase: str = "", count: int = 0) -> None:
         """Send the loaded catalog or its successor, to at least `count` shards. Shard 0 is first, as change streams require."""
@@ -80,13 +81,13 @@ class Publisher:
         for group in self._groups(max(count, before.slots.shards, after.slots.shards)):
             try:
                 with self._shards.aside(group.shard) as server:
-                    self._send(server, before, after, phase)
+                    self._send(server, group.shard, before, after, phase)
             except (BackendClosed, FaunaError) as problem:
                 if phase == schema.MOVING:  # the ledgers would take moved rows for changes
                     raise
                 log.warning("The ledgers of shard %d get the catalog later: %s", group.shard, problem)
 
-    def _send(self, server: Server, before: Catalog, after: Catalog, phase: str) -> None:
+    def _send(self, server: Server, shard: int, before: Catalog, after: Catalog, phase: str) -> None:
         known, digest = _state_of(server) or _create_tables(server), self._digest(after)
         if known == [digest, phase] and phase != schema.DEFINING:
             return
@@ -101,7 +102,14 @@ class Publisher:
             raise FaunaError("a new chain has started meanwhile")
         for statement in schema.sending(message):
             ask(server, statement, effect=Effect.WRITES)
-        ask(server, CommitStamp(time.time_ns() // 1000, self._author).savepoint(), COMMIT, effect=Effect.COMMITS)
+        ask(server, self._stamp(shard).savepoint(), COMMIT, effect=Effect.COMMITS)
+
+    def _stamp(self, shard: int) -> CommitStamp:
+        now_us, session = time.time_ns() // 1000, self._session
+        if session is None:
+            return CommitStamp(now_us)
+        tag = session.stamped_commits.next_tag(shard) if session.remote is not None else ""
+        return CommitStamp(now_us, f"{session.client.user}@{session.client.host}", tag=tag)
 
 
 def _state_of(server: Server) -> list[str]:

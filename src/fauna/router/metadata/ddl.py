@@ -187,7 +187,7 @@ class ClusterDdl:
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
         settings = _settings(session, intent.script.time_zone)
-        with self._intents.publisher.defining(f"{session.client.user}@{session.client.host}"):
+        with self._intents.publisher.defining(session):
             try:
                 applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
             except SqlError as problem:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import time
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
@@ -12,7 +11,6 @@ from typing import Any, Final, Protocol
 import apsw
 
 from fauna.catalog.schema import Catalog, Table
-from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
 from fauna.execute.run import Counts
 from fauna.rowstore.direct_writes import DirectWrite
@@ -243,7 +241,7 @@ class Branch(LoggedTransaction):
 
         guard  if not empty, a query after whose success the branch commits in the same request"""
         layout, author = write.layout, self.server.author
-        stamp = [CommitStamp(time.time_ns() // 1000, author).savepoint()] if guard and author is not None else []
+        stamp = [self.server.stamp().savepoint()] if guard and author is not None else []
         ending = [guard, *stamp, COMMIT] if guard else []
         self._direct_requests = self.server.requests + 1 if self.has_read_nothing else -1
         self._must_go_on()

@@ -100,9 +100,10 @@ class TwoPhaseCommit:
         gtrid = self._gtrid
         try:
             insert = f"INSERT INTO {DECISIONS} VALUES ('{gtrid}')" if branch is self._home else redo_rows.marker(gtrid)
-            if branch is self._home and (author := branch.server.author) is not None:
+            if branch is self._home and branch.server.author is not None:
                 controls = {shard: each.controlling for shard, each in self._branches.items()}
-                self._stamps = yield from common_stamps(gtrid, author, controls)
+                own = {shard: each.server.stamp() for shard, each in self._branches.items()}
+                self._stamps = yield from common_stamps(gtrid, own, controls)
             stamp = [self._stamps[branch.shard].savepoint()] if self._stamps else []
             branch.restore_after_end(_ALLOW_IDLING)
             yield from branch.controlling(_LIMIT_IDLING, insert, *stamp, effect=Effect.WRITES)

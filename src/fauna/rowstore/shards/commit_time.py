@@ -6,7 +6,7 @@ Each branch takes a shared lock on its shard's clock, so no tick can close a lat
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from functools import partial
 from typing import Final
@@ -27,9 +27,11 @@ _LOCK: Final = f"SELECT closed FROM {CLOCK} WHERE id = 1 LIMIT 1 LOCK IN SHARE M
 
 
 def common_stamps(
-    gtrid: str, user: str, branches: Mapping[int, Callable[..., Steps[list[Reply]]]]
+    gtrid: str, own: Mapping[int, CommitStamp], branches: Mapping[int, Callable[..., Steps[list[Reply]]]]
 ) -> Steps[dict[int, CommitStamp]]:
-    """Return each shard's stamp. A branch, which must hold all its row locks, is given as a function that runs statements."""
+    """Return each shard's `own` stamp with the common time.
+
+    A branch, which must hold all its row locks, is given as a function that runs statements."""
     closed_us, server_us, positions = 0, 0, {}
     for shard in sorted(branches):
         try:
@@ -43,18 +45,21 @@ def common_stamps(
         server_us = max(server_us, int(float(logged.rows[0][1] or 0) * 1e6))
     now_us = time.time_ns() // 1000
     time_us = max(now_us if abs(now_us - server_us) <= SKEW_US_MAX else server_us, closed_us + 1)
-    return {shard: CommitStamp(time_us, user, gtrid, tuple(positions), after) for shard, after in positions.items()}
+    return {
+        shard: own[shard]._replace(time_us=time_us, gtrid=gtrid, shards=tuple(positions), after=after)
+        for shard, after in positions.items()
+    }
 
 
-def announce_commit(shards: Shards, gtrid: str, user: str, numbers: Sequence[int]) -> None:
+def announce_commit(shards: Shards, gtrid: str, own: Mapping[int, CommitStamp]) -> None:
     """Give a prepared XA transaction its commit time, before the decision. The ledgers then wait until its branches have ended.
 
     Any query node may hold those branches, so the stamp travels with a transient redo row instead."""
     with ExitStack() as stack:
-        servers = {shard: stack.enter_context(shards.aside(shard)) for shard in numbers}
+        servers = {shard: stack.enter_context(shards.aside(shard)) for shard in own}
         for server in servers.values():
             ask(server, "START TRANSACTION")
-        stamps = finish(common_stamps(gtrid, user, {shard: partial(asking, each) for shard, each in servers.items()}))
+        stamps = finish(common_stamps(gtrid, own, {shard: partial(asking, each) for shard, each in servers.items()}))
         for shard, stamp in stamps.items():
             row = f"FROM {REDO} WHERE gtrid = '{gtrid}' AND part"
             insert = f"INSERT INTO {REDO} SELECT gtrid, -1, '' {row} = 0 LOCK IN SHARE MODE"

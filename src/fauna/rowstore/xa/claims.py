@@ -144,9 +144,10 @@ class Claim:
     def end(self, *, commit: bool) -> None:
         """Store the decision, and wait until all branches that can be reached have followed it."""
         holder, gtrid, phase = self._holder, self.gtrid, Phase.COMMITTED if commit else Phase.ROLLED_BACK
-        if commit and (author := self._store.server_of(0).author) is not None:
+        if commit and self._store.server_of(0).author is not None:
             if holder.records.phase(gtrid) is Phase.PREPARED:
-                announce_commit(self._store.node.shards, gtrid, author, shards_of(gtrid))
+                stamps = {shard: self._store.server_of(shard).stamp() for shard in shards_of(gtrid)}
+                announce_commit(self._store.node.shards, gtrid, stamps)
         if not holder.records.advance(gtrid, Phase.PREPARED, phase):
             raise error("XAER_NOTA")
         shards = shards_of(gtrid)

@@ -8,6 +8,7 @@ from typing import Any, Protocol
 from fauna.resharding.mover import Resharding
 from fauna.rowstore.server import RawRow
 from fauna.rowstore.store import RowStore
+from fauna.session.remote.stamped_commits import StampedCommits
 from fauna.sql.fauna_schema import ShardFacts
 
 
@@ -27,6 +28,10 @@ class QueryNode(Protocol):
 
     def open_store(self, session: Any) -> RowStore:
         """Return the row store of a new `State`, whose module imports this one."""
+        ...
+
+    def last_commit(self, commits: StampedCommits) -> str | None:
+        """Return a session's @@last_commit. Raise MustMove if the event loop would have to wait for a ledger."""
         ...
 
     def is_local(self, connection: int) -> bool:
