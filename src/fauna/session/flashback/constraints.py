@@ -1,0 +1,48 @@
+"""The constraints that are checked after all rows have been restored."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from fauna.catalog.foreign_keys import is_self_reference
+from fauna.catalog.schema import Table
+from fauna.ddl.sqlite.partitions import value_without_partition
+from fauna.errors import error
+from fauna.execute.engine import COMPILER
+from fauna.session.ddl import cross_shard_keys
+from fauna.session.ddl.ddl_context import ddl_context
+from fauna.session.flashback.steps import (
+    distinct_shards,
+)
+from fauna.shard.shard import Transaction
+from fauna.sql.distribute.place import spread_keys
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def check_constraints(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
+    """Raise error 1452 if a row has no parent, 1526 if it has no partition, or 1062 if two shards share a unique value."""
+    catalog = session.storage.catalog
+    keys = {}
+    for each in tables:
+        if session.remote is None:  # MariaDB checks partitions itself
+            _check_partitions(session, transaction, each)
+        for key in each.foreign_keys:
+            keys[each.id, key.number] = (each, key)
+        for child, key in catalog.children_of(each):
+            keys[child.id, key.number] = (child, key)
+        for spread in spread_keys(COMPILER, catalog, each):
+            cross_shard_keys.find_duplicate(session, transaction, catalog, each, spread)
+    for child, key in keys.values():
+        parent = child if is_self_reference(child, key) else catalog.referenced_by(key)
+        if isinstance(parent, Table):
+            cross_shard_keys.find_orphan(session, transaction, child, key, parent)
+
+
+def _check_partitions(session: State, transaction: Transaction, table: Table) -> None:
+    sql = value_without_partition(table, ddl_context(session))
+    for shard in distinct_shards(session, table) if sql else ():
+        for (value,) in transaction.writer(shard).query(sql, (), (), inline=False).fetch(1):
+            raise error("NO_PARTITION_FOR_GIVEN_VALUE", value)

@@ -1,0 +1,140 @@
+"""The steps that FLASHBACK TABLE and FLASHBACK TRANSACTION share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from fauna.catalog.placement import SINGLE_SHARD, placement_of
+from fauna.catalog.schema import Table
+from fauna.errors import SqlError, unsupported
+from fauna.parser import ast
+from fauna.result import Result
+from fauna.session.audit import hooks
+from fauna.session.flashback.preview import COLUMNS, LISTED, Difference, Preview
+from fauna.shard.chained import ChainedShard
+from fauna.shard.shard import Transaction
+from fauna.sqltypes import Stored
+from fauna.txn.history import Past
+
+if TYPE_CHECKING:
+    from fauna.session.flashback.shard_rows import ShardRows
+    from fauna.session.state import State
+
+CHANGES_MAX: Final = 100_000
+
+
+@dataclass(frozen=True, slots=True)
+class Undo:
+    """A row to restore: its expected current value and its target value; None means that the row is absent."""
+
+    table: Table
+    shard: int
+    key: int
+    columns: tuple[str, ...]
+    expected: tuple[Stored, ...] | None
+    wanted: tuple[Stored, ...] | None
+    remote: ShardRows | None = None
+
+
+def begin(session: State, mode: ast.FlashbackMode) -> Transaction:
+    """Commit the open transaction, as DDL does, and return a new one that holds every shard's write lock."""
+    if mode.limit is not None and mode.limit > CHANGES_MAX:
+        raise unsupported(f"DRY RUN with a LIMIT above {CHANGES_MAX}")
+    if session.remote is not None:
+        history_of(session)
+    session.transactions.must_be_ordinary()
+    if session.transactions.explicit:
+        if mode.dry_run:
+            raise SqlError(1179, "25000", "FLASHBACK … DRY RUN cannot run in a transaction; commit or roll back first")
+        ended = session.transactions.commit()
+        if ended is not None:
+            ended.wait()
+    with _on_cluster(session, transaction_isolation="REPEATABLE-READ"):  # there, locks on rows and gaps replace the write lock
+        transaction = session.transactions.for_writing()
+    transaction.lock()
+    for shard in range(len(session.storage.shards)):  # keeping a row that it has waited for would deadlock with another FLASHBACK
+        transaction.writer(shard).release_rows()
+    return transaction
+
+
+def history_of(session: State) -> Past:
+    if session.instance.past is None or session.instance.chain is None or not session.instance.chain.is_kept:
+        raise unsupported("FLASHBACK: this database has no chain")
+    return session.instance.past
+
+
+def chained_shards(session: State) -> Sequence[ChainedShard]:
+    assert session.instance.chain is not None
+    return session.instance.chain.shards()
+
+
+def previewed(mode: ast.FlashbackMode, differences: Iterable[Difference]) -> Preview | None:
+    """Return the preview of a dry run. Otherwise check the digest, if one is expected."""
+    if mode.dry_run:
+        return Preview(differences, LISTED if mode.limit is None else mode.limit)
+    if mode.digest is not None and Preview(differences).digest != mode.digest:
+        raise SqlError(1020, "HY000", "Record has changed since the dry run that gave this digest; repeat the dry run")
+    return None
+
+
+def finish(session: State, changes: int, preview: Preview | None) -> Result:
+    """Commit, or for a dry run roll back: it has restored the rows only to check the constraints."""
+    if preview is not None:
+        session.transactions.rollback()
+        return Result(COLUMNS, iter(preview.rows()), status=session.status, ready=True)
+    if session.statement.note is not None:
+        hooks.sealed(session)
+    durable = session.transactions.end_statement()
+    if session.transactions.explicit:  # with autocommit=0
+        durable = session.transactions.commit()
+    result = session.done(affected=changes)
+    result.durable = durable
+    return result
+
+
+def advance_counters(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
+    """Keep later rows from getting the ids of restored ones: TRUNCATE or a restart may have set the counters back."""
+    numbers, shards = session.instance.numbers, session.storage.catalog.slots.shards
+    for table in tables:
+        if table.auto_column is not None:
+            counter = numbers.auto_increments.state(table, transaction, shards)
+            numbers.auto_increments.updated(table, transaction, shards)
+            numbers.auto_increments.save(table, counter, transaction.writer(SINGLE_SHARD))
+        if shards > 1 and table.rowid_column is None:
+            numbers.row_ids.seen(table, max([highest_row_id(transaction, shard, table) for shard in range(shards)]))
+
+
+def highest_row_id(transaction: Transaction, shard: int, table: Table) -> int:
+    [(highest,)] = transaction.writer(shard).query(f"SELECT max(_rowid_) FROM {table.physical}", (), (), inline=False).fetch(1)
+    return highest if isinstance(highest, int) else 0
+
+
+def distinct_shards(session: State, table: Table) -> range:
+    """Return the shards that together hold each row of the table once."""
+    return range(1 if placement_of(table).kind == "BROADCAST" else session.storage.catalog.slots.shards)
+
+
+def generated_columns(table: Table) -> set[str]:
+    return {column.physical for column in table.columns if column.generated}
+
+
+@contextmanager
+def _on_cluster(session: State, **settings: object) -> Iterator[None]:
+    """Override session variables that the row store reads."""
+    values = session.variables.values
+    before = {name: values[name] for name in settings}
+    values.update(settings if session.remote is not None else {})
+    try:
+        yield
+    finally:
+        values.update(before)
+
+
+def exchange_on_cluster(session: State, undone: Sequence[Undo]) -> None:
+    with _on_cluster(session, foreign_key_checks=False):
+        for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
+            here = [undo for undo in undone if undo.remote is rows]
+            rows.exchange([each.expected for each in here if each.expected], [each.wanted for each in here if each.wanted])

@@ -1,0 +1,216 @@
+"""FLASHBACK TABLE: the difference between a table and its row versions at an earlier time is applied."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from itertools import islice
+from typing import TYPE_CHECKING, Any, cast
+
+from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog.lineage import lineage
+from fauna.catalog.placement import placement_of
+from fauna.catalog.schema import Table, is_reserved
+from fauna.catalog.sqlite.encrypted_columns import key_columns
+from fauna.catalog.sqlite.row_versions import ROW_END, Layout
+from fauna.catalog.sqlite.row_versions import SCHEMA as VERSIONS
+from fauna.clock import shown
+from fauna.errors import error, unsupported
+from fauna.parser import ast
+from fauna.parser.privilege_words import DECRYPT
+from fauna.result import Result
+from fauna.session.evaluation import evaluate
+from fauna.session.flashback.constraints import check_constraints
+from fauna.session.flashback.preview import Difference, encoded
+from fauna.session.flashback.steps import (
+    CHANGES_MAX,
+    Undo,
+    advance_counters,
+    begin,
+    chained_shards,
+    distinct_shards,
+    exchange_on_cluster,
+    finish,
+    generated_columns,
+    history_of,
+    previewed,
+)
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.row_visibility import must_read_past, must_see_all
+from fauna.session.system_time import named_time
+from fauna.shard.shard import Params, Transaction
+from fauna.sql.distribute.place import spread_of
+from fauna.sqltypes import MustWait
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def table(session: State, statement: ast.FlashbackTable) -> Result:
+    text = evaluate(session, _as_datetime(statement.moment))[1]
+    if text is None:
+        raise error("WRONG_SYSTEM_TIME", str(evaluate(session, statement.moment)[1]), "expected a date and time")
+    time_us = named_time(session, str(text), session.zone())
+    transaction = begin(session, statement.mode)
+    try:
+        return _table(session, transaction, statement.table, time_us, statement.mode)
+    except MustWait:
+        transaction.retreat()
+        raise
+    except BaseException:
+        session.transactions.rollback()
+        raise
+
+
+def _as_datetime(moment: ast.Expr) -> ast.Expr:
+    return ast.Cast(moment, ast.TypeName("DATETIME", 6))
+
+
+def _table(session: State, transaction: Transaction, name: ast.TableName, time_us: int, mode: ast.FlashbackMode) -> Result:
+    storage = session.storage
+    schema = name.schema or session.database
+    if schema is None:
+        raise error("NO_DB")
+    if (schema, name.name) in session.temporaries.by_name:
+        raise error("VERS_NOT_VERSIONED", name.name)
+    now = storage.catalog.relation(schema, name.name)
+    if not isinstance(now, Table):
+        raise error("NO_SUCH_TABLE", schema, name.name)
+    if is_reserved(schema):
+        raise error("DBACCESS_DENIED", *session.security.account, schema)
+    must_see_all(session, [now], "FLASHBACK")
+    past = history_of(session)
+    past.catch_up(time_us)
+    catalog = past.catalog_at(time_us)
+    then = catalog.relation(schema, name.name)
+    if not isinstance(then, Table):
+        raise error("WRONG_SYSTEM_TIME", shown(time_us), f"table {schema}.{name.name} did not exist at that time")
+    _must_own_past(session, then, now)
+    past.check_kept(then.id, time_us)
+    if _form(session, then) != _form(session, now):
+        raise unsupported(f"FLASHBACK TABLE to a time before the definition of {schema}.{name.name} was changed")
+    if catalog.slots.owners != storage.catalog.slots.owners and spread_of(storage.catalog, now):
+        raise unsupported(f"FLASHBACK TABLE to a time before rows of {schema}.{name.name} moved to other shards")
+    layout = _layout(past.layouts(then.id), time_us)
+    if session.remote is not None and layout is not None:
+        return _table_on_cluster(session, transaction, now, layout, time_us, mode)
+    if layout is not None and then.rowid_column != now.rowid_column:
+        _must_have_been_unique(session, transaction, now, layout, time_us)
+    preview = previewed(mode, _differences(session, transaction, now, layout, time_us) if layout is not None else ())
+    changes = 0
+    for shard in range(len(storage.shards)):
+        if layout is not None:
+            changes += transaction.writer(shard).exchange(_restoring_sql(now, layout, time_us), [now.physical])
+    past.check_kept(then.id, time_us)  # again, now that the versions have been read
+    check_constraints(session, transaction, [now])
+    if preview is None and changes:
+        advance_counters(session, transaction, [now])
+    return finish(session, changes, preview)
+
+
+def _must_have_been_unique(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> None:
+    """Raise error 1062 if two rows of that time have the same value in today's row id column, by which rows are matched."""
+    versions = f"{VERSIONS}.{layout.table} WHERE row_start <= {time_us} AND row_end > {time_us}"
+    sql = f"SELECT {_matching(table, layout, time_us)[0]} FROM {versions} GROUP BY 1 HAVING count(*) > 1 LIMIT 1"
+    for shard in distinct_shards(session, table):
+        for (value,) in transaction.writer(shard).query(sql, (), (), inline=False).fetch(1):
+            raise error("DUP_ENTRY", value, "PRIMARY")
+
+
+def _must_own_past(session: State, then: Table, now: Table) -> None:
+    """Refuse rows of another table that had the name, unless the session may see all of them in plain text."""
+    last = must_read_past(session, then).table
+    if last.id != now.id:
+        must_see_all(session, [last], "FLASHBACK")
+        must_hold(
+            session, [RequiredPrivilege(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret]
+        )
+        if lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns):
+            raise unsupported(f"FLASHBACK TABLE of ENCRYPTED columns to an earlier table named {now.schema}.{now.name}")
+
+
+def _form(session: State, table: Table) -> object:
+    """Return a comparable description of the table's row format, and of what decides a row's id and shard."""
+    columns = [
+        (column.number, column.name, column.sql_type, column.declared, column.generated, column.nullable, column.secret)
+        for column in table.columns
+    ]
+    bound = session.remote is not None or any(column.is_encrypted for column in table.columns)
+    placement = placement_of(table)
+    placed = (
+        (placement.kind, [column.number for column in placement.columns]) if session.storage.catalog.slots.shards > 1 else None
+    )
+    return columns, [column.number for column in key_columns(table)] if bound else [], placed, table.rowid_column is None
+
+
+def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
+    return next((each for each in layouts if each.row_start <= time_us < each.row_end), None)
+
+
+def _matching(table: Table, layout: Layout, time_us: int) -> tuple[str, str, str]:
+    """Return the row id's column, and the conditions that version `v` is row `t` at that time and that it is unchanged."""
+    key = table.rowid_column.physical if table.rowid_column is not None else "_rowid"
+    valid = f"v.row_start <= {time_us} AND v.row_end > {time_us} AND v.{key} = t.{key}"
+    return key, valid, " AND ".join([f"v.{column} IS t.{column} COLLATE BINARY" for column in layout.columns])
+
+
+def _differences(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> Iterator[Difference]:
+    """Yield the rows that `_restoring_sql` changes, in an order that depends only on the data."""
+    versions, name, columns = f"{VERSIONS}.{layout.table}", table.physical, layout.columns
+    key, valid, same = _matching(table, layout, time_us)
+    now, then = (", ".join([f"{alias}.{column}" for column in columns]) for alias in "tv")
+    queries = (
+        f"SELECT {now}, {then} FROM {name} AS t LEFT JOIN {versions} AS v ON {valid} WHERE NOT ({same}) ORDER BY t.{key}",
+        f"SELECT {now}, {then} FROM {versions} AS v LEFT JOIN {name} AS t ON t.{key} = v.{key} "
+        f"WHERE v.row_start <= {time_us} AND v.row_end > {time_us} AND t.{key} IS NULL ORDER BY v.{key}",
+    )
+    at = columns.index(key)
+    for shard in distinct_shards(session, table):
+        for sql in queries:
+            with closing(transaction.writer(shard).query(sql, (), (), inline=False)) as rows:
+                for row in rows:
+                    halves = [half if half[at] is not None else None for half in (row[: len(columns)], row[len(columns) :])]
+                    row_id = (halves[0] or halves[1] or row)[at]
+                    assert isinstance(row_id, int)
+                    current, restored = map(encoded, halves)
+                    yield Difference(table, columns, row_id, current, restored, current)
+
+
+def _restoring_sql(table: Table, layout: Layout, time_us: int) -> list[tuple[str, Params]]:
+    """Return the SQL that deletes added or changed rows and then inserts the missing ones."""
+    versions, name = f"{VERSIONS}.{layout.table}", table.physical
+    key, valid, same = _matching(table, layout, time_us)
+    written = [column for column in layout.columns if column not in generated_columns(table)]
+    columns = ", ".join(written)
+    given = ", ".join(f"v.{column}" for column in written)
+    return [
+        (f"DELETE FROM {name} AS t WHERE NOT EXISTS (SELECT 1 FROM {versions} AS v WHERE {valid} AND {same})", ()),
+        (
+            f"INSERT INTO {name} ({columns}) SELECT {given} FROM {versions} AS v WHERE v.row_start <= {time_us} "
+            f"AND v.row_end > {time_us} AND NOT EXISTS (SELECT 1 FROM {name} AS t WHERE t.{key} = v.{key})",
+            (),
+        ),
+    ]
+
+
+def _table_on_cluster(
+    session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int, mode: ast.FlashbackMode
+) -> Result:
+    from fauna.session.flashback.shard_rows import ShardRows  # a standalone server never needs that module
+
+    undone: list[Undo] = []
+    at = layout.columns.index(_matching(table, layout, time_us)[0])
+    for shard in range(1 if placement_of(table).kind == "SINGLE" else session.storage.catalog.slots.shards):
+        rows = ShardRows(transaction, shard, table, layout.columns)
+        versions: Any = chained_shards(session)[shard if shard in distinct_shards(session, table) else 0].past.versions
+        then = versions.scan(layout.table, layout.columns, [(ROW_END, ">", time_us)], time_us)
+        for now, was in islice(rows.differences(row[:-3] for row in then), CHANGES_MAX + 1):
+            undone.append(Undo(table, shard, cast(Any, now or was)[at], layout.columns, now, was, rows))
+        if len(undone) > CHANGES_MAX:
+            raise unsupported(f"FLASHBACK TABLE of more than {CHANGES_MAX} changed rows on a cluster")
+    distinct = [undo for undo in undone if undo.shard in distinct_shards(session, table)]
+    forms = ((undo.key, encoded(undo.expected), encoded(undo.wanted)) for undo in distinct)
+    preview = previewed(mode, (Difference(table, layout.columns, key, now, was, now) for key, now, was in forms))
+    exchange_on_cluster(session, undone)
+    check_constraints(session, transaction, [table])
+    return finish(session, sum([(undo.expected is not None) + (undo.wanted is not None) for undo in undone]), preview)

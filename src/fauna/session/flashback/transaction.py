@@ -1,0 +1,297 @@
+"""FLASHBACK TRANSACTION: the changes in a transaction's blocks are reversed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final, cast
+
+from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
+from fauna.catalog.placement import SINGLE_SHARD, placement_of
+from fauna.catalog.schema import Table, is_reserved
+from fauna.catalog.sqlite.encrypted_columns import key_columns
+from fauna.catalog.sqlite.row_versions import Layout
+from fauna.chain.encoding import DELETE, INSERT, RESHARDING, UPDATE, Change, Header
+from fauna.errors import error, unsupported
+from fauna.parser import ast
+from fauna.result import Result
+from fauna.session.audit import hooks
+from fauna.session.flashback.constraints import check_constraints
+from fauna.session.flashback.preview import Difference, encoded
+from fauna.session.flashback.steps import (
+    CHANGES_MAX,
+    Undo,
+    advance_counters,
+    begin,
+    chained_shards,
+    distinct_shards,
+    exchange_on_cluster,
+    finish,
+    generated_columns,
+    highest_row_id,
+    history_of,
+    previewed,
+)
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.row_visibility import must_see_all
+from fauna.shard.chained import ChainedShard
+from fauna.shard.shard import Params, Transaction
+from fauna.sql.distribute.place import found_place, spread_of
+from fauna.sqltypes import MustWait, Row, Stored
+
+if TYPE_CHECKING:
+    from fauna.session.flashback.shard_rows import ShardRows
+    from fauna.session.state import State
+
+_NAMED_MAX: Final = 10
+_SYSTEM_TABLES: Final = frozenset({"auto_increment"})  # counters are not restored
+
+
+def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
+    own = begin(session, statement.mode)
+    try:
+        undone = _undone(session, statement.name)
+        changed = list({undo.table.id: undo.table for undo in undone}.values())
+        for table in changed:
+            must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
+        must_see_all(session, changed, "FLASHBACK")
+        if session.instance.audit.rules.on:
+            hooks.writes(session, changed)
+        if session.remote is not None:
+            undone = _by_key(session, own, undone)
+        else:
+            undone = _combined(_with_current_row_id(own, undo) for undo in undone)
+            undone = list(_with_free_row_ids(session, own, undone))
+        conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
+        if conflicts and not statement.mode.dry_run:
+            raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
+        distinct = (undo for undo in reversed(undone) if undo.shard in distinct_shards(session, undo.table))
+        preview = previewed(statement.mode, (_difference(own, undo) for undo in distinct))
+        if conflicts:
+            return finish(session, 0, preview)
+        exchange_on_cluster(session, undone)
+        for shard in sorted({undo.shard for undo in undone if undo.remote is None}):
+            here = [undo for undo in undone if undo.shard == shard]
+            tables = {undo.table.physical for undo in here}
+            own.writer(shard).exchange([*_removals(here), *_insertions(here)], tables)
+        check_constraints(session, own, changed)
+        if preview is None and session.remote is None:
+            advance_counters(session, own, changed)
+    except MustWait:
+        own.retreat()
+        raise
+    except BaseException:
+        session.transactions.rollback()
+        raise
+    return finish(session, len(undone), preview)
+
+
+def _with_current_row_id(transaction: Transaction, undo: Undo) -> Undo:
+    """Follow a row by its primary key, because REPLACE gives it another hidden row id."""
+    names = [each.physical for each in key_columns(undo.table)]
+    if undo.expected is None or not names or undo.table.rowid_column is not None:
+        return undo
+    if _row(transaction, undo) != encoded(undo.expected):
+        sql = f"SELECT _rowid_ FROM {undo.table.physical} WHERE {' AND '.join([f'{name} = ?' for name in names])}"
+        key = tuple([undo.expected[undo.columns.index(name)] for name in names])
+        for (row_id,) in transaction.writer(undo.shard).query(sql, key, (), inline=False).fetch(1):
+            return _renumbered(undo, cast(int, row_id))
+    return undo
+
+
+def _combined(undone: Iterable[Undo]) -> list[Undo]:
+    """Combine a removal with an insertion of the same row id that resharding has brought to the same shard."""
+    places: dict[tuple[int, int, int], list[Undo]] = {}
+    for undo in undone:
+        places.setdefault((undo.table.id, undo.shard, undo.key), []).append(undo)
+    found: list[Undo] = []
+    for here in places.values():
+        expected, wanted = [each.expected for each in here if each.expected], [each.wanted for each in here if each.wanted]
+        found += [replace(here[0], expected=expected[0], wanted=wanted[0])] if len(expected) == len(wanted) == 1 else here
+    return found
+
+
+def _renumbered(undo: Undo, row_id: int) -> Undo:
+    at = undo.columns.index("_rowid")
+    expected, wanted = (row and (*row[:at], row_id, *row[at + 1 :]) for row in (undo.expected, undo.wanted))
+    return replace(undo, key=row_id, expected=expected, wanted=wanted)
+
+
+def _with_free_row_ids(session: State, transaction: Transaction, undone: Sequence[Undo]) -> Iterator[Undo]:
+    """Give a deleted row a new hidden row id if a row with another primary key has taken its own.
+
+    Any other row with that id is a conflict, on whichever shard it is.  Several shards reuse an id only after a restart."""
+    removed = {(undo.table.id, undo.key) for undo in undone if undo.expected is not None}
+    greatest: dict[int, int] = {}
+    renumbered: dict[tuple[int, int], int] = {}  # the copies of a BROADCAST table's row get the same id
+    for undo in undone:
+        table, wanted = undo.table, undo.wanted
+        is_reinserted = table.rowid_column is None and (table.id, undo.key) not in removed
+        holder = _holder(session, transaction, undo) if is_reinserted else None
+        if holder is None or wanted is None:
+            yield undo
+        elif holder[1] == [wanted[undo.columns.index(each.physical)] for each in key_columns(table)]:
+            yield replace(undo, shard=holder[0])
+        else:
+            if table.id not in greatest:
+                stored = [highest_row_id(transaction, shard, table) for shard in distinct_shards(session, table)]
+                greatest[table.id] = max(*stored, *[each.key for each in undone if each.table is table])
+            if (table.id, undo.key) not in renumbered:
+                renumbered[table.id, undo.key] = greatest[table.id] = greatest[table.id] + 1
+            yield from _at_home(session, _renumbered(undo, renumbered[table.id, undo.key]))
+
+
+def _holder(session: State, transaction: Transaction, undo: Undo) -> tuple[int, list[Stored]] | None:
+    """Return the shard and the primary key of the row that has the undo's row id."""
+    table = undo.table
+    names = ", ".join(["_rowid_", *[each.physical for each in key_columns(table)]])
+    is_spread = spread_of(session.storage.catalog, table) == "HASH"
+    for shard in distinct_shards(session, table) if is_spread else (undo.shard,):
+        sql = f"SELECT {names} FROM {table.physical} WHERE _rowid_ = ?1"
+        for row in transaction.writer(shard).query(sql, (undo.key,), (), inline=False).fetch(1):
+            return shard, list(row[1:])
+    return None
+
+
+def _difference(transaction: Transaction, undo: Undo) -> Difference:
+    return Difference(undo.table, undo.columns, undo.key, _row(transaction, undo), encoded(undo.wanted), encoded(undo.expected))
+
+
+def _undone(session: State, name: str) -> list[Undo]:
+    """Return the rows to restore, newest change first."""
+    past = history_of(session)
+    past.catch_up(past.now_us())  # learn the current layouts
+    undone: list[Undo] = []
+    for header in _blocks(chained_shards(session), name):
+        if session.remote is not None and header.user == RESHARDING:
+            raise unsupported(f"FLASHBACK TRANSACTION '{name}', which moved rows between shards")
+        layouts: dict[int, Sequence[Layout]] = {}
+        for change, time_us in chained_shards(session)[header.shard].chain.changes_of(header.height):
+            undo = _undo(session, header.shard, change, time_us, name, layouts)
+            if undo is not None:
+                undone += _copies(session, undo) if placement_of(undo.table).kind == "BROADCAST" else _at_home(session, undo)
+            if len(undone) > CHANGES_MAX:
+                raise unsupported(f"FLASHBACK TRANSACTION of more than {CHANGES_MAX} changes")
+    return undone[::-1]
+
+
+def _blocks(shards: Sequence[ChainedShard], name: str) -> list[Header]:
+    """Return all blocks of one transaction: the latest with this gtrid, which XA clients reuse, or the one with this block."""
+    named = [header for shard in shards for height in shard.chain.blocks_of(name) if (header := shard.chain.header(height))]
+    if not named:
+        raise error("NO_SUCH_TRANSACTION", name)
+    latest = max(named, key=lambda header: header.time_us)
+    if latest.gtrid in (name, "") or not latest.shards:
+        return [header for header in named if header.shard in latest.shards or header.time_us == latest.time_us]
+    whole = _blocks(shards, latest.gtrid)
+    if latest not in whole:
+        raise unsupported(f"FLASHBACK TRANSACTION '{name}', which spans shards and whose XA id has been used again")
+    return whole
+
+
+def _undo(session: State, shard: int, change: Change, time_us: int, name: str, known: dict[int, Sequence[Layout]]) -> Undo | None:
+    if change.table in _SYSTEM_TABLES:
+        return None
+    catalog = session.storage.catalog
+    table = catalog.table_by_id(int(change.table[1:])) if change.table[:1] == "t" and change.table[1:].isdigit() else None
+    if change.kind not in (INSERT, UPDATE, DELETE):
+        raise unsupported(f"FLASHBACK TRANSACTION '{name}', which changed definitions or has been pruned")
+    if change.table[:1] == "s" and change.table[1:].isdigit():
+        return None  # sequences are not restored
+    if table is not None and is_reserved(table.schema):
+        return None  # audit records stay
+    if table is not None and table.id not in known:
+        known[table.id] = chained_shards(session)[shard if session.remote is not None else 0].past.versions.layouts(
+            table.physical
+        )
+        if session.remote is not None:  # a block in or next to a gap may hold copied rows, or lack changes
+            for instant_us in (time_us - 1, time_us):
+                history_of(session).check_kept(table.id, instant_us)
+    layouts = known[table.id] if table is not None else ()
+    if table is None or not layouts or layouts[-1].row_start > time_us:
+        raise unsupported(f"FLASHBACK TRANSACTION '{name}': a table that it changed has been altered or truncated since")
+    return Undo(table, shard, change.key, layouts[-1].columns, change.row_after, change.row_before)
+
+
+def _copies(session: State, undo: Undo) -> list[Undo]:
+    """Return the undo of a BROADCAST row for each of today's shards, from the first shard's change."""
+    shards = range(session.storage.catalog.slots.shards if undo.shard == SINGLE_SHARD else 0)
+    return [undo] if session.remote is not None else [replace(undo, shard=shard) for shard in shards]
+
+
+def _at_home(session: State, undo: Undo) -> list[Undo]:
+    """Move an undo to its row's shard of today.  It is split if resharding has separated the old and the new shard key."""
+    if spread_of(session.storage.catalog, undo.table) != "HASH":
+        return [undo]
+    homes = [_home(session, undo.table, undo.columns, row, undo.key) for row in (undo.expected, undo.wanted) if row is not None]
+    if homes[0] == homes[-1]:
+        return [replace(undo, shard=homes[0])]
+    return [replace(undo, shard=homes[0], wanted=None), replace(undo, shard=homes[1], expected=None)]
+
+
+def _home(session: State, table: Table, columns: Sequence[str], row: Sequence[Stored], key: int) -> int:
+    place = found_place(session.storage.catalog, table, 0)
+    assert place is not None
+    names = [column.physical for column in placement_of(table).columns]
+    return place.shard_of([row[columns.index(each)] for each in names] or [key])
+
+
+def _row(transaction: Transaction, undo: Undo) -> bytes:
+    """Return the encoded current row, or b'' if it does not exist."""
+    if undo.remote is not None:
+        return encoded(undo.remote.current(undo.expected or undo.wanted or ()))
+    columns = ", ".join(undo.columns)
+    sql = f"SELECT {columns} FROM {undo.table.physical} WHERE _rowid_ = ?1"
+    rows = transaction.writer(undo.shard).query(sql, (undo.key,), (), inline=False).fetch(1)
+    return encoded(rows[0]) if rows else b""
+
+
+def _removals(undone: Sequence[Undo]) -> Iterator[tuple[str, Params]]:
+    for undo in undone:
+        if undo.expected is not None:
+            yield f"DELETE FROM {undo.table.physical} WHERE _rowid_ = ?1", (undo.key,)
+
+
+def _insertions(undone: Sequence[Undo]) -> Iterator[tuple[str, Params]]:
+    for undo in undone:
+        if undo.wanted is None:
+            continue
+        computed = generated_columns(undo.table)
+        given = [(name, value) for name, value in zip(undo.columns, undo.wanted, strict=True) if name not in computed]
+        names, marks = ", ".join(name for name, _ in given), ", ".join("?" * len(given))
+        yield f"INSERT INTO {undo.table.physical} ({names}) VALUES ({marks})", tuple(value for _, value in given)
+
+
+def _named(session: State, conflicts: Sequence[Undo]) -> str:
+    shown = []
+    for undo in conflicts[:_NAMED_MAX]:
+        row = undo.expected if undo.expected is not None else undo.wanted
+        assert row is not None
+        key = undo.table.primary_key
+        names = [part.column for part in key.parts] if key is not None else []
+        values = [row[undo.columns.index(undo.table.by_name[name.lower()].physical)] for name in names]
+        what = ", ".join(f"{name}={value!r}" for name, value in zip(names, values, strict=True)) or f"row {undo.key}"
+        shown.append(f"{undo.table.schema}.{undo.table.name}({what})")
+    more = f" and {len(conflicts) - _NAMED_MAX} more" if len(conflicts) > _NAMED_MAX else ""
+    return ", ".join(shown) + more
+
+
+def _by_key(session: State, transaction: Transaction, undone: Sequence[Undo]) -> list[Undo]:
+    """Combine the changes of each key, on every shard that has the row now."""
+    from fauna.session.flashback.shard_rows import ShardRows
+
+    tables: dict[tuple[int, int], tuple[ShardRows, tuple[str, ...]]] = {}
+    found: dict[tuple[int, int, Row], Undo] = {}
+    for undo in undone:
+        is_copied = placement_of(undo.table).kind == "BROADCAST"
+        for shard in range(session.storage.catalog.slots.shards) if is_copied else (undo.shard,):
+            if (place := (shard, undo.table.id)) not in tables:
+                tables[place] = ShardRows(transaction, shard, undo.table, undo.columns), undo.columns
+            rows, columns = tables[place]
+            for is_wanted, logged in enumerate((undo.expected, undo.wanted)):
+                if logged is not None:
+                    row = rows.comparable(tuple([logged[undo.columns.index(name)] for name in columns]))
+                    key = *place, rows.key(row)
+                    known = found.get(key) or Undo(undo.table, shard, undo.key, columns, None, None, rows)
+                    found[key] = replace(known, wanted=row) if is_wanted else replace(known, expected=row)
+    return list(found.values())
