@@ -26,10 +26,11 @@ Mark = tuple[int, int, int, int, int, int]
 class Counter:
     """The counter of one table.  next: the value for the next generated row.  limit: the maximum of the column's type."""
 
-    __slots__ = ("limit", "lock", "next")
+    __slots__ = ("after_generated", "limit", "lock", "next")
 
     def __init__(self, next_: int, limit: int) -> None:
         self.next = next_
+        self.after_generated = 0  # the value of `next` after the latest generated row
         self.limit = limit
         self.lock = threading.Lock()  # two shards' write locks may be held by two threads
 
@@ -131,6 +132,7 @@ class Numbers:
             first = counter.next + (self._offset - counter.next) % step
             self._before = counter.next
             counter.next = self._left = max(counter.next, min(first + (count - 1) * step, counter.limit) + 1)
+            counter.after_generated = counter.next
         self.upcoming = first
         self._end = first + count * step
         self._intervals += 1
@@ -164,8 +166,7 @@ class Numbers:
             self.upcoming = number + 1 + (self._offset - number - 1) % self._increment
         with counter.lock:
             self._moved_by_others += counter.next != self._left
-            # InnoDB takes a negative one for a huge unsigned one, finds it out of range, and steps on by one.
-            used = counter.next if number < 0 else number
+            used = counter.after_generated if number < 0 else number  # InnoDB skips one value, and only after a generated one
             if counter.next <= used < UINT64_MAX:
                 counter.next = used + 1
             self._left = counter.next
@@ -214,7 +215,7 @@ class AutoIncrement:
             number = counter.next
             if number > counter.limit or number >= INT64_MAX:
                 return 0
-            counter.next = number + 1
+            counter.next = counter.after_generated = number + 1
         return number
 
     def give_back(self, table: Table, number: int) -> None:

@@ -66,7 +66,6 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
             progress((done + rows) / total, f"{name}: {rows:,} rows")
 
         rows = _write(link, file, table, told)
-        schema.restore_counter(table)
         report.tables.append(Table(table.name, rows, [(column.name, column.sql_type) for column in table.columns]))
         families = {column.name.lower(): family(column.sql_type) for column in table.columns}
         _add_checks(link, file, table.name, families, report)

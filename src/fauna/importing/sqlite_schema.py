@@ -211,11 +211,6 @@ class Schema:
                 effect = f"is converted to {column.sql_type}, so new rows may get another value than in SQLite"
                 self._report.notes.append(f"{table.name}.{column.name}: its default {default} {effect}")
 
-    def restore_counter(self, table: Table) -> None:
-        """Set AUTO_INCREMENT again once the rows are inserted, because keys below 1 may have advanced it."""
-        if len(table.key) == 1 and (facts := table.key[0].facts).integers and facts.least < 1:
-            self._alter(table, f"AUTO_INCREMENT = {max(self._file.next_row_id(table.name), facts.greatest + 1, 1)}")
-
     def _make(self, table: Table, definition: str) -> None:
         self._report.notes += [f"{table.name}: {what}" for what in make(self._link.run, definition)]
 
