@@ -184,14 +184,15 @@ class ViewMerger:
             return None
         if any(table.past is not None for table in table_sources(source)):
             raise error("TABLE_NOT_LOCKED_FOR_WRITE", derived.view)
-        own = [] if query.where is None else [behind(conditions, self.substituted(query.where))]
+        own = [] if query.where is None else [self.substituted(query.where)]
+        all_levels = (*conditions, *[behind(conditions, each) for each in own])
         values = {output.alias: self.substituted(output.expr) for output in query.outputs}
         names = view.columns or [output.name for output in query.outputs]
         columns = {name: self._base_column(value) for name, value in zip(names, values.values(), strict=False) if name}
         order_by = tuple([replace(key, position=0) for key in self.substituted(query.order_by)])
         inner = tuple([each for each in below if each is not None])
         merged = self._merged[derived.alias] = MergedView(
-            view, derived.view, source, (*conditions, *own), (*own,) if view.check_option == "LOCAL" else (*conditions, *own),
+            view, derived.view, source, all_levels, (*own,) if view.check_option == "LOCAL" else all_levels,
             values, columns, order_by or (inner[0].order_by if len(inner) == 1 else ()), inner,
         )  # fmt: skip
         return merged
