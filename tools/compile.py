@@ -12,12 +12,10 @@ Without a C compiler the modules run from source, and Python fallbacks replace t
 setup.py compiles the same modules into wheels.
 
 Python prefers a compiled module to its source, so a change to one of these files requires a rebuild.  `make` does that, and
-the
-tests refuse to run compiled modules that are older than their sources.
+the tests refuse to run compiled modules that are older than their sources.
 
 mypyc writes a C file for each module, and these are compiled in parallel, one per processor.  A single file takes three times
-as
-long to compile and runs no faster.  The C is patched before it is compiled: see release_order.py.
+as long to compile and runs no faster.  The C is patched before it is compiled: see release_order.py.
 
 mypyc does not support: `continue` inside `with`; an attribute like `_thread` or `_inline` (C reads `__thread`); a subclass
 outside MODULES of a class inside; a Final tuple of floats, which is treated as unset.  release_order.py refuses an
@@ -148,8 +146,7 @@ def for_a_package() -> bool:
     """Return whether the wheel being built gets compiled modules.
 
     It does for `pip wheel` and `python -m build`.  It does not for `pip install` from source, where pip would make the user
-    wait
-    without explanation.  FAUNA_COMPILE=1 enables compilation for both, and 0 disables it.
+    wait without explanation.  FAUNA_COMPILE=1 enables compilation for both, and 0 disables it.
     """
     asked = os.environ.get("FAUNA_COMPILE")
     return asked == "1" or (asked is None and _front_end() in ("wheel", "build") and not obstacle())

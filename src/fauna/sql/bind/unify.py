@@ -37,7 +37,7 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
         values = [shown(v) for v in values]
     values = coercible_as_text(values)
     collation = aggregate_collation(values, operation, context.scope.collation)
-    target = without_hex(merge_types([value_type(v) for v in values], collation))
+    target = without_hex(merge_types([value_type(v) for v in values], collation)).with_(zerofill=False)
     if (
         target.kind in STRINGS
         and target.kind in (Kind.ENUM, Kind.SET)

@@ -47,7 +47,7 @@ def union_type(members: Sequence[Typed], collation: str) -> SqlType:
         merged = reduce(lambda a, b: _merged(a, b, collation), map(value_type, members))
     if merged.kind in STRINGS and merged.kind not in BYTES and merged.kind is not Kind.JSON:
         return merged.with_(collation=collation)
-    return merged
+    return merged.with_(zerofill=False)
 
 
 def as_member(node: Typed, target: SqlType) -> Typed:

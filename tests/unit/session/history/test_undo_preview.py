@@ -95,6 +95,7 @@ def test_a_dry_run_shows_the_diff_and_changes_nothing(db: Database, by_time: boo
         ("change", "INSERT", {"id": 2}, None, {"id": 2, "v": "b", "n": None}, None),
         ("change", "DELETE", {"id": 4}, {"id": 4, "v": None, "n": None}, None, None),
     ]
+    assert errno(db, f"{undo} DRY RUN LIMIT 100001") == 1235
     short = db.query(f"{undo} DRY RUN LIMIT 1")
     assert (len(short), short[0]) == (3, rows[0])
     assert db.query("SELECT COUNT(*) FROM fauna.blocks").scalar() == blocks
