@@ -150,6 +150,15 @@ def test_cancel_ends_the_statement_and_keeps_the_session(api: Client, db: str, w
         api.ok("DELETE", f"/api/sessions/{each}")
 
 
+def test_cancel_between_two_pages_ends_the_cursor(api: Client, db: str) -> None:
+    session = api.session(database=db)
+    cursor = api.query("SELECT 1 UNION SELECT 2", session=session, rows=1)["cursor"]
+    api.ok("POST", f"/api/sessions/{session}/cancel")
+    assert api.ask("POST", f"/api/cursors/{cursor}", {}).refusal == (400, 1317)
+    assert api.rows("SELECT 3", session=session) == [["3"]]
+    api.ok("DELETE", f"/api/sessions/{session}")
+
+
 def test_a_disconnect_cancels_the_statement(api: Client, name: str) -> None:
     sql = f"SELECT SLEEP(600) AS {name}"
     waiting = api.send("POST", "/api/query", {"sql": sql})

@@ -42,7 +42,7 @@ class Runner:
         self._result: TextResult | None = None
         self._rows: Iterator[Cells] = iter(())
         self._ahead: list[Cells] = []  # the row that was read to learn whether the result has ended
-        self._continued = False
+        self._continued = self._is_cancelled = False
         self._room = 0
 
     @property
@@ -61,7 +61,16 @@ class Runner:
         return self._page(run)
 
     def fetch(self, rows: int) -> Page:
-        return self._page(lambda page: self._fill(page, rows))
+        def run(page: Page) -> None:
+            if self._is_cancelled:
+                raise error("QUERY_INTERRUPTED")
+            self._fill(page, rows)
+
+        return self._page(run)
+
+    def cancel_cursor(self) -> None:
+        """Make the open cursor's next page fail, and keep its procedure from continuing. No other call may be running."""
+        self._is_cancelled = self.has_more
 
     def batch(self, statements: Sequence[Statement], database: str | None, rows: int) -> Page:
         """Run statements until one fails, and return the first `rows` rows of each result."""
@@ -103,6 +112,8 @@ class Runner:
         """End the current statement without reading its remaining rows.  Return the error with which a procedure then ends."""
         result, self._result = self._result, None
         self._rows, self._ahead = iter(()), []
+        if self._is_cancelled:
+            self._is_cancelled, errno = False, error("QUERY_INTERRUPTED").errno
         failure = None
         try:
             while result is not None:  # a procedure runs to its end, as for a client that closes its cursor

@@ -89,8 +89,10 @@ class SqlSession:
             await asyncio.wait((done,), timeout=_INTERRUPT_AGAIN_S)
 
     def cancel(self) -> None:
-        """Interrupt the running call, if there is one."""
+        """Interrupt the running call, or else the statement of the open cursor."""
         self._cancelled.set()
+        if not self.is_busy:
+            self.runner.cancel_cursor()
 
     async def close(self) -> None:
         """Interrupt the running call, roll back and disconnect."""
