@@ -28,7 +28,7 @@ def find(store: Store, since_us: int, first: str, last: str) -> tuple[str, str |
         with store.shard.chain.reading() as blocks:
             header = blocks.headers_at([time_us]).get(time_us)
         if header is not None and header.time_us == time_us:
-            return tag, header.gtrid or f"{header.shard}:{header.height}"
+            return tag, header.transaction
         if has_rows:
             return tag, None
     oldest = store.query("SELECT time_us FROM fauna_commit_tags ORDER BY number LIMIT 1")

@@ -176,17 +176,11 @@ def _undone(session: State, name: str) -> list[Undo]:
 
 
 def _blocks(shards: Sequence[ChainedShard], name: str) -> list[Header]:
-    """Return all blocks of one transaction: the latest with this gtrid, which XA clients reuse, or the one with this block."""
+    """Return all blocks of the transaction that has this gtrid or this block."""
     named = [header for shard in shards for height in shard.chain.blocks_of(name) if (header := shard.chain.header(height))]
     if not named:
         raise error("NO_SUCH_TRANSACTION", name)
-    latest = max(named, key=lambda header: header.time_us)
-    if latest.gtrid in (name, "") or not latest.shards:
-        return [header for header in named if header.shard in latest.shards or header.time_us == latest.time_us]
-    whole = _blocks(shards, latest.gtrid)
-    if latest not in whole:
-        raise unsupported(f"FLASHBACK TRANSACTION '{name}', which spans shards and whose XA id has been used again")
-    return whole
+    return named if named[0].gtrid in (name, "") or not named[0].shards else _blocks(shards, named[0].gtrid)
 
 
 def _undo(session: State, shard: int, change: Change, time_us: int, name: str, known: dict[int, Sequence[Layout]]) -> Undo | None:
