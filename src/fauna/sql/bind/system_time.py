@@ -201,9 +201,7 @@ def _versions(
     assert past is not None
     times = [(column, _time_of(column)) for column in pseudo]
     for known in _with_earlier_ids(past, table, period):
-        for layout in past.layouts(known.id):
-            if layout.row_start > period.until or period.kind == "AS OF" and layout.row_end <= period.until:
-                continue
+        for layout in _layouts_in(past.layouts(known.id), period):
             values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout)
             rowid = known.rowid_column.physical if known.rowid_column is not None else ROWID
             held = _numbers_in(known, layout)
@@ -213,6 +211,12 @@ def _versions(
             }  # fmt: skip
             told = [(column, by_number.get(column.number) or Const(column.sql_type, True, None)) for column in to_policies]
             yield PastVersions(layout.table, (*values, *times, *told), rowid)
+
+
+def _layouts_in(layouts: Sequence[Layout], period: Period) -> list[Layout]:
+    """Return a layout for each version table of the period.  An ALTER that adds no stored column keeps the version table."""
+    begun = [each for each in layouts if each.row_start <= period.until]
+    return list({each.table: each for each in begun if period.kind != "AS OF" or each.row_end > period.until}.values())
 
 
 def _unmasked(node: Typed) -> Typed:
