@@ -21,3 +21,48 @@ def test_the_row_is_found(tmp_path, sql_type, value, condition):
         cursor.execute(f"INSERT INTO indexed.t VALUES ({value}, NULL)")
         cursor.execute(f"SELECT COUNT(*) FROM indexed.t WHERE COALESCE(a, b) {condition}")
         assert cursor.fetchone() == (1,)
+
+
+EXPRESSIONS = (
+    """
+a > 0; NOT a; a IS NULL; IF(a, a > 0, FALSE); JSON_OBJECT('a', a); JSON_ARRAY(a); NULLIF(z, 3); COALESCE(z, z); u - 1; u + a; a | 1
+s + INTERVAL 1 DAY; ADDTIME(s, '1:00'); DATE(s); DATE_FORMAT(d, '%Y-%m-%d'); YEAR(d); d + INTERVAL 1 HOUR; SEC_TO_TIME(f); TIME(d)
+NULLIF(e, 'z'); COALESCE(e, e); e + 0; NULLIF(b, 0); COALESCE(f, f); -f; ROUND(f, 1); ROUND(n); n * 2; n / 3; HEX(a); CONCAT(a, ' ')
+IF(a, 0x31, 0x32); CAST(a AS BINARY(2)); CAST(a AS CHAR(3)); NULLIF(c, 'z'); CAST(j->>'$.n' AS SIGNED); GREATEST(s, d); +e; +z
+""".strip()
+    .replace("\n", "; ")
+    .split("; ")
+)
+USES = [
+    "@", "@ + 0", "@ * -1", "@ / 3", "@ + 0e0", "CAST(@ AS SIGNED)", "JSON_ARRAY(@)", "j->'$.b' = @", "@ MEMBER OF ('[true, [1]]')",
+    "@ = 1", "@ = '1'", "@ = 1.1", "@ > 20230303", "@ = '2024-01-02 00:00:00'", "@ = 24", "@ IS NULL", "TIME(@)", "COALESCE(@, 1.50)",
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("mode", ["NO_UNSIGNED_SUBTRACTION", pytest.param("", marks=pytest.mark.long)])
+def test_where_sees_the_value_of_the_select_list(tmp_path, mode):
+    """Only WHERE replaces an expression with its index's column."""
+    wrong, compared = [], 0
+    with fauna.database.connect(path=tmp_path, database="d") as db:
+        for expression in EXPRESSIONS:
+            db.execute("SET sql_mode = ''")
+            try:
+                db.execute(
+                    "CREATE OR REPLACE TABLE t (a INT, u INT UNSIGNED, z INT(4) ZEROFILL, s VARCHAR(30), d DATE, e ENUM('x', 'y'), "
+                    f"b BIT(8), f FLOAT, n DECIMAL(5,2), c CHAR(3), j JSON, INDEX (({expression})))"
+                )
+            except fauna.Error:
+                continue
+            db.execute("""INSERT INTO t VALUES (1, 5, 1, '2024-01-01', s, 'x', 1, 1.1, 1.1, '1', '{"b": true, "n": 1}')""")
+            db.execute(f"SET sql_mode = '{mode}'")
+            for use in USES:
+                text = f"IFNULL(HEX(CONCAT({use.replace('@', f'({expression})')})), '-')"
+                try:
+                    value = db.query(f"SELECT {text} FROM t").scalar()
+                except fauna.Error:
+                    continue
+                compared += 1
+                if not db.query(f"SELECT COUNT(*) FROM t WHERE {text} = '{value}'").scalar():
+                    wrong.append((expression, use))
+    assert wrong == []
+    assert compared > 500

@@ -153,7 +153,7 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
         node = unquoted(node)
     elif target.kind in DATETIMES and node.type.kind is Kind.YEAR and mode is not Mode.STORE:
         node = mapped(node, BIGINT_TYPE, _year_as_date_number, "YEAR", Rescaled(0, 4, "FITTING"))
-    elif _is_temporal_text(node) and target.kind in NUMERIC:
+    elif is_temporal_text(node) and target.kind in NUMERIC:
         node = Op(node.type, node.nullable, "DIGITS", (node,), CallbackFunction("temporal_digits"))
     elif target.kind in FLOATS:
         node = with_all_decimals(node)
@@ -186,7 +186,7 @@ DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIM
 _TIME_ARITHMETIC: Final = frozenset({"ADDTIME", "SUBTIME"})
 
 
-def _is_temporal_text(node: Typed) -> bool:
+def is_temporal_text(node: Typed) -> bool:
     """Return whether `node` is date arithmetic on a text: it has a text type, but converts to a number as a date or time does."""
     return node.type.kind is Kind.CHAR and isinstance(node, Op) and node.name in DATE_SUMS | _TIME_ARITHMETIC
 
@@ -299,7 +299,7 @@ def to_real(node: Typed) -> Typed:
         return node
     if node.type.kind is Kind.DECIMAL and extra_scale(node) and not node.type.wide:
         return Op(DOUBLE_TYPE, node.nullable, "REAL", (node,), Real(runtime_scale(node), is_long=True))
-    if _is_temporal_text(node) and isinstance(node, Op) and node.name in DATE_SUMS:
+    if is_temporal_text(node) and isinstance(node, Op) and node.name in DATE_SUMS:
         return converted(node, DOUBLE_TYPE.with_(scale=node.type.scale))
     return converted(node, DOUBLE_TYPE)
 

@@ -66,16 +66,21 @@ class ExpressionBinder:
         self.windows = windows or {}
         self.inserted: Callable[[str], Typed] | None = None
         self.default_of: Callable[[ast.Name], Typed] | None = None
+        self._in_call = False  # no index helps there, and a function may examine its argument's expression
 
     def scalar(self, node: ast.Expr) -> Typed:
         """Bind `node`, which must be a single value; raise SqlError if it is invalid."""
         bind: Callable[[Any, Any], Typed] | None = SYNTAX.get(type(node))
         if bind is None:
             raise unsupported(type(node).__name__)
-        bound = bind(self, node)
+        is_argument, self._in_call = self._in_call, isinstance(node, ast.Call)
+        try:
+            bound = bind(self, node)
+        finally:
+            self._in_call = is_argument
         if self.context.needed.hashes.named and not isinstance(node, ast.Name):
             check_uses(bound)
-        return indexed_expression(self, node, bound) if self.scope.clause in SEARCHING_CLAUSES else bound
+        return indexed_expression(self, node, bound) if self.scope.clause in SEARCHING_CLAUSES and not is_argument else bound
 
     def constant(self, node: ast.Expr) -> Stored:
         """Return the value of a literal and pin it; None if `node` is not a literal."""

@@ -14,10 +14,13 @@ from fauna.parser.deparse import deparse
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
+from fauna.sql.bind.coerce import is_temporal_text
 from fauna.sql.bind.context import SessionScope
-from fauna.sql.bind.forms import declared_word
+from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.merge import EXPLICIT, LITERAL, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
+from fauna.sql.bind.varying_fraction import has_varying_fraction
+from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import FUNCTIONS, Arg
 from fauna.sqltypes import CHARS, STRINGS, TEMPORAL, Kind
 
@@ -43,7 +46,7 @@ def indexed_expression(binder: Binder, node: ast.Expr, bound: Typed) -> Typed:
             if not isinstance(column, ColumnRef) or column.column is None or not column.column.is_functional:
                 break
             if _is_expression_of(binder, node, source, column) and _has_same_value(binder, bound, source, column):
-                return _as_coercible_as(bound, column)
+                return _as_coercible_as(bound, replace(column, boolean=letters_of([bound]) == "b"))
     return bound
 
 
@@ -107,7 +110,7 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
     given, held = bound.type, column.type
     if extra_scale(bound) or given.scale != held.scale and (given.kind is not Kind.DOUBLE or given.scale < NOT_FIXED):
         return False
-    if declared_word(bound) or given.kind is Kind.YEAR:  # the hidden column would compare as a text or as a plain number
+    if _has_own_conversions(bound) or (given.unsigned, given.zerofill) != (held.unsigned, held.zerofill):
         return False
     if given.kind in CHARS and given.collation != held.collation:
         return False
@@ -120,6 +123,11 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
     # In the NULLs of an outer join the column is NULL, but an expression such as COALESCE(a, 0) is not.
     columns = [each for _, each in source.columns if isinstance(each, ColumnRef)]
     return any(not each.nullable for each in columns)
+
+
+def _has_own_conversions(node: Typed) -> bool:
+    """Tell whether the value means more than the hidden column, which is a plain text, number or time."""
+    return bool(form_of(node)) or node.type.kind is Kind.YEAR or is_temporal_text(node) or has_varying_fraction(node)
 
 
 def _is_temporal(node: Typed) -> bool:
