@@ -88,15 +88,19 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
 
 def _with_current_row_id(transaction: Transaction, undo: Undo) -> Undo:
     """Follow a row by its primary key, because REPLACE gives it another hidden row id."""
-    names = [each.physical for each in key_columns(undo.table)]
-    if undo.expected is None or not names or undo.table.rowid_column is not None:
+    if undo.expected is None or undo.table.rowid_column is not None or _row(transaction, undo) == encoded(undo.expected):
         return undo
-    if _row(transaction, undo) != encoded(undo.expected):
-        sql = f"SELECT _rowid_ FROM {undo.table.physical} WHERE {' AND '.join([f'{name} = ?' for name in names])}"
-        key = tuple([undo.expected[undo.columns.index(name)] for name in names])
-        for (row_id,) in transaction.writer(undo.shard).query(sql, key, (), inline=False).fetch(1):
-            return _renumbered(undo, cast(int, row_id))
-    return undo
+    row_id = _row_id_of_key(transaction, undo, undo.expected)
+    return undo if row_id is None else _renumbered(undo, row_id)
+
+
+def _row_id_of_key(transaction: Transaction, undo: Undo, row: Row) -> int | None:
+    """Return the row id of the stored row that has this row's primary key."""
+    names = [each.physical for each in key_columns(undo.table)]
+    sql = f"SELECT _rowid_ FROM {undo.table.physical} WHERE {' AND '.join([f'{name} = ?' for name in names])}"
+    key = tuple([row[undo.columns.index(name)] for name in names])
+    found = transaction.writer(undo.shard).query(sql, key, (), inline=False).fetch(1) if names else ()
+    return cast(int, found[0][0]) if found else None
 
 
 def _combined(undone: Iterable[Undo]) -> list[Undo]:
@@ -120,7 +124,8 @@ def _renumbered(undo: Undo, row_id: int) -> Undo:
 def _with_free_row_ids(session: State, transaction: Transaction, undone: Sequence[Undo]) -> Iterator[Undo]:
     """Give a deleted row a new hidden row id if a row with another primary key has taken its own.
 
-    Any other row with that id is a conflict, on whichever shard it is.  Several shards reuse an id only after a restart."""
+    A later row with its primary key is a conflict, and so is any other row with that id, on whichever shard it is.
+    Several shards reuse an id only after a restart."""
     removed = {(undo.table.id, undo.key) for undo in undone if undo.expected is not None}
     greatest: dict[int, int] = {}
     renumbered: dict[tuple[int, int], int] = {}  # the copies of a BROADCAST table's row get the same id
@@ -128,7 +133,10 @@ def _with_free_row_ids(session: State, transaction: Transaction, undone: Sequenc
         table, wanted = undo.table, undo.wanted
         is_reinserted = table.rowid_column is None and (table.id, undo.key) not in removed
         holder = _holder(session, transaction, undo) if is_reinserted else None
-        if holder is None or wanted is None:
+        successor = _row_id_of_key(transaction, undo, wanted) if is_reinserted and wanted else None
+        if successor is not None and (table.id, successor) not in removed:
+            yield _renumbered(undo, successor)
+        elif holder is None or wanted is None:
             yield undo
         elif holder[1] == [wanted[undo.columns.index(each.physical)] for each in key_columns(table)]:
             yield replace(undo, shard=holder[0])

@@ -272,3 +272,13 @@ def test_a_name_stands_for_one_whole_transaction(db: Database) -> None:
     db.execute("DELETE FROM t")
     db.execute(f"FLASHBACK TRANSACTION '0:{db.query('SELECT MAX(height) FROM fauna.blocks WHERE shard = 0').scalar()}'")
     assert db.query("SELECT COUNT(*) FROM t").scalar() == 20
+
+
+def test_a_reinserted_text_key_is_a_conflict(db: Database) -> None:
+    db.execute("CREATE TABLE k (id VARCHAR(5) PRIMARY KEY, n INT)")
+    db.execute("INSERT INTO k VALUES ('a', 1), ('z', 1)")
+    db.execute("DELETE FROM k WHERE id = 'a'")
+    undo = f"FLASHBACK TRANSACTION '{last(db)}'"
+    db.execute("INSERT INTO k VALUES ('A', 2)")
+    assert [(row[0], row[3]) for row in listed(db.query(f"{undo} DRY RUN"))] == [("conflict", {"id": "A", "n": 2})]
+    assert errno(db, undo) == 1020
