@@ -310,3 +310,51 @@ def test_each_editor_tab_keeps_its_database(tab: Tab, db: str) -> None:
     tab.sees("0 rows affected")
     tab.run("SELECT DATABASE()")
     expect(tab.cell(0, 0)).to_have_text("NULL")
+
+
+def test_an_old_version_is_not_rounded_to_a_later_float_type(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, a FLOAT, b INT)", "INSERT INTO t VALUES (1, 1.234, 16777217)")
+    sql("ALTER TABLE t MODIFY a FLOAT(5,1), MODIFY b FLOAT")
+    versions = tab.open("data", db=db, table="t", row='["1"]').page.locator(".versions > li")
+    for text in ("1.234", "16777217"):
+        tab.sees(text, versions.last)
+
+
+def test_a_new_row_can_have_the_empty_enum_member(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (e ENUM('x', '') DEFAULT 'x')")
+    tab.open("data", db=db, table="t").click("Add row")
+    tab.dialog.locator("select").select_option(label="''")
+    tab.click("Stage")
+    tab.commit()
+    assert sql("SELECT e FROM t") == (("",),)
+
+
+def test_a_filter_finds_a_float_before_and_after_it_gets_a_scale(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (v FLOAT)", "INSERT INTO t VALUES (19.99), (20)")
+    ((before,),) = sql("SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS SIGNED)")
+    sql("ALTER TABLE t MODIFY v FLOAT(7,2)")
+    for time in ({"at": str(before)}, {}):
+        tab.open("data", db=db, table="t", where='[["v", "=", "19.99"]]', **time)
+        expect(tab.page.get_by_role("gridcell")).to_have_text(["19.99"])
+
+
+def test_an_edit_without_a_key_follows_its_row_through_a_sort(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (a INT) SINGLE", "INSERT INTO t VALUES (2), (1), (2)")
+    tab.open("data", db=db, table="t").edit(0, 0, "7")
+    tab.page.get_by_role("columnheader").get_by_role("button").click()
+    expect(tab.page.get_by_role("gridcell")).to_have_text(["1", "7", "2"])
+    tab.commit()
+    assert sql("SELECT a FROM t ORDER BY a") == ((1,), (2,), (7,))
+
+
+def test_a_cell_can_be_set_back_to_the_value_before_another_clients_change(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, a TEXT, b INT)", r"INSERT INTO t VALUES (1, 'a\r\nb\nc', 1)")
+    tab.open("data", db=db, table="t").edit(0, 1, "A\nb\nC")
+    sql("UPDATE t SET b = 5")
+    expect(tab.cell(0, 2)).to_have_text("5")
+    tab.edit(0, 2, "1")
+    tab.click("Commit")
+    tab.click("Keep my change")
+    tab.click("Commit", tab.dialog)
+    expect(tab.page.locator(".staged")).to_have_count(0)
+    assert sql("SELECT a, b FROM t") == (("A\r\nb\nC", 1),)

@@ -145,6 +145,7 @@ def test_the_sql_editor(tab: Tab, db: str, sql: Sql, server: Server) -> None:
     expect(page.get_by_role("textbox", name="SQL editor")).to_have_text("SELECT * FROM womb")
 
     page.get_by_label("Manual commit").check()
+    page.reload()
     tab.run("INSERT INTO wombats VALUES (9007199254740993)")
     tab.sees("Transaction open")
     assert sql("SELECT * FROM wombats") == ()

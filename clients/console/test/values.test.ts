@@ -70,6 +70,7 @@ test("the short form of a float denotes the same float", () => {
 
 test("an edit keeps the line endings that it did not touch", () => {
   assert.equal(keepLineEndings("a\r\nb\nc\rd", "a\nB\nc\nd"), "a\r\nB\nc\rd");
+  assert.equal(keepLineEndings("a\r\nb\nc\rd", "A\nb\nc\nD"), "A\r\nb\nc\rD");
   assert.equal(keepLineEndings("a\r\nb", "a\nb\nc"), "a\r\nb\r\nc");
   assert.equal(keepLineEndings("a\r\n\nb", "a\n\nb"), "a\r\n\nb");
 });

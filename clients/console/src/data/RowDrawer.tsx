@@ -3,7 +3,7 @@ import { RotateCcw, ShieldCheck, Undo2 } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { findChange, keyFromChange } from "../history/changes";
 import { offerUndo, previewUndo, prove } from "../history/undo";
-import { type Cell, errno, queryInZone, shownInZone } from "../lib/api";
+import { type Cell, errno, queryInZone, type ResultColumn, shownInZone } from "../lib/api";
 import { lacks } from "../lib/catalog";
 import { useAction, useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
@@ -43,9 +43,11 @@ interface Version {
 }
 const VERSIONS_FIRST = 30;
 
-/** Replace the FLOAT values of versions with exact ones: fauna.history returns six digits. */
-async function readExactFloats(table: Table, key: string[], versions: Version[], signal: AbortSignal) {
-  const floats = table.columns.filter((column) => column.kind === "float" && !column.encrypted);
+/** Replace the FLOAT values of versions with exact ones: fauna.history returns six digits, unless a change of type makes them text. */
+async function readExactFloats(table: Table, key: string[], listed: ResultColumn[], versions: Version[], signal: AbortSignal) {
+  const floats = table.columns.filter(
+    (column) => !column.encrypted && listed.some((each) => each.name === column.name && each.type === "float"),
+  );
   if (!floats.length || !table.hasPrimaryKey) return;
   const sql = `SELECT row_start, ${floats.map(readExpression).join(", ")} FROM ${table.sql} FOR SYSTEM_TIME ALL WHERE ${keyCondition(table, key)}`;
   // The versions remain useful if the server refuses this query, as it does for a dropped column.
@@ -74,7 +76,7 @@ async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
     user: user!,
     values: new Map(values.map((value, index) => [own[index].name, cell(value, index)])),
   }));
-  await readExactFloats(table, key, versions, signal);
+  await readExactFloats(table, key, own, versions, signal);
   return { sql, versions, binary: new Set(own.filter((each) => each.binary && each.type !== "bit").map((each) => each.name)) };
 }
 

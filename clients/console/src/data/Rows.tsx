@@ -18,7 +18,7 @@ import { Pages } from "./pages";
 import { StagedBar } from "./Review";
 import { RowDrawer } from "./RowDrawer";
 import { Slider } from "./Slider";
-import { type Edit, editOf, editsOf, newRow, setCell, stage } from "./staging";
+import { type Edit, editOf, editsOf, followRows, newRow, setCell, stage } from "./staging";
 import {
   type Filter,
   filterCondition,
@@ -68,7 +68,14 @@ function parentLink(table: Table, row: Row, column: string): string | undefined 
 }
 
 /** Return the pages of a view, and keep showing the previous view's until the new one has rows. */
-function usePages(table: Table, now: Table | undefined, at: number | undefined, conditions: string[], sort: Sort) {
+function usePages(
+  table: Table,
+  now: Table | undefined,
+  at: number | undefined,
+  conditions: string[],
+  sort: Sort,
+  paused: boolean,
+) {
   const comparable =
     at !== undefined &&
     now &&
@@ -81,7 +88,9 @@ function usePages(table: Table, now: Table | undefined, at: number | undefined, 
   const shown = useRef(next);
   const range = useRef<[number, number]>([0, 0]);
   useEffect(() => (next.show(...range.current), next.close), [next]);
-  useEffect(() => void (next.ready && next.refresh()), [revision.value]);
+  const applied = useRef(0);
+  if (!paused) applied.current = revision.value;
+  useEffect(() => void (next.ready && next.refresh()), [applied.current]);
   void next.version.value;
   if (next.ready) shown.current = next;
   const onVisible = useCallback((first: number, last: number) => next.show(...(range.current = [first, last])), [next]);
@@ -112,10 +121,11 @@ function RowGrid({
 }) {
   const { sort: sortColumn, desc, row: rowParam, change } = params.value;
   const sort = sortColumn === undefined ? undefined : { column: sortColumn, descending: desc === "1" };
-  const { pages, stale, onVisible } = usePages(wanted, now, wantedAt, conditions, sort);
+  const [editing, setEditing] = useState<Editing>();
+  // Rows must not move under an open editor.
+  const { pages, stale, onVisible } = usePages(wanted, now, wantedAt, conditions, sort, !!editing?.inline);
   const { table, at, present } = pages.view;
   const [position, setCursor] = useState<Position | null>(null);
-  const [editing, setEditing] = useState<Editing>();
   const [adding, setAdding] = useState(false);
   const [opened, setOpened] = useState<Edit>();
   const readOnly =
@@ -125,6 +135,8 @@ function RowGrid({
         ? t("Views and system tables are read-only here.")
         : undefined;
   const added = readOnly ? [] : editsOf(table).filter((edit) => !edit.seen);
+  const isPinned = !!(readOnly || editing || opened); // an open editor holds its edit's id
+  useEffect(() => void (isPinned || followRows(table, pages.view, pages.loaded())), [pages, pages.version.value, isPinned]);
   const total = added.length + pages.count;
   const cursor = position && position.row < total && position.column < table.columns.length ? position : null;
 
@@ -132,13 +144,16 @@ function RowGrid({
   function editAt(index: number): Edit | undefined {
     const row = index < added.length ? undefined : pages.row(index - added.length)?.row;
     if (!row) return added[index];
-    return readOnly ? { id: "", table, seen: row, values: new Map(), deleted: false } : editOf(table, row, index - added.length);
+    return readOnly
+      ? { id: "", table, seen: row, values: new Map(), deleted: false }
+      : { ...editOf(table, row, index - added.length), place: { view: pages.view, position: index - added.length } };
   }
 
   function gridRow(index: number): GridRow | undefined {
-    const edit = editAt(index);
+    const open = editing?.inline && cursor?.row === index ? editing.edit : undefined; // a read may have been under way
+    const edit = open ?? editAt(index);
     if (!edit) return undefined;
-    const found = edit.seen && pages.row(index - added.length)!;
+    const found = edit.seen && (open ? { row: edit.seen } : pages.row(index - added.length)!);
     const cells = table.columns.map((column, at): GridCell => {
       const staged = edit.values.get(column.name);
       if (staged !== undefined || !found)

@@ -98,7 +98,7 @@ export function ValueDialog({ column: given, value, save, reason, close }: Dialo
   const [typed, setTyped] = useState<string>();
   const [isNull, setNull] = useState(value === null);
   const set = (text: string) => (setTyped(text), setNull(false));
-  const entered = isNull ? null : tidy(column, keepLineEndings(original, typed ?? original.replace(/\r\n?/g, "\n")));
+  const entered = isNull ? null : tidy(column, typed ?? original);
   const touched = typed !== undefined || isNull !== (value === null);
   const wrong = touched ? unstorable(column, entered) : undefined;
   const submit = () => {
@@ -136,7 +136,7 @@ export function ValueDialog({ column: given, value, save, reason, close }: Dialo
         {options ? (
           <select {...bind(isNull ? "-1" : String(options.indexOf(typed ?? original)), (index) => set(options[Number(index)]))}>
             {options.map((each, index) => (
-              <option value={index}>{each}</option>
+              <option value={index}>{each || "''"}</option>
             ))}
           </select>
         ) : column.hashed && save ? (
@@ -148,7 +148,9 @@ export function ValueDialog({ column: given, value, save, reason, close }: Dialo
             spellcheck={false}
             readOnly={!save}
             placeholder={isNull ? "NULL" : ""}
-            {...bind(isNull ? "" : (typed ?? original), set)}
+            {...bind(isNull ? "" : (typed ?? original).replace(/\r\n?/g, "\n"), (edited) =>
+              set(keepLineEndings(typed ?? original, edited)),
+            )}
             onKeyDown={(event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && submit()}
           />
         )}
@@ -173,10 +175,10 @@ export function ValueDialog({ column: given, value, save, reason, close }: Dialo
 }
 
 export function NewRowDialog({ table, save, close }: { table: Table; save(values: Map<string, Cell>): void; close(): void }) {
-  const [typed, setTyped] = useState(new Map<string, string>());
+  const [typed, setTyped] = useState(new Map<string, string | undefined>());
   const columns = table.columns.filter((column) => !column.generated);
   const given = columns
-    .filter((column) => typed.get(column.name))
+    .filter((column) => typed.get(column.name) !== undefined)
     .map((column) => [column, tidy(column, typed.get(column.name)!)] as const);
   const problems = new Map(given.map(([column, value]) => [column, unstorable(column, value)]));
   const actions = (
@@ -189,7 +191,8 @@ export function NewRowDialog({ table, save, close }: { table: Table; save(values
     <Dialog title={t("Add row")} close={close} submit={submit} actions={actions}>
       <p class="muted">{t("An empty field gets the column's default.")}</p>
       {columns.map((column) => {
-        const set = (value: string) => setTyped(new Map(typed).set(column.name, value));
+        const choose = (value?: string) => setTyped(new Map(typed).set(column.name, value));
+        const set = (value: string) => choose(value || undefined);
         const control = bind(typed.get(column.name) ?? "", set);
         const fallback = /auto_increment/i.test(column.extra)
           ? "AUTO_INCREMENT"
@@ -198,10 +201,10 @@ export function NewRowDialog({ table, save, close }: { table: Table; save(values
         return (
           <Field label={`${column.name} · ${options ? "enum" : typeLabel(column)}`}>
             {options ? (
-              <select {...control}>
-                <option value="">({fallback})</option>
-                {options.map((each) => (
-                  <option value={each}>{each}</option>
+              <select {...bind(String(options.indexOf(typed.get(column.name)!)), (index) => choose(options[Number(index)]))}>
+                <option value={-1}>({fallback})</option>
+                {options.map((each, index) => (
+                  <option value={index}>{each || "''"}</option>
                 ))}
               </select>
             ) : column.hashed ? (

@@ -51,6 +51,10 @@ export class Pages {
     return row && { row, present: page.present && (page.present.get(JSON.stringify(keyOf(this.view.table, row))) ?? null) };
   }
 
+  /** Return the loaded rows by position. */
+  loaded = () =>
+    new Map([...this.pages].flatMap(([number, { rows }]) => rows.map((row, at) => [number * PAGE + at, row] as const)));
+
   show(first: number, last: number) {
     const [from, to] = [first, Math.max(first, last + 40)].map((index) => Math.floor(Math.max(0, index) / PAGE));
     this.wanted = Array.from({ length: to - from + 1 }, (_, index) => from + index);

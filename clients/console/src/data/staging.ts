@@ -21,6 +21,10 @@ export interface Edit {
   /** New values by column name. */
   values: Map<string, Cell>;
   deleted: boolean;
+  /** Whether the row is known to have changed since it was seen. */
+  outdated?: boolean;
+  /** Where the grid has shown the row: see `followRows`. */
+  place?: { view: object; position: number };
 }
 export interface Conflict {
   edit: Edit;
@@ -43,7 +47,8 @@ export const editId = (table: Table, row: Row, position: number) =>
 export const editsOf = (table: Table) => [...staged.value.values()].filter((edit) => edit.table.sql === table.sql);
 export const editOf = (table: Table, row: Row, position: number): Edit => {
   const id = editId(table, row, position);
-  return staged.value.get(id) ?? { id, table, seen: row, values: new Map(), deleted: false };
+  const edit = staged.value.get(id);
+  return edit ? { ...edit, outdated: !sameRow(edit.seen!, row) } : { id, table, seen: row, values: new Map(), deleted: false };
 };
 export const newRow = (table: Table, values: Map<string, Cell>): Edit => ({
   id: `new ${added++}`,
@@ -66,12 +71,29 @@ export function stage(edit: Edit) {
   else staged.value = new Map(staged.value).set(edit.id, edit);
 }
 
+/**
+ * Move the edits of a table without a key to the positions that their rows have after a sort, a filter or a refresh.
+ * `rows` has the loaded rows of the query `view`, by position.
+ */
+export function followRows(table: Table, view: object, rows: Map<number, Row>) {
+  for (const edit of table.key.length ? [] : editsOf(table)) {
+    if (!edit.seen || !edit.place || sent.has(edit.id)) continue;
+    const there = rows.get(edit.place.position);
+    if (there ? sameRow(there, edit.seen) : edit.place.view === view && !rows.has(edit.place.position - 1)) continue;
+    const free = [...rows].find(([position, row]) => sameRow(row, edit.seen!) && !staged.value.has(editId(table, row, position)));
+    if (!free) continue;
+    const moved = { ...edit, id: editId(table, edit.seen, free[0]), place: { view, position: free[0] } };
+    staged.value = new Map([...staged.value].map((entry) => (entry[1] === edit ? [moved.id, moved] : entry)));
+  }
+}
+
 export function setCell(edit: Edit, column: string, value: Cell) {
   const values = new Map(edit.values).set(column, value);
   const index = edit.table.columns.findIndex((each) => each.name === column);
   // What is read from a secret column may be a mask, so equal text does not mean an equal value.
   const isSecret = edit.table.columns[index]?.encrypted || edit.table.columns[index]?.hashed;
-  if (edit.seen?.cells[index] === value && edit.seen.digests[index] === null && !isSecret) values.delete(column);
+  if (edit.seen?.cells[index] === value && edit.seen.digests[index] === null && !isSecret && !edit.outdated)
+    values.delete(column);
   stage({ ...edit, values });
 }
 

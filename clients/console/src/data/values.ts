@@ -139,7 +139,7 @@ export function literal(column: Column, value: Cell): string {
 /** Return a literal for comparisons, in which a FLOAT column takes part as a double. */
 export function comparand(column: Column, value: string): string {
   const written = literal(column, value);
-  if (column.kind !== "float" || column.type.includes("(")) return written;
+  if (column.kind !== "float") return written;
   const exact = Math.fround(Number(value));
   return Number.isFinite(exact) ? exact.toExponential() : written;
 }
@@ -156,7 +156,7 @@ export function identical(column: Column, value: Cell): string {
 
 /**
  * Apply an edit made in a <textarea> to the original text. A textarea turns every line ending into \n, so the unchanged
- * start and end are taken from the original, and new lines follow its convention.
+ * start and end are taken from the original, replaced lines keep their endings, and new lines follow its convention.
  */
 export function keepLineEndings(original: string, edited: string): string {
   if (!original.includes("\r")) return edited;
@@ -166,6 +166,11 @@ export function keepLineEndings(original: string, edited: string): string {
   let [start, end] = [0, 0];
   while (start < shorter && shown[start] === edited[start]) start++;
   while (end < shorter - start && shown[shown.length - 1 - end] === edited[edited.length - 1 - end]) end++;
-  const middle = edited.slice(start, edited.length - end).replaceAll("\n", /\r\n|\r|\n/.exec(original)![0]);
+  const replaced = units
+    .slice(start, units.length - end)
+    .filter((unit) => /[\r\n]/.test(unit))
+    .reverse();
+  const usual = /\r\n|\r|\n/.exec(original)![0];
+  const middle = edited.slice(start, edited.length - end).replaceAll("\n", () => replaced.pop() ?? usual);
   return units.slice(0, start).join("") + middle + units.slice(units.length - end).join("");
 }

@@ -125,7 +125,7 @@ export function checked(reply: Reply): Reply {
 /** Run a statement of bounded size and return its first result, complete. */
 export async function query(sql: string, { warned, ...options }: Options = {}): Promise<Result> {
   const isUnlimited = /^(SELECT|SHOW)\b/.test(sql) && !/ LIMIT \d+( FOR UPDATE)?$/.test(sql);
-  let reply = checked(await send(isUnlimited ? inZone(sql, true) : sql, { logged: sql, ...options }));
+  let reply = checked(await send(isUnlimited ? withReadSettings(sql, true) : sql, { logged: sql, ...options }));
   const result = reply.results[0];
   while (reply.cursor) {
     reply = checked(await fetchMore(reply.cursor, 10_000, options.signal));
@@ -136,13 +136,13 @@ export async function query(sql: string, { warned, ...options }: Options = {}): 
 }
 
 /** Return a statement that returns all its rows, whatever sql_select_limit is, in the console's zone or else the server's. */
-export const inZone = (sql: string, inServerZone = false) =>
+export const withReadSettings = (sql: string, inServerZone = false) =>
   `SET STATEMENT ${inServerZone ? "" : `time_zone = '${zone()}', `}sql_select_limit = 18446744073709551615 FOR ${sql}`;
 /** Return a statement for display. One with a date names its zone, so that it means the same in another session. */
 export const shownInZone = (sql: string, inServerZone = false) =>
   /'\d{4}-\d/.test(sql) && !inServerZone ? `SET STATEMENT time_zone = '${zone()}' FOR ${sql}` : sql;
 export const queryInZone = (sql: string, options: Options = {}, inServerZone = false) =>
-  query(inZone(sql, inServerZone), { logged: shownInZone(sql, inServerZone), ...options });
+  query(withReadSettings(sql, inServerZone), { logged: shownInZone(sql, inServerZone), ...options });
 
 export type Named = Record<string, string>;
 

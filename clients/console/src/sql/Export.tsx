@@ -3,7 +3,7 @@ import { Download } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
 import { source as tableAtTime, type Table } from "../data/table";
 import { type Column, isInstant, readExpression, shortestFloat } from "../data/values";
-import { type Cell, checked, fetchMore, inZone, send, shownInZone } from "../lib/api";
+import { type Cell, checked, fetchMore, withReadSettings, send, shownInZone } from "../lib/api";
 import { download } from "../lib/bytes";
 import { useAction } from "../lib/hooks";
 import { t } from "../lib/i18n";
@@ -29,7 +29,9 @@ export function tableSource(table: Table, at: number | undefined, clauses: strin
       (column) => (column.kind === "float" || column.kind === "bit" ? `${readExpression(column)} AS ` : "") + quoted(column.name),
     );
     const sql = `SELECT ${list.join(", ")} FROM ${tableAtTime(table, at)}${clauses}`;
-    let reply = checked(await send(inZone(sql, table.inServerZone), { signal, logged: shownInZone(sql, table.inServerZone) }));
+    let reply = checked(
+      await send(withReadSettings(sql, table.inServerZone), { signal, logged: shownInZone(sql, table.inServerZone) }),
+    );
     const columns = reply.results[0].columns!;
     const cell = (value: Cell, index: number) => (value === null ? null : exported(table.columns[index], value));
     for (;;) {

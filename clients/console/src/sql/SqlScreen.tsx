@@ -163,6 +163,7 @@ function Workspace({ tab }: { tab: Tab }) {
     refresh: schemaRevision.value,
   });
   const busy = tab.running.value;
+  useLayoutEffect(() => void saveTabs(), [tab.manual.value]);
   useKey((event) => event.key === "Escape" && tab.cancel());
 
   async function run(find: Finder) {

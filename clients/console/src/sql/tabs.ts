@@ -101,8 +101,10 @@ export class Tab {
     text: string,
     /** The database that was selected when the tab was last shown, or that its last run chose. */
     public selected?: string | null,
+    manual = false,
   ) {
     this.text.value = text;
+    this.manual.value = manual;
   }
 
   /** Forget a session that has ended. If it had a transaction, the user must know before anything else runs. */
@@ -254,14 +256,14 @@ export class Tab {
 
 const storageName = () => `sql.${me.peek()!.account}`;
 export const tabs = signal(
-  stored<[string, string, (string | null)?][]>(storageName(), [["1", ""]]).map((saved) => new Tab(...saved)),
+  stored<[string, string, (string | null)?, boolean?][]>(storageName(), [["1", ""]]).map((saved) => new Tab(...saved)),
 );
 
 /** Save the texts, except those that set a password. */
 export const saveTabs = () =>
   store(
     storageName(),
-    tabs.value.map((tab) => [tab.id, SECRET.test(tab.text.value) ? "" : tab.text.value, tab.selected]),
+    tabs.value.map((tab) => [tab.id, SECRET.test(tab.text.value) ? "" : tab.text.value, tab.selected, tab.manual.value]),
   );
 
 export function openTab(text = ""): Tab {
