@@ -134,6 +134,17 @@ def test_a_token_ends_at_once_with_its_statement_and_stream(root: Client, user: 
     assert user.ask("POST", "/api/query", SELECT).status == (200 if "revoke" in ending else 401)
 
 
+def test_a_tokens_large_transaction_does_not_hold_up_its_revocation(root: Client, user: Client, name: str) -> None:
+    token = new_token(user)
+    bearer = user.bearing(token["token"])
+    session = bearer.session(database=name)
+    for sql in ("CREATE TABLE large (n INT)", "BEGIN", "INSERT INTO large SELECT seq FROM seq_1_to_60000"):
+        bearer.query(sql, session=session)
+    root.ok("DELETE", f"/api/tokens/{token['id']}")
+    assert bearer.ask("POST", "/api/query", {"sql": "COMMIT", "session": session}).status == 401
+    assert root.rows(f"SELECT COUNT(*) FROM {name}.large") == [["0"]]
+
+
 def test_a_token_expires_and_does_not_return_with_a_new_account(root: Client, user: Client, name: str) -> None:
     short, long = new_token(user, expires_in_s=1), new_token(user)
     until(lambda: user.bearing(short["token"]).ask("POST", "/api/query", SELECT).status == 401, "the token does not expire")

@@ -30,7 +30,11 @@ def test_the_event_stream_reports_commits_and_metrics(api: Client, db: str) -> N
 
 
 def test_the_topology_lists_the_embedded_shards(api: Client) -> None:
-    found = api.ok("GET", "/api/topology")
+    api.query("SET GLOBAL sql_select_limit = 0")
+    try:
+        found = api.ok("GET", "/api/topology")
+    finally:
+        api.query("SET GLOBAL sql_select_limit = DEFAULT")
     assert (found["kind"], found["health"]["status"], sum(each["slots"] for each in found["shards"])) == ("embedded", "ok", 16384)
 
 

@@ -47,6 +47,7 @@ class Accounts:
     published       called after each change
     agree           on a cluster: applies a change to all query nodes, and returns the argument for `keep`
     subjects        the subjects for which row policies are evaluated
+    revoking        the ids of API tokens whose revocation is waiting to commit
     delays, host_names, blocked  state about login attempts
     """
 
@@ -55,6 +56,7 @@ class Accounts:
         self.default_plugin = default_plugin
         self.known = known
         self._changing = threading.Lock()
+        self.revoking: list[str] = []
         self.blocked = BlockedAccounts()
         self.delays = LoginDelays(ended=self._login_ended)
         self.host_names = HostNames()

@@ -80,7 +80,13 @@ def revoke(session: State, token_id: str) -> Result:
                 return acl.with_account(api_tokens.with_tokens(account, kept))
         raise error("UNKNOWN_ERROR", "There is no token with this id; CALL fauna.tokens() lists them")
 
-    change(session, changed)
+    accounts = session.instance.accounts
+    changed(accounts.acl)
+    accounts.revoking.append(token_id)  # the token fails at once, because its own transaction may hold the write lock
+    try:
+        change(session, changed)
+    finally:
+        accounts.revoking.remove(token_id)
     return session.done()
 
 

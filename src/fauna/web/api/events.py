@@ -22,7 +22,7 @@ from fauna.web.messages import HttpError, Response
 
 TICK_S: Final = 0.5
 LOGIN_STREAMS_MAX: Final = 16
-_BLOCK: Final = "SELECT time, transaction, user, changes FROM fauna.blocks WHERE shard = ? AND height = ?"
+_BLOCK: Final = "SELECT time, transaction, user, changes FROM fauna.blocks WHERE shard = ? AND height = ? LIMIT 1"
 
 
 async def stream(call: Call) -> None:

@@ -125,7 +125,7 @@ class LocalDeployment:
         if identity.account is None:
             return
         account = self._instance.accounts.acl.accounts.get(identity.account)
-        if account is None or _credential(account) != identity.credential:
+        if account is None or _credential(account) != identity.credential or identity.token in self._instance.accounts.revoking:
             raise _denied(identity.user, identity.host)
         if identity.token and not any(each.id == identity.token for each in api_tokens.valid(account, time.time())):
             raise _denied(identity.user, identity.host)

@@ -113,7 +113,7 @@ class RemoteDeployment:
 
     async def with_password(self, user: str, password: str, request: Request) -> Identity:
         identity = Identity(user, request.peer_host, Name(user, "%"), credential=password)
-        account = await self._ask(identity, "SELECT CURRENT_USER()")
+        account = await self._ask(identity, "SELECT CURRENT_USER() LIMIT 1")
         return replace(identity, account=Name(user, str(account[0][0]).rpartition("@")[2]))
 
     async def with_token(self, token: str, request: Request) -> Identity:
@@ -181,7 +181,7 @@ class RemoteConnection:
         self._streaming = self._is_query = False
         self._replaced: set[str] = set()  # the functions whose values this class's own queries have replaced
         self._state = SessionState(False, address.database, None)
-        self.connection_id = int(next(iter(self._link.run("SELECT CONNECTION_ID()").rows))[0])
+        self.connection_id = int(next(iter(self._link.run("SELECT CONNECTION_ID() LIMIT 1").rows))[0])
 
     def use(self, database: str) -> None:
         with _sql_errors():

@@ -5,7 +5,8 @@ from __future__ import annotations
 from fauna.web.api.calls import Call
 from fauna.web.api.documents import Health, Shard, Topology
 
-_SHARDS = "SELECT shard, slots, slot_ranges, `rows`, bytes, @@read_only FROM fauna.shards ORDER BY shard"
+# The explicit LIMIT overrides sql_select_limit.
+_SHARDS = "SELECT shard, slots, slot_ranges, `rows`, bytes, @@read_only FROM fauna.shards ORDER BY shard LIMIT 65536"
 
 
 async def topology(call: Call) -> Topology:
