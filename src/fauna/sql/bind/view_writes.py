@@ -31,12 +31,13 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     all_of,
+    conjuncts,
 )
 from fauna.ir.operations import Among, Comparison
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import rebuilt, walk
 from fauna.plan.writing import ViewCheck
-from fauna.sql.bind.bound_trees import derived_sources, sources_read
+from fauna.sql.bind.bound_trees import derived_sources, rewritten, sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.required_privileges import PrivilegeCollector
@@ -47,7 +48,7 @@ from fauna.sql.bind.security_barrier import behind
 from fauna.sql.bind.target_rows import may_change, rowid_of
 from fauna.sql.bind.target_table import table_sources
 from fauna.sql.updatable_views import is_updatable, reads_own_table
-from fauna.sqltypes import BIGINT_TYPE, SqlType
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
 _LEAVES: Final = (Table, Column, SqlType)
 Tree = TypeVar("Tree")
@@ -59,7 +60,6 @@ class MergedView:
 
     name        what the statement calls it
     conditions  of this view and of those below it
-    checked     the conditions that WITH CHECK OPTION applies
     values      the expression of each column, by its SQL alias
     columns     the columns by name: the column of a base table or of a derived table, or None for an expression
     """
@@ -68,7 +68,6 @@ class MergedView:
     name: str
     source: Source
     conditions: tuple[Typed, ...]
-    checked: tuple[Typed, ...]
     values: dict[str, Typed]
     columns: dict[str, ColumnRef | None]
     order_by: tuple[OrderKey, ...]
@@ -135,13 +134,34 @@ class WrittenTable:
         merged = self.view
         if merged is None or not self.is_checked:
             return None
-        where, joined = list(merged.checked), list[int]()
+        source, conditions = _checked(merged, self.source, keeps_partners=select is not None)
+        where, joined = list(conditions), list[int]()
         for table in merged.tables:
             if select is not None and table.alias != self.source.alias:
                 where.append(is_row(table, len(joined), null_safe=True))
                 joined.append(select(rowid_of(table.alias)))
-        query = row_query(self._context, self.source, [Const(BIGINT_TYPE, False, 1)], merged.source, where)
+        query = row_query(self._context, self.source, [Const(BIGINT_TYPE, False, 1)], source, where)
         return ViewCheck(merged.view.schema, merged.view.name, query, tuple(joined))
+
+
+def _checked(merged: MergedView, written: TableSource, *, keeps_partners: bool) -> tuple[Source, tuple[Typed, ...]]:
+    """Return FROM and the conditions that WITH CHECK OPTION applies.
+
+    LOCAL omits the inner views' conditions on the written row, also where they guard other terms.  Those that can hide rows
+    of other tables stay, because the check would reveal these rows.  keeps_partners: the joined rows are already chosen."""
+    if merged.view.check_option != "LOCAL":
+        return merged.source, merged.conditions
+    omitted: set[int] = set()
+    for view in merged.below:
+        others = {each.alias for each in view.tables} - {written.alias} | {each.alias for each in derived_sources(view.source)}
+        terms = [term for condition in view.conditions for term in conjuncts(condition)]
+        if not others or keeps_partners and any(each.alias == written.alias for each in view.tables):
+            omitted.update([id(term) for term in terms if others.isdisjoint(sources_read(term))])
+
+    def change(node: object) -> Typed | None:
+        return Const(BOOL_TYPE, False, 1) if id(node) in omitted else None
+
+    return rewritten(merged.source, change), rewritten(merged.conditions, change)
 
 
 def among_writable(
@@ -184,16 +204,15 @@ class ViewMerger:
             return None
         if any(table.past is not None for table in table_sources(source)):
             raise error("TABLE_NOT_LOCKED_FOR_WRITE", derived.view)
-        own = [] if query.where is None else [self.substituted(query.where)]
-        all_levels = (*conditions, *[behind(conditions, each) for each in own])
+        own = [] if query.where is None else [behind(conditions, self.substituted(query.where))]
         values = {output.alias: self.substituted(output.expr) for output in query.outputs}
         names = view.columns or [output.name for output in query.outputs]
         columns = {name: self._base_column(value) for name, value in zip(names, values.values(), strict=False) if name}
         order_by = tuple([replace(key, position=0) for key in self.substituted(query.order_by)])
         inner = tuple([each for each in below if each is not None])
         merged = self._merged[derived.alias] = MergedView(
-            view, derived.view, source, all_levels, (*own,) if view.check_option == "LOCAL" else all_levels,
-            values, columns, order_by or (inner[0].order_by if len(inner) == 1 else ()), inner,
+            view, derived.view, source, (*conditions, *own), values, columns,
+            order_by or (inner[0].order_by if len(inner) == 1 else ()), inner,
         )  # fmt: skip
         return merged
 
