@@ -405,7 +405,8 @@ class _Rows:
             if zone != self._zone.name:
                 self._notices.add(
                     f"a TIMESTAMP is ambiguous in the time zone {self._zone.name}; to store it exactly, the row's defaults, "
-                    f"generated columns and triggers use the fixed offset {zone}", line, "",
+                    f"generated columns and triggers use the fixed offset {zone}",
+                    line, ", ".join([values[at].strip("'") for at in timestamps]),
                 )  # fmt: skip
             yield zone, (line, ",".join(values))
 
