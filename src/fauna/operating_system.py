@@ -9,6 +9,7 @@ import os
 import resource
 import select
 import socket
+import struct
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -21,6 +22,7 @@ FDATASYNC: Final[Callable[[int], None] | None] = getattr(os, "fdatasync", None)
 SQLITE_FULL_SYNC: Final = "PRAGMA fullfsync = ON"
 """The pragma that makes SQLite use F_FULLFSYNC where it exists."""
 
+_TCP_INFO: Final = struct.Struct("=2x2B20xI116xI80xI")  # Linux's retransmits, probes, unacked, notsent_bytes and snd_wnd
 _FULL_SYNC: Final[int | None] = getattr(fcntl, "F_FULLFSYNC", None)
 _NOT_ON_THIS_FILE_SYSTEM: Final = (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL)
 _BOOT_CLOCK: Final[int] = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
@@ -90,6 +92,16 @@ def set_tcp_options(connection: socket.socket, **options: int) -> None:
     for name, value in options.items():
         if hasattr(socket, name):
             connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+
+
+def is_peer_not_reading(connection: socket.socket) -> bool:
+    """Tell whether the peer's receive window is full although its host responds. False where the system cannot tell."""
+    option = getattr(socket, "TCP_INFO", None)
+    info = b"" if option is None else connection.getsockopt(socket.IPPROTO_TCP, option, _TCP_INFO.size)
+    if len(info) < _TCP_INFO.size:
+        return False
+    retransmits, probes, unacknowledged, unsent, window = _TCP_INFO.unpack(info)
+    return bool(retransmits + probes < 2 and (not window or unsent and not unacknowledged))
 
 
 def raise_open_files_limit() -> None:

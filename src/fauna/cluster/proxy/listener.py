@@ -138,7 +138,7 @@ class ProxyConnection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
-        enable_keepalive(self.transport.get_extra_info("socket"))
+        enable_keepalive(self.transport)
         self._too_late = asyncio.get_running_loop().call_later(_HELLO_S_MAX, self.transport.abort)
 
     def data_received(self, data: bytes) -> None:

@@ -121,7 +121,7 @@ class BackendConnection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
-        enable_keepalive(self.transport.get_extra_info("socket"))
+        enable_keepalive(self.transport)
         self.transport.write(self._hello)
 
     def data_received(self, data: bytes) -> None:
