@@ -81,3 +81,13 @@ def test_the_api_reports_it(cluster, client, table):
     api = Client(cluster.nodes()["query1"]["http_port"]).logged_in()
     name = api.ok("POST", "/api/query", {"sql": "DELETE FROM shop.t"})["last_commit"]
     assert len(run(client, f"FLASHBACK TRANSACTION '{name}'", "SELECT * FROM t")) == 6
+
+
+def test_ddl_without_a_block_does_not_leave_the_earlier_name(client):
+    run(
+        client,
+        "CREATE TABLE p (id INT PRIMARY KEY) PARTITION BY LIST (id) (PARTITION a VALUES IN (1))",
+        "INSERT INTO p VALUES (1)",
+    )
+    run(client, "ALTER TABLE p TRUNCATE PARTITION a")
+    assert last_commit(client) is None

@@ -56,6 +56,7 @@ class WindowSealer:
             else:
                 parts.append(item)
         if parts:
+            has_rows = has_rows or bool(self._state.effects)  # DDL such as TRUNCATE PARTITION has no block of its own
             self._take_message(message_in(parts))
         commit_tags.record(self._store, stamp.time_us, stamp.tag if has_rows or parts else "", has_rows=has_rows)
 
