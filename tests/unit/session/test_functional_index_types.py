@@ -66,3 +66,11 @@ def test_where_sees_the_value_of_the_select_list(tmp_path, mode):
                     wrong.append((expression, use))
     assert wrong == []
     assert compared > 500
+
+
+def test_quotients_that_compare_as_equal_are_duplicates(tmp_path):
+    with fauna.database.connect(path=tmp_path, database="d") as db:
+        db.execute("CREATE TABLE t (a INT, b INT, UNIQUE ((a / b)))")
+        db.execute("INSERT INTO t VALUES (1, 3), (2, 3)")
+        with pytest.raises(fauna.IntegrityError):
+            db.execute("INSERT INTO t VALUES (3333, 10000)")

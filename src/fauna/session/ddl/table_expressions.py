@@ -16,7 +16,7 @@ from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context, with_wide_decimals
 from fauna.sql.bind.assignment import for_definition, stored
 from fauna.sql.bind.bound_trees import contains, rewritten
-from fauna.sql.bind.coerce import unrounded
+from fauna.sql.bind.coerce import shown, unrounded
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.functional_indexes import uses_current_date
@@ -74,8 +74,10 @@ def compile_expression(
     dates = current().dates if once else DateModes()
     with using(replace(current(), muted=True, dates=dates)):  # no execution could report these warnings
         bound = _bound(context, scope, expr)
-        if may_overflow(bound):  # no statement could compile the table's definition again
+        if may_overflow(unrounded(bound)):  # no statement could compile the table's definition again
             bound = _bound(with_wide_decimals(context), scope, expr)
+        # A key part has a quotient's displayed digits, so that values which compare as equal are duplicates.
+        bound = shown(bound) if of_index and column is None else unrounded(bound)
         bound = bound if column is None else for_definition(context, bound, column)
         bound = rewritten(bound, fixed) if once else bound
     text = context.compiler.expression(bound)
@@ -86,7 +88,7 @@ def compile_expression(
 
 
 def _bound(context: BindContext, scope: Scope, expr: ast.Expr) -> Typed:
-    return unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
+    return ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr)
 
 
 def compile_generated(session: State, table: Table, column: Column) -> tuple[str, Callable[[Stored], Stored]]:
