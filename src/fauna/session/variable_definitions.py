@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.catalog.charsets import must_charset, must_collation
+from fauna.catalog.charsets import COLLATIONS_BY_ID, must_charset, must_collation
 from fauna.ddl.create_table import engine_name
 from fauna.errors import error
 from fauna.plan.context import current
@@ -124,6 +124,14 @@ def _real(name: str, value: Value) -> Value:
     raise error("WRONG_TYPE_FOR_VAR", name)
 
 
+def _duration(name: str, value: Value) -> Value:
+    """Accept seconds, up to a year."""
+    seconds = min(max(_real(name, value), 0.0), 31_536_000.0)
+    if seconds != value:
+        current().warn("TRUNCATED_WRONG_VALUE", name, f"{value:.15g}")
+    return seconds
+
+
 def _timestamp(name: str, value: Value) -> Value:
     """Accept seconds since 1970 within the TIMESTAMP range; 0 selects the clock."""
     seconds = _real(name, value)
@@ -184,7 +192,7 @@ def _charset(name: str, value: Value) -> Value:
         if name == "character_set_results":
             return None
         raise error("WRONG_VALUE_FOR_VAR", name, "NULL")
-    return must_charset(str(value)).name
+    return must_charset(COLLATIONS_BY_ID[value].charset if value in COLLATIONS_BY_ID else str(value)).name
 
 
 def _client_charset(name: str, value: Value) -> Value:
@@ -212,7 +220,7 @@ def _tracked(name: str, value: Value) -> Value:
 def _collation(name: str, value: Value) -> Value:
     if value is None:
         raise error("WRONG_VALUE_FOR_VAR", name, "NULL")
-    return must_collation(str(value)).name
+    return must_collation(COLLATIONS_BY_ID[value].name if value in COLLATIONS_BY_ID else str(value)).name
 
 
 def _time_zone(name: str, value: Value) -> Value:
@@ -302,7 +310,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("binlog_format", "ROW", check=_one_of("MIXED", "STATEMENT", "ROW")),
     Variable("gtid_mode", "OFF", "global", read_only=True),
     Variable("log_warnings", 2, check=_integer(0, 9)),
-    Variable("long_query_time", 10.0, check=_real),
+    Variable("long_query_time", 10.0, check=_duration),
     Variable("low_priority_updates", False, check=_boolean),
     Variable("lower_case_file_system", False, "global", read_only=True),
     Variable("lower_case_table_names", 0, "global", read_only=True),
@@ -319,7 +327,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("max_sp_recursion_depth", 0, check=_integer(0, 255)),
     Variable("max_recursive_iterations", 1000, check=_integer(0, 4294967295)),
     Variable("max_sort_length", 1024, check=_integer(64, 8388608)),
-    Variable("max_statement_time", 0.0, check=_real),
+    Variable("max_statement_time", 0.0, check=_duration),
     Variable("max_user_connections", 0, check=_only(0, _integer(0, 2147483647))),
     Variable("net_buffer_length", 16384, check=_integer(1024, 1048576)),
     Variable("net_read_timeout", 30, check=_integer(1, 31536000)),
