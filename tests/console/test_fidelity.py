@@ -358,3 +358,36 @@ def test_a_cell_can_be_set_back_to_the_value_before_another_clients_change(tab: 
     tab.click("Commit", tab.dialog)
     expect(tab.page.locator(".staged")).to_have_count(0)
     assert sql("SELECT a, b FROM t") == (("A\r\nb\nC", 1),)
+
+
+def test_the_selection_stays_with_its_row(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2), (3)")
+    tab.open("data", db=db, table="t").cell(1, 0).click()
+    selected = tab.page.get_by_role("gridcell", selected=True)
+    for deleted, expected in ((1, ["2"]), (2, [])):
+        sql(f"DELETE FROM t WHERE id = {deleted}")
+        expect(tab.cell(0, 0)).to_have_text(str(deleted + 1))
+        expect(selected).to_have_text(expected)
+
+
+def test_an_account_with_policies_misses_no_rows_and_no_refusal(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_450", "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+    sql(*[f"CREATE POLICY p{each} ON t FOR {each} USING (TRUE)" for each in ("SELECT", "UPDATE")])
+    sql(f"CREATE USER {db} IDENTIFIED BY 'pw'", f"GRANT SELECT, UPDATE, DELETE ON t TO {db}")
+    tab.page.goto("about:blank")
+    tab.page.context.clear_cookies()
+    tab.log_in(db, "pw").open("data", db=db, table="t", sort="id").sees("450 rows")
+    sql("DELETE FROM t WHERE id <= 3")
+    tab.page.get_by_role("grid").evaluate("grid => grid.scrollTop = 195 * 28")
+    expect(tab.cell(200, 0)).to_have_text("204")
+    expect(tab.cell(199, 0)).to_have_text("203")
+    tab.cell(200, 0).click()
+    tab.click("Delete row")
+    tab.click("Review")
+    tab.click("Commit", tab.dialog)
+    tab.sees("A row policy forbids")
+    tab.click("Back")
+    sql("ALTER TABLE t ADD later INT")
+    tab.click("Export")
+    tab.click("Download")
+    tab.sees("Download it again")

@@ -20,7 +20,7 @@ const Diagram = lazy(() => import("./Diagram"));
 const LISTED_MAX = 500;
 
 function TableView({ db, name }: { db: string; name: string }) {
-  const { tab = "rows", at, row, change } = params.value;
+  const { tab = "rows", at, row, change, sort, desc, where } = params.value;
   const [known] = useState<{ table?: Table }>({});
   const loaded = useLoad(
     async (signal) => {
@@ -29,7 +29,8 @@ function TableView({ db, name }: { db: string; name: string }) {
       return (known.table = JSON.stringify(table) === JSON.stringify(known.table) ? known.table! : table);
     },
     [],
-    { refresh: schemaRevision.value },
+    // Not every account is told of others' changes, so each new query checks the definition.
+    { refresh: String([schemaRevision.value, at === undefined, row, sort, desc, where]) },
   );
   const wasDropped = errno(loaded.error) === 1146 && (timeParam(at) !== undefined || !!row || !!change);
   if (loaded.error && !wasDropped) return <Problem error={loaded.error} />;

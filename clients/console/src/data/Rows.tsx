@@ -1,6 +1,6 @@
 // The Rows tab: the grid with its filters, staged edits, time slider and row drawer.
 import { KeyRound, Link2, Lock, PanelRightOpen, Plus, RefreshCw, Sigma, Table2, Trash2, Undo2 } from "lucide-preact";
-import { useCallback, useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { previewUndo } from "../history/undo";
 import { type Cell, shownInZone } from "../lib/api";
 import { lacks } from "../lib/catalog";
@@ -18,7 +18,7 @@ import { Pages } from "./pages";
 import { StagedBar } from "./Review";
 import { RowDrawer } from "./RowDrawer";
 import { Slider } from "./Slider";
-import { type Edit, editOf, editsOf, followRows, newRow, setCell, stage } from "./staging";
+import { type Edit, editId, editOf, editsOf, followRows, newRow, setCell, stage } from "./staging";
 import {
   type Filter,
   filterCondition,
@@ -97,6 +97,24 @@ function usePages(
   return { pages: shown.current, stale: !next.ready, onVisible };
 }
 
+/** Return the selected cell, which stays with its row when others' commits move that. `added` new rows come first. */
+function useCursor(pages: Pages, added: number, paused: boolean) {
+  const [position, setCursor] = useState<Position | null>(null);
+  const chosen = useRef<{ pages: Pages; position: Position; id: string }>(undefined);
+  useLayoutEffect(() => {
+    const idOf = (row: Row) => editId(pages.view.table, row, 0);
+    const [row, known] = [position && pages.row(position.row - added)?.row, chosen.current];
+    if (!position || paused) return;
+    if (known?.position !== position || known.pages !== pages)
+      chosen.current = row ? { pages, position, id: idOf(row) } : undefined;
+    else if (row ? idOf(row) !== known.id : position.row - added >= pages.count) {
+      const found = [...pages.loaded()].find(([, each]) => idOf(each) === known.id);
+      setCursor(found ? { ...position, row: found[0] + added } : null);
+    }
+  });
+  return [position, setCursor] as const;
+}
+
 interface Editing {
   edit: Edit;
   column: Column;
@@ -125,7 +143,6 @@ function RowGrid({
   // Rows must not move under an open editor.
   const { pages, stale, onVisible } = usePages(wanted, now, wantedAt, conditions, sort, !!editing?.inline);
   const { table, at, present } = pages.view;
-  const [position, setCursor] = useState<Position | null>(null);
   const [adding, setAdding] = useState(false);
   const [opened, setOpened] = useState<Edit>();
   const readOnly =
@@ -135,6 +152,7 @@ function RowGrid({
         ? t("Views and system tables are read-only here.")
         : undefined;
   const added = readOnly ? [] : editsOf(table).filter((edit) => !edit.seen);
+  const [position, setCursor] = useCursor(pages, added.length, !!editing?.inline);
   const isPinned = !!(readOnly || editing || opened); // an open editor holds its edit's id
   useEffect(() => void (isPinned || followRows(table, pages.view, pages.loaded())), [pages, pages.version.value, isPinned]);
   const total = added.length + pages.count;

@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { queryInZone } from "../lib/api";
 import { name, where } from "../lib/sql";
-import { byKey, keyOf, orderBy, readByKeys, readRows, type Row, type Sort, source, type Table } from "./table";
+import { byKey, keyOf, orderBy, readByKeys, readRows, type Row, sameRow, type Sort, source, type Table } from "./table";
 import { comparand } from "./values";
 
 const PAGE = 200;
@@ -19,6 +19,8 @@ export interface View {
 }
 interface Page {
   rows: Row[];
+  /** The row that followed when the page was read. */
+  next?: Row;
   /** The same rows in the present, by the JSON of their key. */
   present?: Map<string, Row>;
   generation: number;
@@ -37,6 +39,8 @@ export class Pages {
   warning?: string;
   private pages = new Map<number, Page>();
   private wanted = [0];
+  /** The scroll position at which moved rows were last read again; once is enough for a table that keeps changing. */
+  private rereadFor?: number[];
   private generation = 0;
   private countedIn = -1;
   private countAll = false;
@@ -105,7 +109,7 @@ export class Pages {
     const follows = previous?.generation === generation && !sort && at === undefined;
     const last = follows && key?.kind === "integer" && !key.encrypted && previous.rows[PAGE - 1];
     const after = last ? [`${name(key.name)} > ${comparand(key, keyOf(table, last)[0])}`] : [];
-    const limit = ` LIMIT ${PAGE}${last || !number ? "" : ` OFFSET ${number * PAGE}`}`;
+    const limit = ` LIMIT ${PAGE + 1}${last || !number ? "" : ` OFFSET ${number * PAGE}`}`;
     const rows = await readRows(
       table,
       at,
@@ -113,9 +117,18 @@ export class Pages {
       abort.signal,
       ([first]) => (this.warning = first),
     );
+    const [next] = rows.splice(PAGE);
+    // Not every account is told of commits. If rows have moved since a neighbouring page was read, both are read again.
+    const following = this.pages.get(number + 1);
+    const joins = (end?: Row, start?: Row) => (end && start ? sameRow(end, start) : end === start);
+    const hasMoved =
+      (previous?.generation === generation && !joins(previous.next, rows[0])) ||
+      (following?.generation === generation && !joins(next, following.rows[0]));
+    if (hasMoved && this.rereadFor !== this.wanted) [this.generation, this.rereadFor] = [this.generation + 1, this.wanted];
     const keys = rows.map((row) => keyOf(table, row));
     this.pages.set(number, {
       rows,
+      next,
       generation,
       present: present && byKey(present, await readByKeys(present, undefined, keys, abort.signal)),
     });

@@ -5,11 +5,10 @@
 import { signal } from "@preact/signals";
 import { ApiError, type Cell, errno, shownInZone } from "../lib/api";
 import { t } from "../lib/i18n";
-import { changed } from "../lib/live";
 import { type Convert, inServerZone, type Session, writing } from "../lib/session";
 import { name } from "../lib/sql";
 import { toast } from "../ui/kit";
-import { keyOf, loadTable, type Row, rowCondition, sameRow, selectList, type Table, toRow } from "./table";
+import { isOutdated, keyOf, type Row, rowCondition, sameRow, selectList, type Table, toRow } from "./table";
 import { type Column, isInstant, literal } from "./values";
 
 export interface Edit {
@@ -169,12 +168,8 @@ export async function commit(edits: Edit[]) {
 
 function write(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: string | null }> {
   return writing(async (session) => {
-    const shape = (table: Table) => JSON.stringify([table.key, table.columns.map((each) => [each.name, each.type, each.extra])]);
-    const now = await loadTable(edits[0].table.database, edits[0].table.name);
-    if (edits.some((edit) => shape(edit.table) !== shape(now))) {
-      changed(true);
+    if (await isOutdated(edits.map((edit) => edit.table)))
       throw new Error(t("The table's definition has changed. Discard this edit and make it again."));
-    }
     await session.run("BEGIN");
     const conflicts: Conflict[] = [];
     for (const edit of edits.filter((each) => each.seen)) {
@@ -184,7 +179,9 @@ function write(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: st
     if (conflicts.length) return { conflicts };
     for (const [position, edit] of inOrder(edits).entries()) {
       // An earlier statement may have changed this row, through a trigger, a foreign key or an equal row without a key.
-      if (position > 0 && edit.seen && !(await lock(session, edit)) && !(edit.deleted && edit.table.key.length))
+      const isGone = position > 0 && edit.seen && !(await lock(session, edit));
+      if (isGone && edit.deleted && edit.table.key.length) continue;
+      if (isGone)
         throw new Error(
           t("One of the changes removes or alters the row of another, so nothing was written. Commit them separately."),
         );
@@ -195,6 +192,7 @@ function write(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: st
         (each) => each.errno === 1265 && [...edit.values.keys()].some((column) => each.message.includes(`'${column}'`)),
       );
       if (cut) throw new ApiError(cut.errno, cut.message);
+      if (!results[0].matched_rows) throw new Error(t("A row policy forbids one of the changes, so nothing was written."));
       if (results[0].affected_rows > 1) throw new Error(t("The statement matched more than one row, so nothing was written."));
     }
     const { last_commit } = await session.run("COMMIT").catch((error) => {

@@ -3,6 +3,7 @@ import { byName, type Cell, errno, type Options, query, queryInZone, records, ty
 import { START_LENGTH } from "../lib/bytes";
 import { isSystem } from "../lib/catalog";
 import { t } from "../lib/i18n";
+import { changed } from "../lib/live";
 import { asOf, name, pattern, qualified, text, where } from "../lib/sql";
 import { exactUtc } from "../lib/time";
 import { type Column, comparand, equals, identical, isLong, kindOf, malformed, readExpression, shortestFloat } from "./values";
@@ -125,6 +126,15 @@ export async function loadTable(database: string, table: string, signal?: AbortS
   };
 }
 
+/** Tell whether a table's columns differ from one of these definitions of it. If so, the screens load it again. */
+export async function isOutdated(known: Table[]): Promise<boolean> {
+  const shape = (table: Table) => JSON.stringify([table.key, table.columns.map((each) => [each.name, each.type, each.extra])]);
+  const now = shape(await loadTable(known[0].database, known[0].name));
+  const differs = known.some((table) => shape(table) !== now);
+  if (differs) changed(true);
+  return differs;
+}
+
 /** Return a column that is known only from a result. */
 function resultColumn({ name, type, binary }: ResultColumn): Column {
   const kind = binary && type !== "bit" ? "bytes" : kindOf(type);
@@ -202,9 +212,10 @@ export function selectList(table: Table): string {
 /** Convert a result row of `selectList`. */
 export function toRow(table: Table, values: Cell[]): Row {
   let next = table.columns.length;
+  const isSingle = (value: string) => Math.fround(Number(value)) === Number(value); // the type may have changed meanwhile
   return {
     cells: table.columns.map((column, index) =>
-      column.kind === "float" && values[index] !== null ? shortestFloat(values[index]) : values[index],
+      column.kind === "float" && values[index] !== null && isSingle(values[index]) ? shortestFloat(values[index]) : values[index],
     ),
     digests: table.columns.map((_, index) => (isCut(table, index) ? values[next++] : null)),
   };

@@ -14,6 +14,7 @@ export interface Result {
   columns: ResultColumn[] | null;
   rows: Cell[][];
   affected_rows: number;
+  matched_rows: number;
   insert_id: string;
   warnings: number;
   continued: boolean;

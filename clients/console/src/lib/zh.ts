@@ -199,6 +199,7 @@ export default {
     "此列已加密。没有 DECRYPT 权限时，你看到的是掩码而不是真实值。",
   "An empty field gets the column's default.": "留空的字段使用列的默认值。",
   required: "必填",
+  "The table's definition has changed. Download it again.": "表的定义已更改。请重新下载。",
   "The table's definition has changed. Discard this edit and make it again.": "表定义已改变。请放弃这项更改后重新编辑。",
   "Several rows look the same in the columns that can be compared, so nothing was written. Add a primary key, or use SQL.":
     "有多行在可比较的列上完全相同，因此未写入任何内容。请添加主键，或改用 SQL。",
@@ -305,6 +306,7 @@ export default {
   Grant: "授予",
   "The grant on {pattern} will no longer apply to this database.": "对 {pattern} 的授权将不再适用于此数据库。",
   "session time zone": "会话时区",
+  "A row policy forbids one of the changes, so nothing was written.": "行策略禁止其中一项更改，因此未写入任何内容。",
   "A row policy that forbids the change has the same effect.": "行策略禁止此更改时也会如此。",
   "No row has exactly this key now.": "现在没有键完全相同的行。",
   "The difference is not in the part shown.": "差异不在所显示的部分中。",

@@ -1,7 +1,7 @@
 // Exporting rows as CSV or JSON. Values are written with the server's own digits.
 import { Download } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
-import { source as tableAtTime, type Table } from "../data/table";
+import { isOutdated, source as tableAtTime, type Table } from "../data/table";
 import { type Column, isInstant, readExpression, shortestFloat } from "../data/values";
 import { type Cell, checked, fetchMore, withReadSettings, send, shownInZone } from "../lib/api";
 import { download } from "../lib/bytes";
@@ -25,6 +25,8 @@ function exported(column: Column, value: string): string {
 
 export function tableSource(table: Table, at: number | undefined, clauses: string): Source {
   return async function* (signal) {
+    if (at === undefined && (await isOutdated([table])))
+      throw new Error(t("The table's definition has changed. Download it again."));
     const list = table.columns.map(
       (column) => (column.kind === "float" || column.kind === "bit" ? `${readExpression(column)} AS ` : "") + quoted(column.name),
     );
