@@ -20,6 +20,7 @@ SCHEMA = (
     "CREATE TABLE noted (id INT PRIMARY KEY)",
     "CREATE TRIGGER note AFTER INSERT ON noted FOR EACH ROW INSERT INTO log SELECT id FROM job WHERE id = NEW.id",
     "CREATE PROCEDURE look() IF EXISTS (SELECT 1 FROM job WHERE state = 0) THEN SET @found = 1; END IF",
+    "CREATE FUNCTION waiting() RETURNS INT RETURN (SELECT COUNT(*) FROM job WHERE state = 0)",
     "INSERT INTO job VALUES (1, 0, 0), (2, 0, 0), (3, 1, 0), (4, 2, 0), (5, 3, 0), (6, 4, 0)",
     "INSERT INTO step VALUES (1, 3)",
     "INSERT INTO counter VALUES (1, 0)",
@@ -28,8 +29,16 @@ SHARED_READS = [
     "INSERT INTO log SELECT id FROM job WHERE state = 0",
     "SET @n = (SELECT COUNT(*) FROM job WHERE state = 0)",
     "CALL look()",
+    "SET @n = waiting()",
 ]
-READS_OF_JOBS = [*SHARED_READS, "UPDATE job SET n = 1 WHERE state = 0", "SELECT id FROM job WHERE state = 0 FOR UPDATE"]
+READS_OF_JOBS = [
+    *SHARED_READS,
+    "UPDATE job SET n = 1 WHERE state = 0",
+    "SELECT id FROM job WHERE state = 0 FOR UPDATE",
+    "SET @n = (SELECT MAX(n) FROM job WHERE state = 0 FOR UPDATE)",
+    "SELECT * FROM (SELECT id FROM job WHERE state = 0 FOR UPDATE) j",
+    "SELECT SQL_CALC_FOUND_ROWS id FROM job WHERE state = 0 LIMIT 1 FOR UPDATE",
+]
 
 
 @pytest.fixture(scope="module", params=["1", "4"])
@@ -229,3 +238,13 @@ def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
     for number in range(3, 12):  # on every shard
         assert errno(other, f"INSERT INTO label (id, name) VALUES ({number}, 'ABd')") == 1205
     assert run(one, "COMMIT", "SELECT id, name FROM label ORDER BY id") == [(1, "abc"), (2, "other")]
+
+
+def test_a_locking_read_counts_and_locks_the_latest_rows(clients):
+    one, other = clients
+    run(one, "SET innodb_snapshot_isolation = OFF", "SELECT n FROM counter")
+    run(other, "INSERT INTO job VALUES (9, 0, 0)")
+    query = "SELECT SQL_CALC_FOUND_ROWS id FROM job WHERE state {} ORDER BY id LIMIT 1 FOR UPDATE"
+    assert run(one, query.format("= 0"), "SELECT FOUND_ROWS()") == [(3,)]
+    assert errno(other, "DELETE FROM job WHERE id = 9") == 1205
+    assert run(other, query.format("< 3") + " SKIP LOCKED") == [(3,)]

@@ -100,6 +100,7 @@ class QueryPlan:
     offset   computes its OFFSET, if it has one
     in_c     it may run in the C extension: see `sql.bind.fastpath_eligibility`
     has_from one of its SELECTs has a row source
+    all_locked    its `locks` cover every table that it reads
     may_overflow  it computes in 64 bits what may need more; a run then raises NarrowOverflow or Overflow to get a wider plan
     """
 
@@ -125,6 +126,7 @@ class QueryPlan:
     offset: Callable[[Sequence[Stored], Supply], Stored] | None = None
     has_from: bool = True
     may_overflow: bool = False
+    all_locked: bool = False
     searched: tuple[LockedRows, ...] = ()
 
     @property

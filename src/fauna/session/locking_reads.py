@@ -38,8 +38,7 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
     if plan.locks:
         lock_parts(session, transaction, plan.locks, args)
     reads = plan.reads(args, session.supply)
-    # Without conflict checks, a row that a part has locked may be newer than the snapshot.
-    if plan.locking == INSIDE and not _pass_over(plan.locks) and not session.transactions.overwrites():
+    if not _reads_latest(session, plan):
         return reading.read(session, transaction, plan.statement, plan.distribution, args, reads)
     if plan.locking == "NOWAIT":
         transaction.lock_wait_timeout_s = 0.0
@@ -50,11 +49,25 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
     return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, reads, locking)
 
 
+def _reads_latest(session: State, plan: QueryPlan) -> bool:
+    """Tell whether a query reads the latest rows, and so does not fix the snapshot."""
+    if plan.locking != INSIDE:
+        return bool(plan.locking)
+    # Without conflict checks, a row that a part has locked may be newer than the snapshot.
+    return plan.all_locked or _pass_over(plan.locks) or session.transactions.overwrites()
+
+
+def counts_latest(session: State, plan: QueryPlan) -> bool:
+    """Tell whether SQL_CALC_FOUND_ROWS counts the latest rows.  Under SKIP LOCKED that could wait."""
+    return _reads_latest(session, plan) and plan.locking != SKIP_LOCKED and not _pass_over(plan.locks)
+
+
 def all_rows(session: State, plan: QueryPlan, args: Args) -> list[Row]:
     """Return the rows of a locking query that yields a value.  Outside a transaction, its locks are released immediately."""
     session.must_be_writable()
     transactions = session.transactions
-    with closing(read(session, transactions.for_locking(), plan, args)) as rows:
+    transaction = transactions.for_locking()
+    with reading.leaving_snapshot_provisional(session, transaction), closing(read(session, transaction, plan, args)) as rows:
         found = list(rows)
     durable = transactions.end_statement()
     if durable is not None:

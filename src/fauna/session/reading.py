@@ -34,7 +34,7 @@ def read(
 def leaving_snapshot_provisional(session: State, transaction: Transaction | None) -> Iterator[None]:
     """Keep the reads of the block from fixing the snapshot.  InnoDB locks the latest rows for them, and opens no snapshot."""
     transactions = session.transactions
-    is_in_select = transactions.within and not session.statement.writes  # a function is part of that plain read
+    is_in_select = session.statement.selects and not session.statement.writes  # a function is part of that plain read
     applies = transactions.explicit and transactions.opened.isolation is REPEATABLE_READ and not is_in_select
     if transaction is None or not applies or any(each.is_fixed for each in transaction.snapshots):
         yield

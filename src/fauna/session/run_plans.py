@@ -17,6 +17,7 @@ from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
 from fauna.execute.autocommit_writes import is_one_statement
+from fauna.execute.executor import Locking
 from fauna.execute.run import Counts, Run
 from fauna.metrics.engine_counters import SORTED
 from fauna.plan.context import StatementContext, this_thread
@@ -42,7 +43,7 @@ from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of
 from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
-from fauna.shard.shard import Rows, Transaction
+from fauna.shard.shard import LATEST, Rows, Transaction
 from fauna.sql import user_variables
 from fauna.sql.bind.expression_text import with_arguments
 from fauna.sql.bind.row_policies import policies_for, updates_hidden_rows
@@ -91,6 +92,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
     if plan.locking:
         session.must_be_writable()  # its locks would block a follower from applying blocks
     if plan.requirements.calls:
+        session.statement.selects |= not session.transactions.within
         begin_calls(session, plan)
     context = session.new_context(storing=False, keeps_warnings=not plan.opens_tables)
     for condition, *parts in plan.notes:
@@ -204,7 +206,10 @@ def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPl
     """Return the value of FOUND_ROWS() under SQL_CALC_FOUND_ROWS."""
     assert plan.count is not None
     reads = plan.reads(args, session.supply)
-    rows = reading.read(session, transaction, plan.count, plan.count_distribution, args, reads)
+    if transaction is not None and locking_reads.counts_latest(session, plan):
+        rows = reading.lock_and_read(session, transaction, plan.count, plan.count_distribution, args, reads, Locking(LATEST))
+    else:
+        rows = reading.read(session, transaction, plan.count, plan.count_distribution, args, reads)
     return int(list(rows)[0][0])  # type: ignore[arg-type]
 
 

@@ -49,6 +49,7 @@ class Statement:
     noted             collects the fetches from several shards, for EXPLAIN ANALYZE
     used              the tables of the enclosing statements, by database and name
     writes            it, or an enclosing statement, is a write that calls functions or fires triggers
+    selects           it, or the statement whose function it is part of, is a SELECT that calls functions
     assigns           it, or an enclosing statement, stores what its functions return, as `SET @v` does
     takes             its rows go to a routine's variables
     hides_values      its messages quote no values: see `plan.hidden_values`
@@ -67,7 +68,7 @@ class Statement:
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
-        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes",
+        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -83,7 +84,7 @@ class Statement:
         self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES
-        self.writes = self.assigns = self.takes = self.hides_values = False
+        self.writes = self.selects = self.assigns = self.takes = self.hides_values = False
         self.outermost: Statement | None = None
         self.mask: SqlError | None = None
         self.taken_hashes: set[Stored] | None = None

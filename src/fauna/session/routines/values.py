@@ -44,6 +44,7 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     running.note, running.outermost = before.note, around.outermost or around
     if session.transactions.within:
         running.used, running.writes, running.assigns = around.used, around.writes, around.assigns
+        running.selects = around.selects
     else:
         running.started_s = session.storage.clock.statement_s()
     return running

@@ -105,6 +105,12 @@ def _looks_outside(select: BoundSelect) -> bool:
     return not outer <= own or bool(_ctes_missed(select))
 
 
+def are_all_locked(context: BindContext, query: BoundQuery) -> bool:
+    """Tell whether subqueries lock every table that a query reads, so that it needs no snapshot."""
+    locked = {table.alias for part, locking in context.locking.selects for table in locked_tables(part, locking.of)}
+    return all(table.alias in locked for table, _ in mentions_of(query))
+
+
 def locks_found_alone(context: BindContext, targets: list[TableSource]) -> bool:
     """Return whether an UPDATE or DELETE can find its rows first and lock them afterwards.  After a wait it finds them again."""
     needed = context.needed

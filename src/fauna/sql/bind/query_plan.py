@@ -28,7 +28,7 @@ from fauna.sql.bind.analyze import measured
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.fastpath_eligibility import may_run_in_c
-from fauna.sql.bind.inner_locks import inner_locks
+from fauna.sql.bind.inner_locks import are_all_locked, inner_locks
 from fauna.sql.bind.instants import INSTANT, with_instants
 from fauna.sql.bind.locked_rows import check_names, locked_rows, without_locked_rows
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
@@ -83,7 +83,8 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     match_distribution = None
     if locking is not None and isinstance(bound, BoundSelect):
         bound = without_locked_rows(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
-        search = repeatable_search(context, bound, locking)
+        is_counted = counts_found_rows(query) and locking.wait != SKIP_LOCKED  # then the rows beyond LIMIT are locked too
+        search = repeatable_search(context, replace(bound, limit=None, offset=None) if is_counted else bound, locking)
         if search is not None:
             match, match_distribution = locked_rows(context, search, locking.of)
             searched = conditions_of_read(context, search, locking, match_distribution)
@@ -117,6 +118,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         match_distribution=match_distribution,
         in_c=is_plain and not context.notes and may_run_in_c(context, bound),
         locks=locks,
+        all_locked=bool(locks) and are_all_locked(context, bound),
         searched=searched,
         offset=value_of(limited.offset) if isinstance(limited.offset, (Const, Slot, SessionValue)) else None,
         has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
