@@ -259,3 +259,8 @@ def test_a_workbook_is_imported(root: Client, name: str) -> None:
     workbook.save(content)
     root.ok("POST", f"/api/import?database={name}&table=t", content.getvalue())
     assert root.rows(f"SELECT * FROM {name}.t") == [["1", "Ann"]]
+
+
+def test_an_upload_reports_the_error_number_of_a_refused_row(user: Client, name: str) -> None:
+    user.query(f"CREATE TABLE {name}.keyed (id INT PRIMARY KEY)")
+    assert user.ask("POST", f"/api/import?database={name}&table=keyed", b"id\n1\n1\n").refusal[1] == 1062

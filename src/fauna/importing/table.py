@@ -479,5 +479,7 @@ def _write(link: Link, target: str, rows: _Rows, total: int, progress: Callable[
                 count = before + done
                 progress(count / max(total, 1), f"{count:,} rows")
     except RefusedRow as row:
-        raise InterfaceError(0, f"{rows.source.name}, {row}; nothing is imported (--skip-bad leaves such rows out)") from None
+        raise InterfaceError(
+            0, f"{rows.source.name}, {row}; nothing is imported (--skip-bad leaves such rows out)"
+        ) from row.problem
     return count

@@ -65,7 +65,8 @@ def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner)
             link = cast(Link, _ImportLink(runner))
             report = import_table(link, Path(file.name), given.name, (given.database, given.table), options, progress)
         except Error as problem:
-            raise SqlError(problem.errno or 1105, problem.sqlstate, problem.message) from None
+            cause = problem.__cause__ if isinstance(problem.__cause__, Error) else problem  # the server's refusal of a row
+            raise SqlError(cause.errno or 1105, cause.sqlstate, problem.message) from None
         except (SqlError, HttpError):
             raise
         except (FaunaError, UnicodeError) as problem:
