@@ -62,11 +62,12 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         else:
             undone = _combined(_with_current_row_id(own, undo) for undo in undone)
             undone = list(_with_free_row_ids(session, own, undone))
-        conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
+        # One copy of a BROADCAST row stands for all, which have different ciphertexts.
+        distinct = [undo for undo in undone if undo.shard in distinct_shards(session, undo.table)]
+        conflicts = [undo for undo in distinct if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
-        distinct = (undo for undo in reversed(undone) if undo.shard in distinct_shards(session, undo.table))
-        preview = previewed(statement.mode, (_difference(own, undo) for undo in distinct))
+        preview = previewed(statement.mode, (_difference(own, undo) for undo in reversed(distinct)))
         if conflicts:
             return finish(session, 0, preview)
         exchange_on_cluster(session, undone)

@@ -32,7 +32,12 @@ class ShardChain:
 
     def blocks_of(self, name: str) -> list[int]:
         number, _, height = name.partition(":")
-        if number == str(self._shard.number) and height.isdigit() and 0 < int(height) <= self._shard.height:
+        if (
+            number == str(self._shard.number)
+            and height.isdecimal()
+            and len(height) < 18
+            and 0 < int(height) <= self._shard.height
+        ):
             return [int(height)]
         rows = list(self._shard.autocommit_query(_HEIGHT_OF, (name,), inline=False))
         return [int(rows[0][0])] if rows else []  # type: ignore[arg-type]
