@@ -448,6 +448,11 @@ class Transactions:
     def must_be_ordinary(self) -> None:
         """Check a statement that ends the transaction; `XaTransactions` refuses it, as only XA statements may do that."""
 
+    def must_be_outermost(self) -> None:
+        """Raise error 1422 for an implicit commit in a trigger or a stored function, which would commit half a statement."""
+        if self.within:
+            raise error("COMMIT_NOT_ALLOWED_IN_SF_OR_TRG")
+
     def must_open_tables(self) -> None:
         """Check a statement that reads a table outside the transaction; the state of an XA transaction may forbid it."""
 

@@ -25,6 +25,7 @@ def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> Non
     if session.statement.inline:
         raise MustMove
     session.transactions.must_be_ordinary()
+    session.transactions.must_be_outermost()
     ticket = session.transactions.commit()
     if ticket is not None:
         ticket.wait()

@@ -200,6 +200,8 @@ def _altered_sequence(session: State, statement: ast.Statement) -> SqlSequence |
 
 def _commit_open_transaction(session: State, statement: ast.Statement, *, temporary: bool) -> None:
     session.transactions.must_be_ordinary()
+    if not temporary:
+        session.transactions.must_be_outermost()
     if session.transactions.explicit:
         _refuse_early(session, statement)
         ended = session.transactions.commit()

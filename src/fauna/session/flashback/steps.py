@@ -46,6 +46,7 @@ def begin(session: State, mode: ast.FlashbackMode) -> Transaction:
     if session.remote is not None:
         history_of(session)
     session.transactions.must_be_ordinary()
+    session.transactions.must_be_outermost()
     if session.transactions.explicit:
         if mode.dry_run:
             raise SqlError(1179, "25000", "FLASHBACK … DRY RUN cannot run in a transaction; commit or roll back first")

@@ -282,3 +282,24 @@ def test_a_reinserted_text_key_is_a_conflict(db: Database) -> None:
     db.execute("INSERT INTO k VALUES ('A', 2)")
     assert [(row[0], row[3]) for row in listed(db.query(f"{undo} DRY RUN"))] == [("conflict", {"id": "A", "n": 2})]
     assert errno(db, undo) == 1020
+
+
+@pytest.mark.parametrize(
+    "body", ["FLASHBACK TABLE t TO TIMESTAMP NOW(6)", "CREATE POLICY p ON t USING (TRUE)", "SET DEFAULT ROLE NONE"]
+)
+def test_a_trigger_cannot_commit_implicitly(db: Database, body: str) -> None:
+    db.execute("CREATE TABLE l (id INT)")
+    db.execute(f"CREATE TRIGGER g AFTER INSERT ON l FOR EACH ROW {body}")
+    db.execute("BEGIN")
+    assert errno(db, "INSERT INTO l VALUES (1), (2)") == 1422
+    db.execute("COMMIT")
+    assert db.query("SELECT COUNT(*) FROM l").scalar() == 0
+
+
+def test_an_encrypted_broadcast_row_is_restored(db: Database) -> None:
+    db.execute("CREATE TABLE b (id INT PRIMARY KEY, c INT ENCRYPTED) BROADCAST")
+    db.execute("INSERT INTO b VALUES (1, 1)")
+    db.execute("UPDATE b SET c = 2")
+    db.execute(f"FLASHBACK TRANSACTION '{last(db)}'")
+    assert [row.c for row in db.query("SELECT c FROM t JOIN b")] == [1, 1, 1]
+    assert errno(db, "FLASHBACK TRANSACTION '0:²'") == 1397
