@@ -74,3 +74,11 @@ def test_quotients_that_compare_as_equal_are_duplicates(tmp_path):
         db.execute("INSERT INTO t VALUES (1, 3), (2, 3)")
         with pytest.raises(fauna.IntegrityError):
             db.execute("INSERT INTO t VALUES (3333, 10000)")
+
+
+def test_a_binary_connection_casts_to_bytes(tmp_path):
+    with fauna.database.connect(path=tmp_path, database="d") as db:
+        db.execute("CREATE TABLE t (s VARCHAR(9), INDEX ((CAST(s AS CHAR))))")
+        db.execute("INSERT INTO t VALUES ('a')")
+        db.execute("SET collation_connection = 'binary'")
+        assert db.query("SELECT COUNT(*) FROM t WHERE CAST(s AS CHAR) = 'A'").scalar() == 0

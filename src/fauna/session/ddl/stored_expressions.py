@@ -22,7 +22,7 @@ def independent_of_session(statement: ast.Statement, scope: SessionScope) -> ast
 
     def fixed(node: object) -> object:
         if isinstance(node, ast.Cast) and node.to.name == "CHAR" and not (node.to.charset or node.to.collation):
-            if charset != "binary" and (is_binary or charset != "utf8mb4"):
+            if is_binary or charset != "utf8mb4":
                 return replace(node, to=replace(node.to, charset=charset, binary=node.to.binary or is_binary))
         elif isinstance(node, ast.Literal) and node.as_sent and node.kind is ast.LiteralKind.STRING:
             sql_type, value = literal_value(node, scope)

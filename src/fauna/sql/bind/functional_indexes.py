@@ -114,6 +114,8 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
         return False
     if given.kind in CHARS and given.collation != held.collation:
         return False
+    if binder.context.scope.collation == "binary":  # then literals and casts are byte strings, unlike those of the index
+        return False
     if contains(bound, _depends_on_setting) or contains(bound, _uses_connection_collation):
         return False
     if not _UNINDEXED_MODES.isdisjoint(binder.context.scope.sql_mode) and contains(bound, _is_temporal):
