@@ -69,6 +69,9 @@ class Past:
             known = shown(self.known_us())
             raise error("WRONG_SYSTEM_TIME", shown(time_us), f"this follower has applied commits only up to {known} UTC")
 
+    def must_be_complete(self, shard: int, time_us: int) -> None:
+        """Raise error 1525 if the block of that time lacks changes of its transaction, which only a cluster's can."""
+
     def must_have_history(self, table_id: int) -> None:
         """Raise error 1235 for a table that the chains lack. Only a cluster has such tables."""
 

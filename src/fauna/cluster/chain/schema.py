@@ -34,6 +34,8 @@ MOVING: Final = "moving"
 SKEW_US_MAX: Final = 1_000_000
 """How far a query node's time may be ahead of a primary's. A chain's time never goes back, so one wrong clock must not set it."""
 _NOW_US: Final = "CAST(@@timestamp * 1000000 AS SIGNED)"
+INCOMPLETE_BLOCKS: Final = -1
+"""The table id of the gaps that mark blocks which lack some changes of their transaction."""
 _PART_BYTES: Final = 256 << 10
 
 

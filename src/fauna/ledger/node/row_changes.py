@@ -30,10 +30,14 @@ COPYING: Final = "the table was being copied to the chain"
 
 
 class RowChanges:
-    """The writer of rows. `time_us` is the time of the open block."""
+    """The writer of rows. `time_us` is the time of the open block.
+
+    has_applied, has_omitted  since they were cleared, a change has been written, or could not be
+    """
 
     def __init__(self, store: Store, node: str) -> None:
         self.time_us = 0
+        self.has_applied = self.has_omitted = False
         self._store, self._state, self._node = store, store.state, node
         self._first_rowid = first_rowid(store.shard.number)
         self.forget_definitions()
@@ -61,11 +65,13 @@ class RowChanges:
         form = self.form_of(table)
         try:
             if form is not None and self._state.effects.get(name, ALTERED) == ALTERED:
+                self.has_applied = True
                 self._apply(form, event)
                 return
         except BinlogError as problem:
             if table.physical not in self._state.copying:
                 log.warning("%s.%s will be copied to the chain again: %s", table.schema, table.name, problem)
+        self.has_omitted = True
         self.request_copy(table)
         if event.operation != "INSERT":
             self.request_copies_below(table)
@@ -140,6 +146,7 @@ class RowChanges:
             self._note_write(key_of(table.schema, table.name))
             is_unknown = child is None or theirs is None or own is None
             if is_unknown or table.physical in self._state.copying:  # the action may reach rows that are not here
+                self.has_omitted = True
                 self.request_copies_below(table)
                 if is_unknown or after is not None:
                     self.request_copy(table)

@@ -10,7 +10,7 @@ from fauna.binlog.query import Query
 from fauna.catalog.schema import Sequence, Table, is_reserved
 from fauna.chain.encoding import RESHARDING
 from fauna.cluster.chain.commit_times import in_time_order
-from fauna.cluster.chain.schema import MOVING, message_in
+from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS, MOVING, message_in
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.chain.windows import Window
 from fauna.ledger.node import commit_tags
@@ -19,6 +19,7 @@ from fauna.ledger.node.logged_ddl import ALTERED, combined, effects_of
 from fauna.ledger.node.row_changes import RowChanges
 from fauna.ledger.node.store import ALL_TABLES, Store
 
+_INCOMPLETE: Final = "the transaction also changed a table that has no history"
 _APART: Final = "a transaction has no common commit time on its shards; check the clocks and releases of the nodes"
 
 
@@ -47,6 +48,7 @@ class WindowSealer:
 
     def _apply(self, items: Iterable[Rows | Query | bytes], stamp: CommitStamp) -> None:
         parts, has_rows = [], False
+        self._rows.has_applied = self._rows.has_omitted = False
         for item in items:
             if isinstance(item, Rows):
                 self._rows.apply(item)
@@ -55,6 +57,8 @@ class WindowSealer:
                 self._note_ddl(item)
             else:
                 parts.append(item)
+        if self._rows.has_omitted and (self._rows.has_applied or stamp.shards):
+            self._store.add_gap(INCOMPLETE_BLOCKS, stamp.time_us, _INCOMPLETE, stamp.time_us + 1)
         if parts:
             has_rows = has_rows or bool(self._state.effects)  # DDL such as TRUNCATE PARTITION has no block of its own
             self._take_message(message_in(parts))

@@ -11,6 +11,7 @@ from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import Layout
 from fauna.clock import HybridClock, shown
+from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS
 from fauna.errors import error, unsupported
 from fauna.router.chain.ledgers import Stop, never
 from fauna.router.chain.remote_shard import RemoteLayout, RemoteShard
@@ -89,6 +90,9 @@ class ClusterPast(Past):
     def must_have_history(self, table_id: int) -> None:
         if not self.shards()[0].ledgers.call("holds", table_id):
             self.layouts(table_id)
+
+    def must_be_complete(self, shard: int, time_us: int) -> None:
+        self.shards()[shard].past.versions.coverage(INCOMPLETE_BLOCKS, time_us)
 
     def kept_from(self, table_id: int) -> int:
         return int(max([shard.ledgers.call("coverage", table_id, 0)[1] for shard in self.shards()]))

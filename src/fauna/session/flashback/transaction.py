@@ -181,6 +181,7 @@ def _undone(session: State, name: str) -> list[Undo]:
                 undone += _copies(session, undo) if placement_of(undo.table).kind == "BROADCAST" else _at_home(session, undo)
             if len(undone) > CHANGES_MAX:
                 raise unsupported(f"FLASHBACK TRANSACTION of more than {CHANGES_MAX} changes")
+        past.must_be_complete(header.shard, header.time_us)
     return undone[::-1]
 
 
