@@ -159,6 +159,13 @@ def test_cancel_between_two_pages_ends_the_cursor(api: Client, db: str) -> None:
     api.ok("DELETE", f"/api/sessions/{session}")
 
 
+def test_parameters_have_the_connections_collation(api: Client) -> None:
+    session = api.session()
+    api.query("SET NAMES utf8mb4 COLLATE utf8mb4_bin", session=session)
+    assert api.rows("SELECT ? = ?", "a", "A", session=session) == [["0"]]
+    api.ok("DELETE", f"/api/sessions/{session}")
+
+
 def test_a_disconnect_cancels_the_statement(api: Client, name: str) -> None:
     sql = f"SELECT SLEEP(600) AS {name}"
     waiting = api.send("POST", "/api/query", {"sql": sql})

@@ -13,7 +13,7 @@ from fauna.errors import SqlError, unsupported
 from fauna.link.exceptions import error_of, from_sql_error
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.placeholders import arrange, statement_of
-from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind, decoder
+from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind_all, decoder
 from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
@@ -85,7 +85,7 @@ class EmbeddedStatements:
                     return again
                 text, values = arrange(statement_of(sql), params)
                 statement = session.prepared.anonymous(text)
-                bound = [bind(value) for value in values]
+                bound = bind_all(values, str(session.variables.values["collation_connection"]))
                 result = self._run_prepared(statement, bound)
                 if result.columns is None:
                     self._keep_insert(sql, statement)

@@ -54,6 +54,20 @@ def bind(value: Any) -> Bound:
     return (_BYTES, stored) if sql_type.kind is Kind.VARBINARY else (sql_type, stored)
 
 
+def bind_all(values: Iterable[Any], collation: str) -> list[Bound]:
+    """Convert a statement's parameters.  Like literals, texts get the connection's collation."""
+    bound = [bind(value) for value in values]
+    if collation == _TEXT.collation:
+        return bound
+    return [_collated(str(each[1]), collation) if each[0] is _TEXT else each for each in bound]
+
+
+def _collated(text: str, collation: str) -> Bound:
+    if collation == "binary":
+        return _BYTES, text.encode("utf-8", "surrogateescape")
+    return _TEXT.with_(collation=collation), text
+
+
 def refuse_zone(value: datetime) -> None:
     """Refuse a datetime with a time zone: the zone cannot be stored, and dropping it would store a different instant."""
     if value.tzinfo is not None:

@@ -17,7 +17,7 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.literals import quote_name
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, error, unsupported
-from fauna.link.stored_values import bind
+from fauna.link.stored_values import bind_all
 from fauna.result import LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
@@ -220,7 +220,7 @@ class LocalConnection:
         session = self._session
         if not params:
             return self._result(partial(session.execute, sql))
-        bound = [bind(value) for value in params]
+        bound = bind_all(params, str(session.system_variable("collation_connection", None)))
         prepared = session.prepare(sql)
         self._prepared = prepared.statement_id
         if prepared.param_count != len(params):
