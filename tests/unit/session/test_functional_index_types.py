@@ -82,3 +82,10 @@ def test_a_binary_connection_casts_to_bytes(tmp_path):
         db.execute("INSERT INTO t VALUES ('a')")
         db.execute("SET collation_connection = 'binary'")
         assert db.query("SELECT COUNT(*) FROM t WHERE CAST(s AS CHAR) = 'A'").scalar() == 0
+
+
+@pytest.mark.parametrize("expression", ["CRC32(s)", "COALESCE(u, u)", "u % 10", "u + 1", "d * d", "u > 1"])
+def test_an_unsigned_or_truth_value_uses_its_index(tmp_path, expression):
+    with fauna.database.connect(path=tmp_path, database="d") as db:
+        db.execute(f"CREATE TABLE t (s CHAR(9), u INT UNSIGNED, d DECIMAL(5,2) UNSIGNED, INDEX i (({expression})))")
+        assert [row["key"] for row in db.query(f"EXPLAIN SELECT * FROM t WHERE ({expression}) = 1")] == ["i"]

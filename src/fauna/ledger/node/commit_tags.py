@@ -10,7 +10,9 @@ KEPT: Final = 100_000
 
 
 def record(store: Store, time_us: int, tag: str, *, has_rows: bool) -> None:
-    """Add the open transaction. One without a tag is added too, so that the oldest entry shows how far the entries reach."""
+    """Add the open transaction. One without a tag is added too, so that the oldest entry shows how far the entries reach.
+
+    has_rows  it has changed a table, so it is its session's last commit even if it gets no block"""
     number = store.write(
         "INSERT INTO fauna_commit_tags (time_us, tag, has_rows) VALUES (?1, ?2, ?3)", time_us, tag, int(has_rows)
     )

@@ -15,6 +15,8 @@ _PAUSE_S: Final = 10.0  # after a failed lookup; each API reply reads the variab
 
 
 class LastCommits:
+    """The lookups of all sessions of a query node."""
+
     def __init__(self, shards: Callable[[], Sequence[RemoteShard]]) -> None:
         self._shards = shards
         self._paused_until_s: dict[int, float] = {}

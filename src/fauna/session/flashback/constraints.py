@@ -12,9 +12,7 @@ from fauna.errors import error
 from fauna.execute.engine import COMPILER
 from fauna.session.ddl import cross_shard_keys
 from fauna.session.ddl.ddl_context import ddl_context
-from fauna.session.flashback.steps import (
-    distinct_shards,
-)
+from fauna.session.flashback.steps import distinct_shards
 from fauna.shard.shard import Transaction
 from fauna.sql.distribute.place import spread_keys
 

@@ -22,7 +22,7 @@ from fauna.sql.bind.scope import ScopeSource
 from fauna.sql.bind.varying_fraction import has_varying_fraction
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import FUNCTIONS, Arg
-from fauna.sqltypes import CHARS, STRINGS, TEMPORAL, Kind
+from fauna.sqltypes import CHARS, INTEGERS, STRINGS, TEMPORAL, Kind
 
 SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
 _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
@@ -46,7 +46,8 @@ def indexed_expression(binder: Binder, node: ast.Expr, bound: Typed) -> Typed:
             if not isinstance(column, ColumnRef) or column.column is None or not column.column.is_functional:
                 break
             if _is_expression_of(binder, node, source, column) and _has_same_value(binder, bound, source, column):
-                return _as_coercible_as(bound, replace(column, boolean=letters_of([bound]) == "b"))
+                sql_type = bound.type if bound.type.kind in INTEGERS and bound.type.unsigned else column.type
+                return _as_coercible_as(bound, replace(column, type=sql_type, boolean=letters_of([bound]) == "b"))
     return bound
 
 
@@ -110,7 +111,7 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
     given, held = bound.type, column.type
     if extra_scale(bound) or given.scale != held.scale and (given.kind is not Kind.DOUBLE or given.scale < NOT_FIXED):
         return False
-    if _has_own_conversions(bound) or (given.unsigned, given.zerofill) != (held.unsigned, held.zerofill):
+    if _has_own_conversions(bound) or (given.is_big_unsigned, given.zerofill) != (held.is_big_unsigned, held.zerofill):
         return False
     if given.kind in CHARS and given.collation != held.collation:
         return False
