@@ -290,7 +290,7 @@ class Transactions:
             if self.current is not None and not self.current.is_open:
                 self._forget()
             return self._begun()
-        return self.for_writing()
+        return self.for_writing(temporary=True)  # `locking_reads.read` refuses an exclusive lock under READ ONLY
 
     def for_writing(self, *, temporary: bool = False) -> Transaction:
         """Return the transaction for a write.  Writes of functions and triggers are undone with the enclosing statement.
