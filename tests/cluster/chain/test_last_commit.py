@@ -36,28 +36,6 @@ def table(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT DEFAULT 0)", "INSERT INTO t (id) VALUES (1), (2), (3), (4), (5), (6)")
 
 
-def test_undoing_it_restores_the_state_before_the_last_write(cluster, client, table):
-    random = Random(1)
-    run(
-        client,
-        "CREATE PROCEDURE raise(k INT) UPDATE t SET n = n + 1 WHERE id = k",
-        "CREATE SEQUENCE s NOCACHE",
-        "CREATE TABLE u (n INT)",
-    )
-    with cluster.connect() as other:
-        for write in WRITES:
-            run(client, WRITES[0].format(id=random.randint(1, 6)))
-            before = rows(client, "SELECT * FROM t")
-            run(client, *write.format(id=random.randint(1, 6)).split("; "))
-            run(other, "INSERT INTO shop.u VALUES (1)")
-            run(client, *"; ".join(random.sample(WITHOUT_EFFECT, 2)).split("; "))
-            name = last_commit(client)
-            assert name, write
-            run(client, f"FLASHBACK TRANSACTION '{name}'")
-            assert rows(client, "SELECT * FROM t") == before, write
-            assert last_commit(client) not in (name, None)
-
-
 def test_ddl_counts_and_every_kind_of_read_agrees(client, table):
     for ddl in ("CREATE TABLE names (name VARCHAR(99) PRIMARY KEY)", "TRUNCATE t", "ALTER TABLE t ADD m INT", "DROP TABLE t"):
         before = last_commit(client)
@@ -105,3 +83,26 @@ def test_a_transaction_with_a_table_without_history_is_not_undone_in_part(cluste
         assert errno(client, f"FLASHBACK TRANSACTION '{last_commit(client)}'") == 1525
     run(client, "DROP TABLE l", "UPDATE t SET n = 2")
     assert run(client, f"FLASHBACK TRANSACTION '{last_commit(client)}'", "SELECT MAX(n) FROM t") == [(1,)]
+
+
+def test_undoing_it_restores_the_state_before_the_last_write(cluster, client, table):
+    """This test comes last, because no write passes through once the cluster has seen XA."""
+    random = Random(1)
+    run(
+        client,
+        "CREATE PROCEDURE raise(k INT) UPDATE t SET n = n + 1 WHERE id = k",
+        "CREATE SEQUENCE s NOCACHE",
+        "CREATE TABLE u (n INT)",
+    )
+    with cluster.connect() as other:
+        for write in WRITES:
+            run(client, WRITES[0].format(id=random.randint(1, 6)))
+            before = rows(client, "SELECT * FROM t")
+            run(client, *write.format(id=random.randint(1, 6)).split("; "))
+            run(other, "INSERT INTO shop.u VALUES (1)")
+            run(client, *"; ".join(random.sample(WITHOUT_EFFECT, 2)).split("; "))
+            name = last_commit(client)
+            assert name, write
+            run(client, f"FLASHBACK TRANSACTION '{name}'")
+            assert rows(client, "SELECT * FROM t") == before, write
+            assert last_commit(client) not in (name, None)
