@@ -130,8 +130,10 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import client_context
     from fauna.coordinator.addresses import reach_coordinator
+    from fauna.execute.engine import disable_memory_statistics
     from fauna.server.query_node import serve
 
+    disable_memory_statistics()
     name, tls = node_in(args.certificates), client_context(args.certificates)
     if args.data is not None:
         must_be_writable(settings.data)

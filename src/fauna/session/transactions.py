@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import time
 from collections.abc import Callable, Collection
-from typing import Final, NamedTuple, cast
+from typing import Final, cast
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import FaunaError, SqlError, error
@@ -21,12 +21,13 @@ from fauna.txn.storage import Storage
 Placed = Callable[[tuple[Stored, ...], Collection[int]], tuple[int, tuple[Stored, ...]] | None]
 
 
-class Opened(NamedTuple):
+class Opened:
     """The most recently begun transaction: its increasing number, start time and isolation level."""
 
-    number: int
-    at_s: float
-    isolation: Isolation
+    def __init__(self, number: int, at_s: float, isolation: Isolation) -> None:
+        self.number = number
+        self.at_s = at_s
+        self.isolation = isolation
 
 
 _OUTCOME_UNKNOWN: Final = 1180

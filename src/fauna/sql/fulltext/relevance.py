@@ -6,6 +6,7 @@ import math
 import struct
 import threading
 from collections.abc import Callable, Sequence
+from functools import cached_property
 from typing import Any, Final
 
 import apsw
@@ -55,13 +56,17 @@ def _single(value: float) -> float:
 
 
 class _Alone(threading.local):
-    """An index for one row at a time."""
+    """An index for one row at a time. It opens on first use, because an open connection prevents configuring SQLite."""
 
     def __init__(self) -> None:
         self.weights: list[tuple[int, float, float]] = []
-        self.connection = apsw.Connection(":memory:")
-        self.connection.execute(f"CREATE VIRTUAL TABLE i USING fts5(words, {OPTIONS})")
-        self.connection.register_fts5_function("found", lambda api, *_: rank(api, self.weights))
+
+    @cached_property
+    def connection(self) -> apsw.Connection:
+        connection = apsw.Connection(":memory:")
+        connection.execute(f"CREATE VIRTUAL TABLE i USING fts5(words, {OPTIONS})")
+        connection.register_fts5_function("found", lambda api, *_: rank(api, self.weights))
+        return connection
 
 
 _alone = _Alone()

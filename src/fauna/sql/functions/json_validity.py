@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from functools import cached_property
 from typing import Final
 
 import apsw
@@ -39,10 +40,11 @@ def _brackets(data: bytes) -> bytes:
 
 
 class _Checkers(threading.local):
-    """A connection of each thread's own, to ask SQLite itself."""
+    """A SQLite cursor for each thread. It opens on first use, because an open connection prevents configuring SQLite."""
 
-    def __init__(self) -> None:
-        self.execute = apsw.Connection(":memory:").cursor().execute
+    @cached_property
+    def cursor(self) -> apsw.Cursor:
+        return apsw.Connection(":memory:").cursor()
 
 
 _CHECKERS: Final = _Checkers()
@@ -53,6 +55,6 @@ def is_plainly_json(text: str) -> bool:
     if "\0" in text:  # where SQLite would stop reading
         return False
     try:
-        return _CHECKERS.execute("SELECT json_valid(?)", (text,)).fetchall() == [(1,)]
+        return _CHECKERS.cursor.execute("SELECT json_valid(?)", (text,)).fetchall() == [(1,)]
     except (apsw.Error, UnicodeEncodeError):
         return False
