@@ -336,7 +336,7 @@ def writable(session: State, plan: Plan) -> Transaction:
     """Return the transaction to run the plan in."""
     session.must_be_writable()
     transactions = session.transactions
-    transaction = transactions.for_writing(temporary=bool(session.temporaries.by_name) and _writes_temporary(plan))
+    transaction = transactions.for_writing(read_only_ok=bool(session.temporaries.by_name) and _writes_temporary(plan))
     if not session.statement.inline and transactions.explicit:
         transactions.heavy = True
     return transaction

@@ -291,14 +291,14 @@ class Transactions:
             if self.current is not None and not self.current.is_open:
                 self._forget()
             return self._begun()
-        return self.for_writing(temporary=True)  # `locking_reads.read` refuses an exclusive lock under READ ONLY
+        return self.for_writing(read_only_ok=True)  # `locking_reads.read` refuses an exclusive lock under READ ONLY
 
-    def for_writing(self, *, temporary: bool = False) -> Transaction:
+    def for_writing(self, *, read_only_ok: bool = False) -> Transaction:
         """Return the transaction for a write.  Writes of functions and triggers are undone with the enclosing statement.
 
-        temporary: only rows of temporary tables are written, which a READ ONLY transaction may do.
+        read_only_ok: a READ ONLY transaction may do this work, such as taking shared locks or writing temporary tables.
         """
-        transaction = self._for_writing(temporary)
+        transaction = self._for_writing(read_only_ok)
         if self.within and not self.part:
             transaction.lock()  # all shards: a later wait would not undo what is written by then
             transaction.begin_statement()
@@ -328,17 +328,17 @@ class Transactions:
             self._end_part(keep=keep)
         return self._end_is_due
 
-    def _for_writing(self, temporary: bool) -> Transaction:
+    def _for_writing(self, read_only_ok: bool) -> Transaction:
         """Return the transaction for a write; in autocommit mode, a new one that the statement commits."""
         if self.current is not None and not self.current.is_open:
             self._forget()
         if self.explicit or not self._variables.values["autocommit"]:
             if not self.explicit and self.next.is_read_only:
                 self._begun()  # the transaction of SET TRANSACTION begins despite the error
-            if self.read_only and not temporary:
+            if self.read_only and not read_only_ok:
                 raise error("READ_ONLY_TRANSACTION")
             return self._begun()
-        if self.next.is_read_only and not temporary:  # no transaction has begun, so SET TRANSACTION stays in force
+        if self.next.is_read_only and not read_only_ok:  # no transaction has begun, so SET TRANSACTION stays in force
             raise error("READ_ONLY_TRANSACTION")
         return self.for_statement()
 

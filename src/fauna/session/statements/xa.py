@@ -85,9 +85,9 @@ class XaTransactions(Transactions):
         self._must_be_active()
         return super().for_locking()
 
-    def for_writing(self, *, temporary: bool = False) -> Transaction:
+    def for_writing(self, *, read_only_ok: bool = False) -> Transaction:
         self._must_be_active()
-        return super().for_writing(temporary=temporary)
+        return super().for_writing(read_only_ok=read_only_ok)
 
     def savepoint(self, name: str) -> None:
         if self.own.state is XaState.ROLLBACK_ONLY:
