@@ -234,6 +234,19 @@ def test_an_export_ignores_the_servers_select_limit(tab: Tab, db: str, sql: Sql)
     assert len(Path(download.value.path()).read_text().split()) == 301
 
 
+def test_a_filter_keeps_and_shows_pasted_line_breaks(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (s TEXT)", "INSERT INTO t VALUES ('a\nb'), ('a b'), ('ab')")
+    tab.open("data", db=db, table="t").sees("3 rows")
+    tab.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    tab.page.evaluate("text => navigator.clipboard.writeText(text)", "a\nb")
+    tab.click("Filter")
+    tab.dialog.get_by_label("Value").clear()
+    tab.dialog.get_by_label("Value").press("Control+v")
+    tab.click("Apply")
+    expect(tab.page.get_by_role("gridcell")).to_have_text(["a↵b"])
+    expect(tab.page.locator(".filter")).to_contain_text("a↵b")
+
+
 def test_pasted_lines_and_a_key_of_zero_are_stored(tab: Tab, db: str, sql: Sql) -> None:
     sql("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, s TEXT)", "INSERT INTO t VALUES (1, 'old')")
     tab.open("data", db=db, table="t").sees("old")

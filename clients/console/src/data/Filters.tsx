@@ -4,6 +4,8 @@ import { useState } from "preact/hooks";
 import { t } from "../lib/i18n";
 import { setParams } from "../lib/route";
 import { bind, Button, Dialog, Field, Notice } from "../ui/kit";
+import { Value } from "../ui/Value";
+import { keepingLines } from "./editors";
 import { type Filter, OPERATORS, type Table, unsuitable } from "./table";
 import { members, tidy } from "./values";
 
@@ -28,6 +30,8 @@ function FilterDialog({
   const column = table.columns.find((each) => each.name === name) ?? table.columns[0];
   const value = takesValue(operator) ? tidy(column, typed) : "";
   const wrong = unsuitable(column, operator, value);
+  const setValue = (entered: string) => set([name, operator, entered]);
+  const control = { class: "mono", disabled: !takesValue(operator), ...bind(typed, setValue) };
   const actions = (
     <Button type="submit" kind="primary" disabled={!!wrong}>
       {t("Apply")}
@@ -53,12 +57,11 @@ function FilterDialog({
           </select>
         </Field>
         <Field label={t("Value")}>
-          <input
-            class="mono"
-            list="members"
-            disabled={!takesValue(operator)}
-            {...bind(typed, (entered) => set([name, operator, entered]))}
-          />
+          {/[\r\n]/.test(typed) ? (
+            <textarea {...control} />
+          ) : (
+            <input list="members" onPaste={keepingLines(setValue)} {...control} />
+          )}
         </Field>
       </div>
       <datalist id="members">
@@ -86,7 +89,8 @@ export function Filters({ table, filters, suggested }: { table: Table; filters: 
       {filters.map(([column, operator, value], index) => (
         <span class="filter">
           <button onClick={() => setEditing(index)}>
-            {column} <span class="muted">{operatorText(operator)}</span> {takesValue(operator) && (value || "''")}
+            {column} <span class="muted">{operatorText(operator)}</span>{" "}
+            {takesValue(operator) && (value ? <Value value={value} /> : "''")}
           </button>
           <Button icon={X} kind="quiet" label={t("Remove the filter on {column}", { column })} onClick={() => replace(index)} />
         </span>

@@ -17,7 +17,7 @@ export const fitsInline = (column: Column, value: Cell | undefined) =>
   column.kind !== "bytes" && !column.hashed && !choices(column) && !/[\r\n\0]/.test(value ?? "") && (value?.length ?? 0) < 120;
 
 /** Return a paste handler that passes on text with inner line breaks, which a one-line input would replace with spaces. */
-const keepingLines = (take: (value: string) => void) => (event: ClipboardEvent) => {
+export const keepingLines = (take: (value: string) => void) => (event: ClipboardEvent) => {
   const [input, pasted] = [event.currentTarget as HTMLInputElement, event.clipboardData?.getData("text") ?? ""];
   if (!pasted.slice(0, -1).includes("\n")) return;
   event.preventDefault();

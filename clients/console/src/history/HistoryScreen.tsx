@@ -153,7 +153,7 @@ export default function HistoryScreen() {
                 icon={History}
                 text={
                   found!.next === undefined
-                    ? t("No transaction matches.")
+                    ? t("No transaction matches in the tables that this account can read in full.")
                     : t("No recent transaction matches. Look at older ones.")
                 }
               />

@@ -228,7 +228,7 @@ export default {
   Anyone: "任何人",
   From: "开始",
   Until: "结束",
-  "No transaction matches.": "没有匹配的事务。",
+  "No transaction matches in the tables that this account can read in full.": "在此账户可完整读取的表中，没有匹配的事务。",
   "No recent transaction matches. Look at older ones.": "最近没有匹配的事务，请查看更早的记录。",
   Undo: "撤销",
   "See {table} just before": "查看此前一刻的 {table}",
