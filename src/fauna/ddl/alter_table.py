@@ -44,6 +44,7 @@ class Alteration:
         self.redefined: set[int] = set()  # numbers of columns whose expressions are in new names already
         self.auto_increment: int | None = None
         self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds unconditionally
+        self.removed_names: set[str] = set()  # lower-case, of those that it drops and does not add again
         self.dropped_keys: list[str] = []
         self.dropped_columns: list[Column] = []
         self.new_name: tuple[str, str] | None = None
@@ -100,8 +101,9 @@ def _drop_column(alteration: Alteration, action: ast.DropColumn) -> None:
     left = []
     for key in alteration.draft.keys:
         parts = tuple(part for part in key.parts if part.column.lower() != name)
-        if parts and len(parts) < len(key.parts) and key.kind in ("PRIMARY", "UNIQUE"):
-            raise error("KEY_COLUMN_DOES_NOT_EXIST", column.name)
+        removed = [part.column for part in key.parts if part.column.lower() in alteration.removed_names]
+        if parts != key.parts and 0 < len(removed) < len(key.parts) and key.kind in ("PRIMARY", "UNIQUE"):
+            raise error("KEY_COLUMN_DOES_NOT_EXIST", removed[-1])
         if parts:
             left.append(key if parts == key.parts else replace(key, parts=parts))
     alteration.draft.keys = left
@@ -393,6 +395,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     alteration = Alteration(work, old)
     additions = [each for each in statement.actions if isinstance(each, ast.AddColumn)]
     alteration.added_names = {each.column.name.lower() for each in additions if not each.if_not_exists}
+    dropped = {each.column.lower() for each in statement.actions if isinstance(each, ast.DropColumn)}
+    alteration.removed_names = dropped - alteration.added_names
     for action in sorted(statement.actions, key=lambda each: _ORDER_SHARED.get(type(each), _ORDER[type(each)])):
         _ACTIONS[type(action)](alteration, action)
     if not alteration.draft.columns:
