@@ -43,6 +43,8 @@ def check(columns: Mapping[str, Column], key_columns: Iterable[str], checks: Seq
         own = column.name.lower() in hashed
         if own and (column.generated or column.default_expr or column.default not in (None, "")):
             raise unsupported(f"a default or generated value for the HASHED column {column.name}")
+        if own and column.sql_type.kind is Kind.TINYTEXT and column.sql_type.collation.startswith("utf32"):
+            raise unsupported(f"TINYTEXT in utf32 for the HASHED column {column.name}, because a hash would not fit; use TEXT")
         _must_not_name(hashed, column.generated or column.default_expr, f"the definition of {column.name}", context)
     for each in checks:
         _must_not_name(hashed, each.text, "a CHECK", context)

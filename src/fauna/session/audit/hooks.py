@@ -145,6 +145,8 @@ def stated(session: State, statement: ast.Statement) -> None:
         hidden = "strings" if event == DDL else "values"
     elif isinstance(statement, ast.CallProcedure) and _shreds_by_secret(session, statement):
         hidden = "values"
+    elif isinstance(statement, (policy_ast.CreatePolicy, policy_ast.AlterPolicy)):
+        hidden = secrets_in(session.statement.text, _secret_names(session)) or hidden
     session.statement.note = Note(event, objects, hidden)
 
 

@@ -132,6 +132,7 @@ def test_audit_masks_values_that_reach_a_secret_indirectly(root: Session) -> Non
         "CREATE FUNCTION `log-on`(p TEXT) RETURNS INT RETURN login(1, p)", "CREATE FUNCTION echo(p TEXT) RETURNS TEXT RETURN p",
         "CREATE TRIGGER moved AFTER INSERT ON queue FOR EACH ROW UPDATE pa SET diag = NEW.v",
         "SET GLOBAL server_audit_events = 'QUERY', GLOBAL server_audit_logging = ON",
+        "CREATE POLICY p ON users USING (pw = 'hunter2')", "ALTER POLICY p ON users USING (pw <> 'hunter2')",
         "SELECT login(1, 'hunter2')", "SELECT `log-on`('hunter2')", "INSERT INTO queue VALUES ('hunter2')", "SELECT echo('open')",
         "SET GLOBAL server_audit_logging = OFF",
     )  # fmt: skip
