@@ -18,6 +18,7 @@ from fauna.client.statements import Piece
 from fauna.client.tables import shown
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
+from fauna.printable import printable_lines
 
 LOST: Final = frozenset({2006, 2013})
 _NO_LOCAL_FILE: Final = frozenset({1148, 3948, 4166})
@@ -127,7 +128,8 @@ class Shell:
     def run_piece(self, piece: Piece, place: str = "") -> bool:
         """Run one statement and print its answer; False when it failed."""
         if self.options.verbose:
-            self.output.write(f"--------------\n{piece.sql.decode('utf-8', 'surrogateescape')}\n--------------\n\n")
+            text = piece.sql.decode("utf-8", "surrogateescape")
+            self.output.write(f"--------------\n{printable_lines(text) if self.options.screen else text}\n--------------\n\n")
         begun = time.perf_counter()
         failed: int | None = None
         warnings = 0  # after a statement without tables, SHOW WARNINGS still lists those of an earlier one
