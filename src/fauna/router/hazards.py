@@ -33,6 +33,7 @@ _OF_FUNCTIONS: Final = {
     name: hazard
     for hazard, names in (
         (Hazard.NESTING, "EXTRACTVALUE UPDATEXML"),
+        (Hazard.LENGTH | Hazard.SEARCH, "SFORMAT"),  # MariaDB pads to any width, whatever max_allowed_packet is
         (Hazard.LENGTH, "REPEAT SPACE LPAD RPAD UNCOMPRESS WEIGHT_STRING"),
         (Hazard.SEARCH, "LOCATE INSTR POSITION REPLACE SUBSTRING_INDEX FIND_IN_SET REGEXP_INSTR REGEXP_SUBSTR"),
         (Hazard.SEARCH, "JSON_CONTAINS JSON_OVERLAPS JSON_SEARCH JSON_MERGE JSON_MERGE_PRESERVE JSON_MERGE_PATCH JSON_KEYS"),

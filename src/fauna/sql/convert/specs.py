@@ -20,6 +20,8 @@ import apsw
 
 from fauna.bounded_cache import BoundedCache
 from fauna.plan.context import current
+from fauna.shard.supervisor import paced
+from fauna.shard.work_meter import SLICE_BYTES
 from fauna.sql.convert.modes import NO_LABEL, Mode, StoreLabel
 from fauna.sql.convert.operand import Converter, operand_conversion
 from fauna.sql.convert.rounding import ROUNDED_KINDS, rounding
@@ -134,15 +136,15 @@ def conversion_of(text: str) -> Callable[[Stored], Stored]:
     return lambda value: None if value is None else convert(value)
 
 
-def _cv(text: Any, value: Any) -> Any:
-    if value is None:
-        return None
-    convert = _by_spec.get(text)
-    if convert is None:
-        convert = _converter_of(text)
-    return convert(value)
-
-
 def register_conversions(connection: apsw.Connection) -> None:
-    """Make `cv(spec, value)` known to the connection."""
-    register_scalar(connection, "cv", _cv, 2)
+    """Register `cv(spec, value)`. A long string is converted under supervision, because each unfit character calls Python."""
+    convert_long = paced(connection, lambda value, convert: convert(value))
+
+    def cv(text: Any, value: Any) -> Any:
+        if value is None:
+            return None
+        convert = _by_spec.get(text) or _converter_of(text)
+        is_long = isinstance(value, (str, bytes)) and len(value) >= SLICE_BYTES
+        return convert_long(value, convert) if is_long else convert(value)
+
+    register_scalar(connection, "cv", cv, 2)

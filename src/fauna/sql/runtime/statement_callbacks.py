@@ -423,7 +423,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
 
 
 _LOOKUPS: Final = {"tsl": partial(steady_offset_s, session_zone)}
-_OF_LONG_TEXTS: Final = frozenset({"json_", "recode_"})
+_OF_LONG_TEXTS: Final = frozenset({"json_", "decode_", "encode_", "recode_", "read_"})
 
 
 def register_statement_callbacks(connection: apsw.Connection) -> None:
