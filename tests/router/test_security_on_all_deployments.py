@@ -44,6 +44,49 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "LOCK TABLES finds a policy's view behind a temporary table": """
+        CREATE VIEW allowed AS SELECT s FROM mine
+        CREATE TABLE guarded AS SELECT 'mine' AS s UNION SELECT 'other'
+        CREATE POLICY `o's` ON guarded USING (s IN (SELECT s FROM allowed) OR s = 'image/*')
+        ALTER TABLE guarded ENABLE ROW LEVEL SECURITY
+        ann: CREATE TEMPORARY TABLE allowed AS SELECT 'other' AS s
+        ann: LOCK TABLES guarded READ
+        ann: SELECT s FROM guarded => [('mine',)]
+        ann: UNLOCK TABLES
+        ann: DROP TEMPORARY TABLE allowed
+        DROP TABLE guarded
+        DROP VIEW allowed
+    """,
+    "long conversions and paddings": """
+        ann: SET max_statement_time = 0.3, plan_all_statements = ON
+        ann: SELECT LENGTH(CONVERT(REPEAT(X'FF', 15000000) USING utf8mb4)) => 1969
+        CREATE TABLE converted (s LONGTEXT CHARSET utf8mb4)
+        ann: INSERT IGNORE INTO converted VALUES (REPEAT(X'FF', 15000000)) => 1969
+        DROP TABLE converted
+        ann: SET max_statement_time = 0, plan_all_statements = OFF
+        ann: SELECT LENGTH(SFORMAT('{:900000000}', 1)) => [(None,)]
+    """,
+    "LOCK TABLES covers the tables of functions in views and policies": """
+        CREATE FUNCTION is_mine(x TEXT) RETURNS INT READS SQL DATA RETURN x IN (SELECT s FROM mine)
+        CREATE TABLE guarded AS SELECT 'mine' AS s UNION SELECT 'other'
+        CREATE VIEW through_function AS SELECT s FROM guarded WHERE is_mine(s)
+        ann: LOCK TABLES through_function READ
+        ann: SELECT s FROM through_function => [('mine',)]
+        ann: UNLOCK TABLES
+        CREATE POLICY p ON guarded USING (is_mine(s))
+        ALTER TABLE guarded ENABLE ROW LEVEL SECURITY
+        ann: LOCK TABLES guarded READ
+        ann: SELECT s FROM guarded => [('mine',)]
+        ann: UNLOCK TABLES
+        DROP VIEW through_function
+        DROP TABLE guarded
+    """,
+    "a column that is too short for a hash": """
+        CREATE TABLE short (pw TINYTEXT HASHED)
+        ALTER IGNORE TABLE short MODIFY pw TINYTEXT CHARSET utf32 HASHED => 1235
+        ALTER TABLE short CONVERT TO CHARACTER SET utf32 => 1235
+        DROP TABLE short
+    """,
     "a cascade that duplicates a key of a hidden table": """
         CREATE TABLE cascading (id INT PRIMARY KEY, k INT NOT NULL, UNIQUE (k))
         CREATE TABLE dp_far.HIDDEN (k INT PRIMARY KEY, FOREIGN KEY (k) REFERENCES dp.cascading (k) ON UPDATE CASCADE)

@@ -15,7 +15,7 @@ from fauna.session.instance.table_locks import Accesses, TableKey
 
 def lock_clauses(catalog: Catalog, wanted: Accesses, statement: ast.LockTables, database: str | None) -> list[str]:
     """Return the items of MariaDB's LOCK TABLES: the client's aliases, and by name each table that a plan may need."""
-    locks = {(*key, key[1]): writes for key, writes in _with_trigger_tables(catalog, wanted).items()}
+    locks = {(*key, key[1]): writes for key, writes in _with_indirect_tables(catalog, wanted).items()}
     for named, kind in statement.tables:
         key = named.table.schema or database or "", named.table.name
         if named.alias and key in wanted:
@@ -29,19 +29,33 @@ def lock_clauses(catalog: Catalog, wanted: Accesses, statement: ast.LockTables, 
     ]
 
 
-def _with_trigger_tables(catalog: Catalog, wanted: Accesses) -> dict[TableKey, bool]:
-    """Add write locks on the tables that triggers may use. Like MariaDB, this does not ask which statements run."""
-    found, seen = dict(wanted), set()
-    waiting = [key for key, writes in wanted.items() if writes]
+def _with_indirect_tables(catalog: Catalog, wanted: Accesses) -> dict[TableKey, bool]:
+    """Add write locks on the tables that triggers may use, and read locks on those of the functions in views and policies."""
+    read = _reached(catalog, [function for key in wanted for function in _functions_of(catalog, key)])
+    written = _reached(catalog, [key for key, writes in wanted.items() if writes])
+    return {**dict.fromkeys(read, False), **wanted, **dict.fromkeys(written, True)}
+
+
+def _functions_of(catalog: Catalog, key: TableKey) -> list[TableKey]:
+    """Return the stored functions that a view, or a table's policies, may call."""
+    relation = catalog.relation(*key)
+    texts = [relation.text] if isinstance(relation, View) else []
+    if isinstance(relation, Table) and relation.row_security.enabled:
+        texts = [text for policy in relation.row_security.policies for text in policy.texts]
+    return [named for text in texts for named in _names(text, key[0]) if catalog.routine("FUNCTION", *named) is not None]
+
+
+def _reached(catalog: Catalog, waiting: list[TableKey]) -> Iterator[TableKey]:
+    """Yield the tables and views that these objects name, directly or not. Like MariaDB, ignore which statements run."""
+    seen = set()
     while waiting:
         key = waiting.pop()
         if key not in seen:
             seen.add(key)
             for named in [named for body in _bodies(catalog, key) for named in _names(body, key[0])]:
                 if catalog.relation(*named) is not None:
-                    found[named] = True
+                    yield named
                 waiting.append(named)
-    return found
 
 
 def _bodies(catalog: Catalog, key: TableKey) -> Iterator[str]:

@@ -118,7 +118,8 @@ def _with_base_tables(session: State, key: TableKey, relation: object, *, checke
     if not isinstance(relation, View):
         return [key]
     query = ast.QueryStatement(ast.Select(_ALL_COLUMNS, ast.NamedTable(ast.TableName(schema=key[0], name=key[1]))))
-    plan = bind_statement(bind_context(session, SlotTypes()), query)
+    context = replace(bind_context(session, SlotTypes()), catalog=session.scope.catalog)  # no temporary table hides the view
+    plan = bind_statement(context, query)
     assert isinstance(plan, QueryPlan)
     if checked:
         may_lock_views(session, plan.requirements)

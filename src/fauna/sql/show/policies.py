@@ -12,7 +12,7 @@ from fauna.catalog.schema import Table
 from fauna.parser.lexer import PLACEMENT_VERSION
 from fauna.sqltypes import Row
 
-_STRING: Final = re.compile(r"'(?:[^'\\]|\\.|'')*'", re.DOTALL)
+_QUOTED: Final = re.compile(r"(?P<name>`[^`]*`)|'(?:[^'\\]|\\.|'')*'", re.DOTALL)
 _COMMENT_MARK: Final = re.compile(r"(?<=\*)/|(?<=/)\*")
 
 
@@ -29,8 +29,8 @@ def table_options(table: Table) -> str:
 
 
 def _in_comment(text: str) -> str:
-    """The text without what would end a comment: in a string a backslash stands before it."""
-    return _STRING.sub(lambda found: _COMMENT_MARK.sub(lambda mark: "\\" + mark[0], found[0]), text)
+    """Escape the comment delimiters in strings with a backslash. Those in names cannot be escaped."""
+    return _QUOTED.sub(lambda found: found["name"] or _COMMENT_MARK.sub(lambda mark: "\\" + mark[0], found[0]), text)
 
 
 def fits_comment(policy: Policy) -> bool:
