@@ -47,7 +47,7 @@ _OTHERS = (
     "NOW() + INTERVAL {0} DAY_SECOND", "EXTRACT(DAY FROM {0})", "WEIGHT_STRING({0} AS CHAR(60000000))", "GREATEST({0}, {0})",
     "LOCATE(CONCAT(LEFT({0}, LENGTH({0}) / 4), 'x'), {0})", "{0} COLLATE utf8mb4_unicode_ci < CONCAT({0}, 'x')",
     "CONCAT(" + ", ".join(["{0}"] * 40) + ")", "COALESCE(NULLIF({0}, {0}), {0})",
-    "CONVERT(REPEAT(X'FF', LENGTH({0})) USING utf8mb4)", "CONVERT({0} USING sjis)",
+    "CONVERT(REPEAT(X'FF', LENGTH({0})) USING utf8mb4)", "CONVERT({0} USING sjis)", "{0} LIKE '%a_x%'",
 )  # fmt: skip
 
 

@@ -2,7 +2,7 @@
 #include "collation.h"
 
 enum { ANY_CHARACTER = 0xfffffffe, ANY_TEXT = 0xffffffff }; /* beyond all weights */
-enum { PATTERN_BYTES_MAX = 1 << 20 };
+enum { PATTERN_BYTES_MAX = 1 << 20, STEPS_MAX = 1 << 22 };
 
 /* A compiled pattern. `escape` is a code point plus 1, or 0 for none. */
 typedef struct {
@@ -40,11 +40,11 @@ static Pattern *compiled(const Collation *folding, const unsigned char *at, size
 }
 
 /* The leftmost match of what follows a % is as good as any, so only the last % needs backtracking. Return -1 if matching
-   takes many times more steps than the text has bytes: Python, which can be stopped, then takes over. */
+   takes many times more steps than the text has bytes, or STEPS_MAX: Python, which can be stopped, then takes over. */
 static int matches(const Pattern *pattern, const unsigned char *at, size_t size) {
   const unsigned char *end = at + size, *from = NULL;
   const uint32_t *item = pattern->items, *last = item + pattern->size, *behind = NULL;
-  for (size_t steps_left = 8 * size + 4096; at < end; steps_left--) {
+  for (size_t steps_left = size < STEPS_MAX / 8 ? 8 * size + 4096 : STEPS_MAX; at < end; steps_left--) {
     if (steps_left == 0) return -1;
     if (item < last && *item == ANY_TEXT) {
       behind = ++item;
