@@ -44,6 +44,20 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "names that would end a policy's comment in a dump": """
+        CREATE USER dp_named
+        CREATE POLICY named ON mine TO dp_named USING (TRUE)
+        ALTER POLICY named ON mine RENAME TO `p*/` => 1235
+        ALTER POLICY named ON mine USING (EXISTS (SELECT 1 FROM o AS `*/`)) => 1235
+        RENAME USER dp_named TO `dp_*/` => 1235
+        DROP POLICY named ON mine
+        DROP USER dp_named
+    """,
+    "LIKE on a text that is too long for one uninterrupted call": """
+        SET plan_all_statements = ON
+        SELECT CONCAT(REPEAT('é', 3000000), 'b') LIKE '%e_b%', REPEAT('é', 3000000) LIKE '%e_b%' => [(1, 0)]
+        SET plan_all_statements = OFF
+    """,
     "LOCK TABLES finds a policy's view behind a temporary table": """
         CREATE VIEW allowed AS SELECT s FROM mine
         CREATE TABLE guarded AS SELECT 'mine' AS s UNION SELECT 'other'

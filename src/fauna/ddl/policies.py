@@ -41,7 +41,7 @@ def create_policy(work: DdlWork, statement: CreatePolicy) -> None:
     _must_be_usable(work, table, policy)
     (policy,) = _with_qualified_names(work, table, [policy])
     others = tuple([each for each in table.row_security.policies if each is not existing])
-    work.put(with_policies(table, (*others, policy)))
+    work.put(with_policies(table, (*others, _dumpable(policy))))
 
 
 def alter_policy(work: DdlWork, statement: AlterPolicy) -> None:
@@ -64,6 +64,7 @@ def alter_policy(work: DdlWork, statement: AlterPolicy) -> None:
         )
         _must_be_usable(work, table, changed)
         (changed,) = _with_qualified_names(work, table, [changed])
+    changed = _dumpable(changed, before)
     work.put(with_policies(table, tuple([changed if each is before else each for each in table.row_security.policies])))
 
 
@@ -93,7 +94,9 @@ def set_grantees(work: DdlWork, statement: SetGrantees) -> None:
     for (schema, name, policy), to in statement.grantees.items():
         table = work.catalog.relation(schema, name)
         if isinstance(table, Table):
-            changed = [replace(each, to=to) if each.name == policy else each for each in table.row_security.policies]
+            changed = [
+                _dumpable(replace(each, to=to), each) if each.name == policy else each for each in table.row_security.policies
+            ]
             work.put(with_policies(table, tuple(changed)))
 
 
@@ -175,7 +178,12 @@ def _defined(table: Table, statement: CreatePolicy, to: tuple[tuple[str, str], .
         raise error("WRONG_USAGE", f"FOR {statement.command}", "WITH CHECK: this command writes no new rows")
     using, check = _text(table, statement.using, context), _text(table, statement.check, context)
     policy = Policy(statement.name, statement.command, to, using, check, statement.restrictive, "@".join(context.user))
-    if not fits_comment(policy):
+    return _dumpable(policy)
+
+
+def _dumpable(policy: Policy, before: Policy | None = None) -> Policy:
+    """Return a new or changed policy, unless it gains a name that would end its comment in SHOW CREATE TABLE."""
+    if not fits_comment(policy) and (before is None or fits_comment(before)):
         raise unsupported("a row policy with comment delimiters in a name")
     return policy
 
@@ -313,9 +321,8 @@ def _with_own_names(
 
     found: list[Policy] = []
     for policy in table.row_security.policies:
-        found += _rewritten([policy], partial(with_changed_names, catalog, table, change=partial(change, policy)), context)
-        if fits_comment(policy) and not fits_comment(found[-1]):
-            raise unsupported("a row policy with comment delimiters in a name")
+        (changed,) = _rewritten([policy], partial(with_changed_names, catalog, table, change=partial(change, policy)), context)
+        found.append(_dumpable(changed, policy))
     return tuple(found)
 
 
