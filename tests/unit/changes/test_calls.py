@@ -109,7 +109,7 @@ def test_a_call_without_events_says_how_far_it_has_looked(db: Database) -> None:
         ("fauna.changes('start', 10001.00, 0)", 1105, "not 10001$"),
         ("fauna.changes('start', 1.5, 0)", 1105, "not 1.5$"),
         ("fauna.commits(2002 / 2)", 1105, "not 1001$"),
-        ("fauna.shards_add(0.1)", 1210, "expects a number without a fraction, not 0.1$"),
+        ("fauna.shards_add(0.1)", 1105, "expects a number without a fraction, not 0.1$"),
         ("fauna.changes('start', 1, -1)", 1105, "wait_ms must be a number from 0 to 600000, not -1"),
         ("fauna.changes('start', 1, 'soon')", 1105, "wait_ms must be a number from 0 to 600000, not 'soon'"),
         ("fauna.changes('2:x', 1, 0)", 1236, "give the position of an event"),

@@ -166,7 +166,7 @@ def _argument(name: str, value: Stored, wanted: type) -> Any:
         return str(value)
     if not isinstance(value, wanted):
         expected = "a string" if wanted is str else "a number without a fraction" if isinstance(value, float) else "a number"
-        raise error("WRONG_ARGUMENTS", f"CALL: {SCHEMA}.{name} expects {expected}, not {value!r}")
+        raise error("UNKNOWN_ERROR", f"{SCHEMA}.{name} expects {expected}, not {value!r}")
     return value
 
 
