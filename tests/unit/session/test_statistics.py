@@ -137,3 +137,15 @@ def test_a_steady_table_is_sampled_less_often_and_a_later_change_is_still_found(
     for _ in range(5):
         gatherer.refresh()
     assert key_of(session, SELECTIVE) == "owner"
+
+
+@pytest.mark.parametrize("session", [1], indirect=True)
+def test_a_join_starts_at_an_unindexed_equality_rather_than_a_range_or_a_flag(session: Session) -> None:
+    for name, count in (("a", 4000), ("b", 3500)):
+        run_on(session, f"CREATE TABLE {name} (id INT PRIMARY KEY, code INT, flag BOOL)")
+        run_on(session, f"INSERT INTO {name} SELECT seq, seq % 200, seq % 2 FROM seq_1_to_{count}")
+    fill(session, 1, 40_000, "seq % 4000, 1, seq % 3500")
+    gather(session)
+    for other in ("b.code BETWEEN 1 AND 50", "b.flag = 1"):
+        query = f"SELECT t.id FROM b, t, a WHERE t.owner = a.id AND t.at = b.id AND a.code = 7 AND {other}"
+        assert rows(session, f"EXPLAIN {query}")[0][2] == "a"

@@ -26,7 +26,7 @@ from fauna.ir.expressions import (
     has_window,
 )
 from fauna.ir.operations import Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
-from fauna.sqltypes import BOOL_TYPE, CHARS
+from fauna.sqltypes import BOOL_TYPE, CHARS, Kind
 
 _CONSTANTS = (Const, Slot, SessionValue, ValueList)
 
@@ -81,9 +81,15 @@ def _with_selectivities(where: Typed, terms: list[Typed]) -> Typed:
         if not isinstance(term, Op) or column is None or column.table is None or is_in_index(column):
             continue
         is_narrow = term.name in ("=", "IN", "BETWEEN") or columns.count(column) > 1
-        hint = "SELECTIVE" if is_narrow else "HALF OPEN"
+        hint = "RARE" if term.name == "=" and not _is_flag(column) else "SELECTIVE" if is_narrow else "HALF OPEN"
         hinted[place] = Op(term.type, term.nullable, hint, (term,), Native(hint))
     return where if all(new is old for new, old in zip(hinted, terms, strict=True)) else all_of(hinted)
+
+
+def _is_flag(column: ColumnRef) -> bool:
+    """Tell whether a column's type suggests few distinct values, so that an equality keeps as many rows as a range."""
+    kind = column.type.kind
+    return kind in (Kind.TINYINT, Kind.BIT, Kind.ENUM, Kind.SET) or kind in (Kind.CHAR, Kind.VARCHAR) and column.type.length == 1
 
 
 def is_in_index(column: ColumnRef) -> bool:
