@@ -23,7 +23,7 @@ NATIVE: Final[dict[str, str]] = {
     # Its first operand is mentioned because each parameter of a statement must be.
     "NAME_CONST": "iif(1, {1}, {0})",
     # The share of rows that a filter is expected to keep.
-    "RARE": "likelihood({0}, 0.01)",
+    "RARE": "likelihood({0}, 0.05)",
     "SELECTIVE": "likelihood({0}, 0.1)",
     "HALF OPEN": "likelihood({0}, 0.33)",
     # A unary plus removes the affinity of a column.
