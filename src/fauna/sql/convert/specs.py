@@ -137,7 +137,7 @@ def conversion_of(text: str) -> Callable[[Stored], Stored]:
 
 
 def register_conversions(connection: apsw.Connection) -> None:
-    """Register `cv(spec, value)`. A long string is converted under supervision, because each unfit character calls Python."""
+    """Register `cv(spec, value)`. Long conversions are interruptible, because replacing invalid characters is slow."""
     convert_long = paced(connection, lambda value, convert: convert(value))
 
     def cv(text: Any, value: Any) -> Any:
