@@ -281,5 +281,5 @@ class RemoteTransaction:
     def keep_snapshot(self) -> None:
         pass
 
-    def retreat(self) -> None:
-        pass
+    def restarting(self) -> AbstractContextManager[None]:
+        return nullcontext()

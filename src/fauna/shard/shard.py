@@ -317,8 +317,10 @@ class Transaction(Protocol):
         """Hand the branches, by shard, over to the caller for XA PREPARE. May raise MustWait. Requires Terms(two_phase=True)."""
         ...
 
-    def retreat(self) -> None:
-        """Undo the work and release the locks on the shards that are not being waited for, after MustWait."""
+    def restarting(self) -> AbstractContextManager[None]:
+        """Enclose work that starts again after MustWait: a wait on one shard rolls back all the others.
+
+        The transaction must have no earlier statements."""
         ...
 
     def commit(self) -> Ticket:

@@ -23,7 +23,7 @@ from fauna.errors import FaunaError, error
 from fauna.shard.deadlocks import Owner
 from fauna.shard.shard import Branch, Isolation, MatchCheck, Shard, Snapshot, Statements, TransactionOptions
 from fauna.shard.write_lock import COMMIT_WAIT_S
-from fauna.sqltypes import Ticket
+from fauna.sqltypes import MustWait, Ticket
 from fauna.ticket import done_ticket
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer, Shown
@@ -78,6 +78,7 @@ class DistributedTransaction:
         self._has_snapshot = False
         self.published: Callable[[], None] | None = None  # set if it has DDL for all shards; see `shard.atomic_ddl`
         self._shown: Shown | None = None
+        self._restarts = False
         self._ended = False
 
     # ── branches ──
@@ -168,6 +169,8 @@ class DistributedTransaction:
                     statement.shards.remove(shard)
             other.snapshot.forget_conditions()
             other.pause()
+        if self._restarts:  # before `branch` waits: a write lock held during the wait could close a false deadlock cycle
+            self._undo_branches(branch)
 
     @property
     def is_open(self) -> bool:
@@ -240,10 +243,22 @@ class DistributedTransaction:
     def _has_conditions(self) -> bool:
         return any(branch.snapshot.conditions for branch in self._branches.values())
 
-    def retreat(self) -> None:
+    @contextmanager
+    def restarting(self) -> Iterator[None]:
+        self._restarts = True
+        try:
+            yield
+        except MustWait:
+            self._undo_branches(None)
+            raise
+        finally:
+            self._restarts = False
+
+    def _undo_branches(self, kept: Branch | None) -> None:
+        """Roll back the branches that do not wait, except `kept`."""
         self.published = None
         for shard, branch in list(self._branches.items()):
-            if branch.waiting.ticket is None:
+            if branch is not kept and branch.waiting.ticket is None:
                 del self._branches[shard]
                 branch.rollback()
 

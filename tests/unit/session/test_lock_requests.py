@@ -1,5 +1,7 @@
 """A statement that waited for a lock leaves no lock request behind when its retry ends before it returns to that lock."""
 
+from contextlib import suppress
+
 import pytest
 
 from fauna.errors import SqlError
@@ -7,6 +9,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.shard.deadlocks import WaitGraph
 from fauna.sqltypes import MustWait
 from tests.unit.session.running import run_on
 
@@ -74,3 +77,40 @@ def test_a_statement_that_waits_for_a_table_lock_passes_the_write_lock_on(sessio
     with pytest.raises(MustWait):
         waiter.run_prepared(waiter.prepared.anonymous("DELETE FROM t WHERE id > 0"), (), inline=False)
     assert run_on(holder, "INSERT INTO t VALUES (1), (2), (3), (4), (5), (6), (7), (8), (9)").affected_rows == 9
+
+
+def attempt(session, sql):
+    return session.run_prepared(session.prepared.anonymous(sql), (), inline=False)
+
+
+@pytest.mark.parametrize("sql", ["FLASHBACK TABLE t TO TIMESTAMP NOW(6)", "TRUNCATE t", "LOCK TABLES t WRITE"])
+def test_a_statement_that_locks_all_shards_holds_none_when_it_waits_for_a_row(sessions, sql, monkeypatch):
+    """Otherwise the row's holder, queued behind a second such statement, finds a deadlock when it commits."""
+    holder, waiter = sessions
+    for each in ("INSERT INTO t SELECT seq FROM seq_1_to_9", "BEGIN", "DELETE FROM t WHERE id = 1"):
+        run_on(holder, each)
+    queues, held = [shard.queue for shard in waiter.storage.shards], []
+
+    wait = WaitGraph.wait
+
+    def observed(*args):
+        held.append([queue.held for queue in queues])
+        return wait(*args)
+
+    monkeypatch.setattr(WaitGraph, "wait", observed)
+    with pytest.raises(MustWait):
+        attempt(waiter, sql)
+    assert held == [[False] * len(queues)]
+
+
+def test_a_wait_for_a_temporary_table_keeps_earlier_writes(sessions):
+    holder, waiter = sessions
+    for session, rows in ((holder, "seq_101_to_120"), (waiter, "seq_1_to_20")):
+        for each in ("BEGIN", "SELECT COUNT(*) FROM large", f"INSERT INTO t SELECT seq FROM {rows}"):
+            run_on(session, each)
+    create = "CREATE TEMPORARY TABLE IF NOT EXISTS own (s CHAR(9) CHECK (s <> 'TRIGGER'))"  # waits as a new trigger does
+    with suppress(MustWait):
+        attempt(waiter, create)
+    run_on(holder, "ROLLBACK")
+    run_on(waiter, create)
+    assert run_on(waiter, "DELETE FROM t").affected_rows == 20

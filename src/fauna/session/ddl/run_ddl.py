@@ -165,7 +165,8 @@ def _run_locked(
     if plan.ordered_copy is not None and not context.strict:
         read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", counted)
     if not is_apart:
-        _run_script(session, transaction, plan, shards)
+        with nullcontext() if in_transaction or session.transactions.within else transaction.restarting():
+            _run_script(session, transaction, plan, shards)
     if session.with_ddl is not None:
         session.with_ddl(transaction.writer(SINGLE_SHARD), plan.catalog)
     affected = _count(transaction, plan.count_rows, counted) if plan.count_rows else plan.affected_rows
@@ -294,9 +295,6 @@ def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards:
     except HashesPending:
         session.transactions.rollback()
         raise awaited(session) from None
-    except MustWait:
-        transaction.retreat()  # the retry must find no partial work
-        raise
     session.hashes.forget()
     if session.statement.note is not None:
         hooks.sealed(session)

@@ -16,7 +16,7 @@ from fauna.session.audit import hooks
 from fauna.session.flashback.preview import COLUMNS, LISTED, Difference, Preview
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Transaction
-from fauna.sqltypes import Stored
+from fauna.sqltypes import MustWait, Stored
 from fauna.txn.history import Past
 
 if TYPE_CHECKING:
@@ -39,7 +39,21 @@ class Undo:
     remote: ShardRows | None = None
 
 
-def begin(session: State, mode: ast.FlashbackMode) -> Transaction:
+@contextmanager
+def own_transaction(session: State, mode: ast.FlashbackMode) -> Iterator[Transaction]:
+    """Enclose one attempt of a FLASHBACK.  An error rolls it back."""
+    transaction = _begin(session, mode)
+    try:
+        with transaction.restarting():
+            yield transaction
+    except MustWait:
+        raise
+    except BaseException:
+        session.transactions.rollback()
+        raise
+
+
+def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
     """Commit the open transaction, as DDL does, and return a new one that holds every shard's write lock."""
     if mode.limit is not None and mode.limit > CHANGES_MAX:
         raise unsupported(f"DRY RUN with a LIMIT above {CHANGES_MAX}")

@@ -26,13 +26,13 @@ from fauna.session.flashback.steps import (
     CHANGES_MAX,
     Undo,
     advance_counters,
-    begin,
     chained_shards,
     distinct_shards,
     exchange_on_cluster,
     finish,
     generated_columns,
     history_of,
+    own_transaction,
     previewed,
 )
 from fauna.session.privileges.check import must_hold
@@ -40,7 +40,6 @@ from fauna.session.privileges.row_visibility import must_read_past, must_see_all
 from fauna.session.system_time import named_time
 from fauna.shard.shard import Params, Transaction
 from fauna.sql.distribute.place import spread_of
-from fauna.sqltypes import MustWait
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -51,15 +50,8 @@ def table(session: State, statement: ast.FlashbackTable) -> Result:
     if text is None:
         raise error("WRONG_SYSTEM_TIME", str(evaluate(session, statement.moment)[1]), "expected a date and time")
     time_us = named_time(session, str(text), session.zone())
-    transaction = begin(session, statement.mode)
-    try:
+    with own_transaction(session, statement.mode) as transaction:
         return _table(session, transaction, statement.table, time_us, statement.mode)
-    except MustWait:
-        transaction.retreat()
-        raise
-    except BaseException:
-        session.transactions.rollback()
-        raise
 
 
 def _as_datetime(moment: ast.Expr) -> ast.Expr:

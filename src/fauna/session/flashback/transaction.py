@@ -22,7 +22,6 @@ from fauna.session.flashback.steps import (
     CHANGES_MAX,
     Undo,
     advance_counters,
-    begin,
     chained_shards,
     distinct_shards,
     exchange_on_cluster,
@@ -30,6 +29,7 @@ from fauna.session.flashback.steps import (
     generated_columns,
     highest_row_id,
     history_of,
+    own_transaction,
     previewed,
 )
 from fauna.session.privileges.check import must_hold
@@ -37,7 +37,7 @@ from fauna.session.privileges.row_visibility import must_see_all
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Params, Transaction
 from fauna.sql.distribute.place import found_place, spread_of
-from fauna.sqltypes import MustWait, Row, Stored
+from fauna.sqltypes import Row, Stored
 
 if TYPE_CHECKING:
     from fauna.session.flashback.shard_rows import ShardRows
@@ -48,8 +48,7 @@ _SYSTEM_TABLES: Final = frozenset({"auto_increment"})  # counters are not restor
 
 
 def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
-    own = begin(session, statement.mode)
-    try:
+    with own_transaction(session, statement.mode) as own:
         undone = _undone(session, statement.name)
         changed = list({undo.table.id: undo.table for undo in undone}.values())
         for table in changed:
@@ -78,12 +77,6 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         check_constraints(session, own, changed)
         if preview is None and session.remote is None:
             advance_counters(session, own, changed)
-    except MustWait:
-        own.retreat()
-        raise
-    except BaseException:
-        session.transactions.rollback()
-        raise
     return finish(session, len(undone), preview)
 
 

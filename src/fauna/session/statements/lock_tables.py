@@ -179,12 +179,9 @@ def _drain(session: State, wanted: Accesses, timeout_s: float) -> None:
         TableAccess(table.physical) for table in storage.catalog.tables()
         if EVERYTHING in wanted or (table.schema, table.name) in wanted
     ]  # fmt: skip
-    try:
+    with transaction.restarting():
         for shard in range(len(storage.shards)):
             transaction.writer(shard).lock_query("SELECT 1", (), tables, inline=False).close()
-    except MustWait:
-        transaction.retreat()
-        raise
     session.table_locks.grant(session.client.connection_id)
     # A writer that has passed its check and waits for the write lock finds another catalog, and is planned and checked again.
     storage.change_catalog(replace)

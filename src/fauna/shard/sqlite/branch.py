@@ -29,7 +29,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence, Set
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from typing import TYPE_CHECKING, Final, NoReturn
 
@@ -514,8 +514,8 @@ class SqliteBranch:
     def hold(self) -> dict[int, SqliteBranch]:
         return {0: self}  # the only shard's number
 
-    def retreat(self) -> None:
-        """Do nothing: the branch undid its work when it began to wait."""
+    def restarting(self) -> AbstractContextManager[None]:
+        return nullcontext()  # the branch undoes its work when it begins to wait
 
     def record(self, gtrid: str, shards: Sequence[int]) -> RecordedBranch | None:
         shard, work, rows = self._shard, self.work, self.rows
