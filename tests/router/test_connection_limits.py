@@ -102,3 +102,24 @@ def test_a_slow_condition_of_show_can_be_killed(deployed, root):
         until(lambda: show.done() or is_running(root, endless))
         run(root, f"KILL QUERY {client.thread_id()}")
         assert show.result() == 1317
+
+
+@pytest.mark.parametrize("how", ["text", "prepared", "long data", "hex", "computed", "view"])
+def test_a_boolean_search_with_thousands_of_groups_is_answered(deployed, root, how):
+    run(root, "CREATE TABLE notes (a TEXT, FULLTEXT (a)) SELECT 'abc' a", "GRANT ALL ON limits.* TO limited")
+    query = "SELECT a FROM notes WHERE MATCH (a) AGAINST (%s IN BOOLEAN MODE)"
+    options = {"host": deployed.host, "port": deployed.port, "autocommit": True, "use_pure": True, "ssl_disabled": True}
+    with (
+        mysql.connector.connect(**options, **ACCOUNT) as client,
+        client.cursor(prepared=how in ("prepared", "long data")) as cursor,
+    ):
+        for count in [1] * (80 if how in ("text", "prepared") else 1) + [4000, 1]:  # repetition invites a relay thread
+            search = "(abc) " * count
+            if how == "view":
+                cursor.execute(f"CREATE OR REPLACE VIEW found AS {query}", (search,))
+                cursor.execute("SELECT a FROM found")
+            elif how in ("hex", "computed"):
+                cursor.execute(query % (f"0x{search.encode().hex()}" if how == "hex" else f"REPEAT('(abc) ', {count})"))
+            else:
+                cursor.execute(query, (io.BytesIO(search.encode()) if how == "long data" else search,))
+            assert cursor.fetchall() == [("abc",)]

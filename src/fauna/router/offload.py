@@ -19,6 +19,7 @@ from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.session import READ, BackendSession
 from fauna.router.classify import Route
+from fauna.router.hazards import Hazard
 from fauna.router.prepared import RouterPrepared
 from fauna.router.relay_threads import NOT_UNDER_WAY, SHARDS_MAX, Left, Relayed
 from fauna.router.session import RouterSession
@@ -96,6 +97,8 @@ class CommandOffloader:
             found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
         if server.backend is not None and server.backend.keeps_chain:  # a relay thread stamps no commits
             found = [None if each is None or each[1].command.writes else each for each in found]
+        # A relay thread does not check the strings of a search.
+        found = [None if each is None or Hazard.GROUPS in each[1].hazards else each for each in found]
         offloaded = [each for each in found if each is not None]
         if not offloaded:
             return None

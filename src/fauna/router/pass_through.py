@@ -11,7 +11,7 @@ from fauna.catalog.schema import Catalog, Sequence, Table, View, is_reserved
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression
 from fauna.router.classify import Route
-from fauna.router.hazards import Hazard
+from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.references import StatementReferences
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
@@ -44,7 +44,7 @@ class PassThrough:
     def __init__(self) -> None:
         self._known: tuple[Catalog | None, dict[Key, _Verdict]] = None, {}
 
-    def allows(self, session: State, route: Route) -> bool:
+    def allows(self, session: State, route: Route, text: str) -> bool:
         """Tell whether every object that the statement names allows it to pass through. This checks no privilege."""
         catalog, database = session.storage.catalog, session.database or ""
         cluster = session.instance.cluster
@@ -53,6 +53,8 @@ class PassThrough:
         if is_ambiguous and route.reads_local_time:
             return False
         hazards = route.hazards
+        if hazards and has_too_many_groups(hazards, text):
+            return False
         for schema, name in route.relations:
             key = schema or database, name
             if session.temporaries.by_name and key in session.temporaries.by_name:
@@ -98,6 +100,8 @@ class PassThrough:
             has_guards = catalog.is_secured or any(column.secret for table in catalog.tables() for column in table.columns)
             return _Verdict(not has_guards, not has_guards, below=own)
         used = StatementReferences(parse(view.text))
+        if has_too_many_groups(used.hazards, view.text):
+            return _Verdict()
         keys = [(schema or view.schema, name) for schema, name in used.relations]
         if used.with_clauses > 1 and any(key[1].lower() in used.with_names and catalog.relation(*key) for key in keys):
             return _Verdict()  # MariaDB may read the table where the binder reads the WITH query

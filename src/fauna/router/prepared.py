@@ -17,6 +17,7 @@ from fauna.router.backend.response_parser import PREPARED, ROWS
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.backend.session_state import Prepared
 from fauna.router.classify import LOCAL, Route
+from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.prepared_on_shards import ShardPrepared
 from fauna.router.relay_threads import Relayed
 from fauna.router.session import Forward, RouterSession
@@ -156,6 +157,10 @@ class RouterPrepared:
             return
         self._statements.begin_statement(statement.text)
         passes = self._passes(statement) and not self._prepared[number].exceeds(self._here.long_bytes_max)
+        if passes and statement.route.hazards is not Hazard.NONE:
+            passes = not has_too_many_groups(
+                statement.route.hazards, statement.text, [payload, *self._prepared[number].pending_long_data]
+            )
         route = statement.route if passes else replace(statement.route, passes=False)
         self._when_ready(route, statement.text, partial(self._execute, number, _with_number(payload, number), here))
 

@@ -15,6 +15,7 @@ from fauna.result import Result
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.classify import Route
+from fauna.router.hazards import has_too_many_groups
 from fauna.router.relay_threads import Relayed
 from fauna.router.session import RouterSession
 from fauna.router.shards.reads import key_of, only_shard_of_prepared, plan_for
@@ -52,7 +53,7 @@ class ShardPrepared:
         prepared = session.prepared.must_get(number, "mysqld_stmt_execute")
         route, text = self._statements.routed_to(prepared.text, partial(only_shard_of_prepared, session, prepared, params))
         statement = self._here.find(number)
-        if not route.passes or statement is None:
+        if not route.passes or statement is None or has_too_many_groups(route.hazards, text, (payload,)):
             return None
         self._passed[number] = statement.types, [(sql_type, None) for sql_type, _ in params]
         return route, text

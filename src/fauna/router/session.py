@@ -212,7 +212,7 @@ class RouterSession:
             return False
         if route.loads and values["character_set_database"] != session.database_charset():  # entering a database resets it
             return False
-        if not self._shared.pass_through.allows(session, route):
+        if not self._shared.pass_through.allows(session, route, text):
             return False
         return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
 

@@ -60,6 +60,11 @@ class Prepared:
             self.long_data.append(command)
             self.long_bytes += max(len(command) - _LONG_DATA_HEAD_BYTES, 1)
 
+    @property
+    def pending_long_data(self) -> list[bytes]:
+        """Return the long data of the next execution."""
+        return [] if self.executed else self.long_data
+
     def exceeds(self, bytes_max: int) -> bool:
         """Tell whether the next execution has too much long data."""
         return bool(self.long_data) and not self.executed and self.long_bytes > bytes_max
