@@ -96,9 +96,11 @@ SCRIPTS = {
         DROP TABLE guarded
     """,
     "a column that is too short for a hash": """
-        CREATE TABLE short (pw TINYTEXT HASHED)
-        ALTER IGNORE TABLE short MODIFY pw TINYTEXT CHARSET utf32 HASHED => 1235
-        ALTER TABLE short CONVERT TO CHARACTER SET utf32 => 1235
+        CREATE TABLE short (a TINYTEXT HASHED, b TINYTEXT HASHED, c TINYTEXT CHARSET utf32 HASHED)
+        INSERT INTO short VALUES ('x', 'y', 'z')
+        ALTER IGNORE TABLE short MODIFY a TINYTEXT CHARSET utf32 HASHED
+        ALTER TABLE short CONVERT TO CHARACTER SET utf32
+        SELECT a = 'x', b = 'y', c = 'z', c = 'x' FROM short => [(1, 1, 1, 0)]
         DROP TABLE short
     """,
     "a cascade that duplicates a key of a hidden table": """

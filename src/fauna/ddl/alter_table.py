@@ -296,6 +296,9 @@ def _convert_charset(alteration: Alteration, action: ast.ConvertCharset) -> None
     draft.table = replace(draft.table, collation=collation)
     revised = current_revision(collation)
     draft.columns = [replace(column, sql_type=_converted(column.sql_type, revised)) for column in draft.columns]
+    draft.columns = [
+        hashed_columns.widened_for_hash(each, alteration.work.notes) if each.is_hashed else each for each in draft.columns
+    ]
 
 
 def _converted(sql_type: SqlType, collation: str) -> SqlType:

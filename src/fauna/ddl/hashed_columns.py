@@ -11,7 +11,7 @@ from fauna.catalog.expressions import names_in
 from fauna.catalog.schema import Check, Column
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import unsupported
-from fauna.sqltypes import TEXTS, Kind
+from fauna.sqltypes import BYTES_MAX, TEXTS, Kind
 
 _TYPES: Final = frozenset({Kind.CHAR, Kind.VARCHAR}) | TEXTS
 _PASSWORD_NAMES: Final = frozenset(
@@ -25,6 +25,9 @@ def widened_for_hash(column: Column, notes: Notes) -> Column:
     sql_type = column.sql_type
     if sql_type.kind not in _TYPES or column.declared or column.declared_json:
         raise unsupported(f"a HASHED column ({column.name}) of a type other than CHAR, VARCHAR or TEXT")
+    if sql_type.kind is Kind.TINYTEXT and sql_type.collation.startswith("utf32"):
+        notes.add("HASH_NEEDS_ROOM", column.name, BYTES_MAX[Kind.TINYTEXT] // 4, BYTES_MAX[Kind.TEXT] // 4)
+        return replace(column, sql_type=sql_type.with_(kind=Kind.TEXT, length=BYTES_MAX[Kind.TEXT]))
     if sql_type.kind in TEXTS or sql_type.length >= LENGTH_MAX:
         return column
     notes.add("HASH_NEEDS_ROOM", column.name, sql_type.length, LENGTH_MAX)
@@ -43,8 +46,6 @@ def check(columns: Mapping[str, Column], key_columns: Iterable[str], checks: Seq
         own = column.name.lower() in hashed
         if own and (column.generated or column.default_expr or column.default not in (None, "")):
             raise unsupported(f"a default or generated value for the HASHED column {column.name}")
-        if own and column.sql_type.kind is Kind.TINYTEXT and column.sql_type.collation.startswith("utf32"):
-            raise unsupported(f"TINYTEXT in utf32 for the HASHED column {column.name}, because a hash would not fit; use TEXT")
         _must_not_name(hashed, column.generated or column.default_expr, f"the definition of {column.name}", context)
     for each in checks:
         _must_not_name(hashed, each.text, "a CHECK", context)
