@@ -88,8 +88,12 @@ def dropped_with_policies(session: State) -> Sequence[Table]:
         return ()
     if session.statement.inline:
         raise MustMove
-    present = session.storage.catalog
-    return [fate_of(session, table, present).table for table in past.dropped_with_policies(present)]
+    present, last = session.storage.catalog, []
+    for table in past.dropped_once_secured(present):
+        if (stopped := session.watch.stop_reason()) is not None:
+            raise stopped
+        last.append(fate_of(session, table, present).table)
+    return [table for table in last if table.row_security.enabled]
 
 
 def fate_of(session: State, then: Table, present: Catalog) -> Fate:

@@ -180,12 +180,11 @@ class Past:
             return dropped(last, "SERVER")
         return dropped(last, "DATABASE" if later else "")
 
-    def dropped_with_policies(self, present: Catalog) -> list[Table]:
-        """Return the last definitions of the dropped tables that had row policies enabled. This may take long."""
+    def dropped_once_secured(self, present: Catalog) -> list[Table]:
+        """Return a definition of each dropped table that has ever had row policies enabled. This may take long."""
         self.catch_up(self.now_us())
         former = [store.load_table(*each[:3]) for each in self._shards()[0].past.catalogs.once_secured()]
-        gone = [self.fate(table).table for table in former if present_table(present, table) is None]
-        return [table for table in gone if table.row_security.enabled]
+        return [table for table in former if present_table(present, table) is None]
 
     def was_database_dropped(self, schema: str, time_us: int) -> bool:
         """Return whether the database that had this name at that time has been dropped. This may take long."""
