@@ -207,10 +207,17 @@ def add_attributes(work: DdlWork, draft: Draft, definition: ast.ColumnDef) -> No
 
 
 def column_checks(work: DdlWork, definition: ast.ColumnDef) -> list[Check]:
-    """Return a column's CHECK constraints.  A JSON column without one gets an implicit validity check."""
+    """Return a column's CHECK constraints.  A JSON column without one gets an implicit validity check.
+
+    NOT NULL on a generated column becomes a check too."""
     checks = [Check(definition.name, work.context.deparse(c.expr), definition.name, c.enforced) for c in definition.checks]
     if definition.type.name == "JSON" and not checks:
         checks.append(Check(definition.name, json_check(definition.name), definition.name))
+    if definition.generated is not None and definition.nullable is False:  # MariaDB has no such columns, and one check for each
+        present: ast.Expr = ast.IsTest(ast.Name((definition.name,)), "NULL", negated=True)
+        if checks and checks[-1].enforced:
+            present = ast.Binary("AND", work.context.parse_expression(checks.pop().text), present)
+        checks.append(Check(definition.name, work.context.deparse(present), definition.name))
     return checks
 
 

@@ -73,7 +73,7 @@ def _null(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def _not(p: Stream, fields: dict[str, Any]) -> bool:
-    if p.peek().key not in ("NULL", "INVISIBLE"):
+    if p.peek().key not in ("NULL", "INVISIBLE", "SECONDARY"):
         return False
     p.advance()
     if p.advance().key == "NULL":
