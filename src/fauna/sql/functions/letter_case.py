@@ -28,8 +28,10 @@ def _partner(char: str, to_upper: bool) -> str:
 
 def _is_pair(char: str, partner: str, collation: str) -> bool:
     """Tell whether a collation knows the two characters as the cases of one letter."""
-    if not collation or "_0900_" in collation or "_uca1400_" in collation:
+    if not collation or "_uca1400_" in collation:
         return True
+    if "_0900_" in collation:  # Unicode 9
+        return char in "İı\u0345" or equal("utf8mb4_0900_v2_ai_ci")(char, partner)
     charset = charset_of(collation)
     if not charset.name.startswith(("utf", "ucs")):
         return bool(partner.encode(charset.codec, "ignore")) and not (charset.name == "latin1" and char in _UNPAIRED_IN_LATIN1)
