@@ -203,7 +203,8 @@ async function writeRow(connection, table, replaced, row) {
       const assignments = replaced.map((column) => `${column.quoted} = ${same.includes(column) ? column.quoted : mark(valueOf(column))}`).join(', ');
       const params = replaced.filter((column) => !same.includes(column)).map(valueOf).filter(isGiven);
       const { header } = await run(connection, `UPDATE ${table.name} SET ${assignments}${found}`, [...params, ...key]);
-      if (header.affectedRows) return; // mysql2 counts the rows found, changed or not
+      // Without the flag FOUND_ROWS, only the message counts an unchanged row: "Rows matched: 1  Changed: 0".
+      if (header.affectedRows || /^\D*[1-9]/.test(header.info)) return;
     }
   }
   if (row.includes(KEPT)) throw new RangeError(`a row of ${table.name} was deleted while it was being written; write it again`);

@@ -243,3 +243,16 @@ test('a check sees the stored value of an invisible column', async () => {
   await db.write.table('t', [{ id: 1, n: 4 }]);
   assert.deepEqual(await selected('SELECT most, n FROM t'), [[5, 4]]);
 });
+
+test('an unchanged row is found without the flag FOUND_ROWS', async () => {
+  await db.execute('CREATE TABLE counted (c CHAR(36) PRIMARY KEY, a INT)');
+  await db.execute('CREATE TRIGGER counted BEFORE INSERT ON counted FOR EACH ROW SET NEW.c = UUID()');
+  await db.execute("INSERT INTO counted VALUES ('', 1)");
+  const other = await fauna.connect({ uri: `${process.env.FAUNA_DB_TEST}/${NAME}`, flags: '-FOUND_ROWS' });
+  try {
+    await other.write.table('counted', [...(await scanned(other, 'counted')), { c: 'new', a: 2 }]);
+    assert.deepEqual((await scanned(other, 'counted')).map((row) => row.a).sort(), [1, 2]);
+  } finally {
+    await other.close();
+  }
+});
