@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from fauna.link.exceptions import Error
 from tests.importing.importer import Importer
 
 TABLE, ROW = "CREATE TABLE t (f FLOAT, g FLOAT(9, 2));\n", "INSERT INTO t VALUES (1, 2);\n"
@@ -40,3 +41,26 @@ def test_a_program_is_not_created_under_another_mode(importer: Importer) -> None
         CREATE PROCEDURE p() UPDATE t SET f = g, g = f; SET sql_mode = @saved_sql_mode; CREATE PROCEDURE q() SELECT 1;"""
     assert "(CREATE PROCEDURE p)" in told(importer, TABLE + ROW + script)
     assert importer.texts("SELECT routine_name FROM information_schema.routines WHERE routine_schema = 'x'") == [("q",)]
+
+
+@pytest.mark.parametrize("column", ["INT AS (a) STORED NOT NULL", "JSON AS (a) NOT NULL", "INT AS (a) NOT NULL CHECK (b > 0)"])
+def test_constraints_of_a_generated_column(importer: Importer, column: str) -> None:
+    script = f"CREATE TABLE t (a INT NOT SECONDARY, id INT AS (1) STORED, b {column},\n PRIMARY KEY (id));"
+    assert "it is a unique key" in told(importer, script + "INSERT INTO t (a) VALUES (1);")
+    with pytest.raises(Error, match="`t.b` failed"):
+        importer.db.execute("UPDATE x.t SET a = NULL")
+
+
+@pytest.mark.parametrize(
+    ("attribute", "note"),
+    [("COLLATE utf8mb4_0900_ai_ci", "MySQL's weights"), ("DEFAULT '?'", "emoji"), ("CHARACTER SET sjis", "sjis codes")],
+)
+def test_text_that_may_differ_from_the_source(importer: Importer, attribute: str, note: str) -> None:
+    script = f"CREATE TABLE t (s CHAR(1) {attribute}); INSERT INTO t VALUES ('a');"
+    assert note in told(importer, "-- Server version 11.8.2-MariaDB\n" + script)
+    assert not told(importer, script)
+
+
+def test_letter_pairs_of_unicode_9(importer: Importer) -> None:
+    query = "SELECT UPPER('აéı' COLLATE utf8mb4_0900_ai_ci), UPPER('ა' COLLATE utf8mb4_uca1400_ai_ci)"
+    assert importer.texts(query) == [("აÉI", "Ა")]

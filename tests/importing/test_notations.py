@@ -194,3 +194,54 @@ def test_sqlite_keys_that_would_become_equal(importer: Importer, column: str, pa
     path = sqlite_file(importer, f"CREATE TABLE t (v {column}); INSERT INTO t VALUES ('{pair[0]}'), ('{pair[1]}')")
     assert "unique values would be equal" in importer.run(path).told
     assert sorted(values(importer)) == pair
+
+
+@pytest.mark.parametrize(
+    ("cells", "is_refused", "told"),
+    [
+        ("15/01/24 31/04/24", True, "only if the year comes first (line 3"),
+        ("15.01.24 29.02.23", True, "only if the year comes first (line 3"),
+        ("13/01/24 14/01/24 01/13/24 01/02/24", True, "several orders"),
+        ("99/01/24 01/02/03", False, "read as year, month, day"),
+        ("01/02/2024 01/13/2024", False, "month, day, year, the only order that fits line 3"),
+    ],
+)
+def test_one_date_never_decides_the_order_silently(importer: Importer, cells: str, is_refused: bool, told: str) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", "\n".join(["v", *cells.split()])), "--skip-bad")
+    assert outcome.refused == is_refused and told in outcome.told
+
+
+def test_an_ambiguous_point_in_declared_text(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (id INT, v INT)")
+    assert "12.000 or 12000" in importer.run(workbook(importer, ("12.000", "@"), ("950", "@"))).told
+    assert "read as a decimal point" in importer.run(importer.file("t.json", '[{"id": 1, "v": "12.000"}]')).told
+
+
+@pytest.mark.parametrize(
+    ("value", "number_format", "told"),
+    [
+        (5, r"0\%", "'%'"), (5, "0°", "'°'"), (5, r"0\"", "'\"'"), (-5, '0;0 "Cr"', "'Cr'"), (40, "h:mm", "durations"),
+        (45292.5, 'yyyy-mm-dd"T"hh:mm"+02:00"', "'+02:00'"), ("caf_x00E9_", "@", "kept as written"),
+    ],
+)  # fmt: skip
+def test_what_a_format_adds_is_reported(importer: Importer, value: Any, number_format: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(workbook(importer, (value, number_format))).told
+
+
+@pytest.mark.parametrize("name", ["t.csv", "t.sql"])
+def test_utf16_without_a_byte_order_mark(importer: Importer, name: str) -> None:
+    importer.clear()
+    assert "-le or -be" in importer.run(importer.file(name, "SELECT 1,2;\n".encode("utf-16-le")), "--encoding", "utf-16").told
+
+
+def test_sqlite_definitions_that_only_the_application_understands(importer: Importer) -> None:
+    importer.clear()
+    path = sqlite_file(importer, "CREATE TABLE t (v TEXT COLLATE NOCASE UNIQUE); INSERT INTO t VALUES ('a'), ('B'), ('c')")
+    content = path.read_bytes()
+    path.write_bytes(content.replace(b"NOCASE", b"LOCAL\xe9"))
+    assert "not UTF-8" in importer.run(path).told
+    path.write_bytes(content.replace(b"NOCASE", b"LOCALE"))
+    assert "the collation LOCALE" in importer.run(path).told
+    assert sorted(values(importer)) == ["B", "a", "c"]

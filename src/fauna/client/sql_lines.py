@@ -109,10 +109,15 @@ def _recoded(content: io.BufferedReader, encoding: str, name: str) -> Iterator[b
         raise InterfaceError(
             0, f"{name}, line {number}: {what} is not valid in character set {charset}, which was selected by SET NAMES"
         ) from None
-    except UnicodeDecodeError as problem:
-        raise InterfaceError(0, f"{name}, after line {number}: invalid {encoding.upper()}: {problem.reason}") from None
+    except UnicodeError as problem:
+        raise InterfaceError(0, f"{name}, after line {number}: invalid {encoding.upper()}: {decoding_problem(problem)}") from None
     finally:
         text.detach()
+
+
+def decoding_problem(problem: UnicodeError) -> str:
+    reason = problem.reason if isinstance(problem, UnicodeDecodeError) else str(problem)
+    return "it has no byte-order mark, so the name needs the ending -le or -be" if "BOM" in reason else reason
 
 
 def _codec(charset: str) -> tuple[str, str]:

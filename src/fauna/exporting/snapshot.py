@@ -29,7 +29,7 @@ ALL_ROWS: Final = "sql_select_limit = 18446744073709551615"
 """The assignment that overrides a server's global limit on the rows of a query."""
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
-_DENIED: Final = frozenset({1142, 1143, 1227, 1370})
+_DENIED: Final = frozenset({1142, 1143, 1227, 1305, 1370})  # MariaDB denies that a hidden routine exists
 _LOCK_ATTEMPTS: Final = 10
 _NO_SUCH_TABLE, _LOCK_TIMEOUT, _DEADLOCK = 1146, 1205, 1213
 _COLUMN_LINE: Final = re.compile(r"^ +`_+` ", re.MULTILINE)

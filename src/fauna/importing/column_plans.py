@@ -70,7 +70,7 @@ class ColumnPlan:
 
 
 def inferred(column: Column, given: Conventions, *, formulas: bool) -> ColumnPlan:
-    """Choose the type by the column's values.  Raises Ask if they can be read in several ways."""
+    """Choose the type by the column's values.  Raises AmbiguousInput if they can be read in several ways."""
     kind, notes = inference.kind_of(column, given)
     if kind == "number":
         inference.check_units(column, inference.as_text(column))
@@ -181,8 +181,8 @@ def _key(name: str) -> str:
 def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, told: bool = False) -> ColumnPlan:
     kind = literals.family(sql_type)
     if kind == "number":
-        mark = inference.mark_of(column, given)
-        literal, notes = literals.for_numbers(sql_type, mark), list(_number_notes(column, mark))
+        mark, is_boolean = inference.mark_of(column, given), sql_type.lower().startswith(("bool", "tinyint(1)", "bit(1)"))
+        literal, notes = literals.for_numbers(sql_type, mark), list(_number_notes(column, mark, given, is_boolean))
     elif kind == "date":
         order = inference.order_of(column, given)
         literal = literals.for_dates(sql_type, order, given.first_year, given.day_zero)
@@ -200,7 +200,10 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
     return ColumnPlan(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes))
 
 
-def _number_notes(column: Column, mark: str) -> Iterator[str]:
+def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: bool) -> Iterator[str]:
+    either = column.marks.get("either_point")
+    if either is not None and mark == "." and given.mark_for(column) is None and "point" not in column.marks:
+        yield f"the point is read as a decimal point ({either}); --decimal , reads it as a thousands separator"
     units = sorted(column.units - {""})
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
@@ -211,7 +214,7 @@ def _number_notes(column: Column, mark: str) -> Iterator[str]:
                 yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"
     if column.shortened.count:
         yield f"a spreadsheet may have shortened long numbers; their missing digits are stored as zeros ({column.shortened})"
-    if column.kinds["truth"].count and column.kinds["number"].count:
+    if column.kinds["truth"].count and (column.kinds["number"].count or not is_boolean):
         yield f"true and false are stored as 1 and 0 ({column.kinds['truth']})"
     if column.code.count:
         yield f"leading zeros are removed from the numbers ({column.code})"
@@ -223,6 +226,9 @@ def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]
         yield f"dates in several formats are all read as {dates.ORDERS[order]} ({examples})"
     elif (dotted := column.notations.get(".")) and not dotted.day_first and given.order_for(column) is None:
         yield f"dates with dots are read as {dates.ORDERS[order]} ({dotted.seen}); --dates chooses another order"
+    elif column.open_dates.count and given.order_for(column) is None:
+        proof = f", the only order that fits {column.orders[order]}" if order in column.orders else ""
+        yield f"ambiguous dates ({column.open_dates}) are read as {dates.ORDERS[order]}{proof}"
     if column.zoned.count:
         yield f"times are converted from their time zones to UTC ({column.zoned})"
     if column.short_years.count:

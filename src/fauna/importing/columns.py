@@ -124,6 +124,7 @@ class Column:
 
     # Dates and times.
     orders: dict[str, Occurrences] = field(default_factory=dict)  # of dates that can be read in one order only
+    year_first: bool = False  # some date proves that order
     open_dates: Occurrences = field(default_factory=Occurrences)  # in several
     open_orders: frozenset[str] = frozenset(dates.ORDERS)
     notations: dict[str, Notation] = field(default_factory=dict)  # by mark
@@ -274,6 +275,7 @@ class Column:
             if re.fullmatch(r"[0-9]\.[0-9.]+|[0-9]+\.[0-9]\.[0-9]+", value):
                 self.versions.add(line, value)
         if moment.mark:
+            self.year_first = self.year_first or moment.proves_year_first
             notation = self.notations.setdefault(moment.mark, Notation())
             notation.orders &= frozenset(moment.orders)
             notation.day_first = notation.day_first or moment.proves_day_first

@@ -64,6 +64,11 @@ class ParsedDate:
         """Return whether the first of three numbers cannot be the month."""
         return bool(self.mark) and int(self._match["a"]) > 12
 
+    @property
+    def proves_year_first(self) -> bool:
+        """Return whether the first of three numbers is too large for a day, even a mistyped one such as 31 April."""
+        return bool(self.mark) and int(self._match["a"]) >= 40
+
     def _possible(self) -> tuple[str, ...]:
         if self._match["a"] is None:
             return ("",)

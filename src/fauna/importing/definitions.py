@@ -9,7 +9,7 @@ from typing import Final
 from fauna.catalog.literals import quote_for_any_mode
 from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
 from fauna.exporting.portable import INVISIBLE_INDEX
-from fauna.exporting.snapshot import is_cluster
+from fauna.exporting.snapshot import is_cluster, is_faunadb
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.substitutes import substituted
 from fauna.link.exceptions import Error
@@ -90,15 +90,17 @@ def default_collation_notes(definition: str) -> list[str]:
     ]
 
 
-def cluster_collation_notes(link: Link, databases: Collection[str]) -> Iterator[str]:
-    """Report the collations of columns that a cluster shows under their own names, but replaces in comparisons."""
-    if not is_cluster(link):
+def collation_notes(link: Link, databases: Collection[str], version: str) -> Iterator[str]:
+    """Report the 0900 collations of columns that keep their names but not the weights of a source with this version."""
+    on_cluster = is_cluster(link)
+    if not (on_cluster or is_faunadb(link) and "MariaDB" in version and "FaunaDB" not in version):
         return
     schemas = ", ".join(map(quote_for_any_mode, databases))
     for name, substitute in SUBSTITUTE_COLLATIONS.items():
         used = f"SELECT 1 FROM information_schema.columns WHERE table_schema IN ({schemas}) AND collation_name = '{name}' LIMIT 1"
         if not name.endswith("_bin") and list(link.run(used).rows):
-            yield f"a cluster compares {name} columns by {substitute}, so some characters sort and match differently"
+            server, weights = ("a cluster", substitute) if on_cluster else ("FaunaDB", "MySQL's weights instead of MariaDB's")
+            yield f"{server} compares {name} columns by {weights}, so some characters sort and match differently"
 
 
 def _masked_lines(definition: str) -> Iterator[str]:

@@ -21,7 +21,7 @@ from fauna.importing import invalid_members, sequence_tables
 from fauna.importing.definitions import (
     NOT_SUPPORTED,
     UNKNOWN_COLLATION,
-    cluster_collation_notes,
+    collation_notes,
     default_collation_notes,
     from_mysql,
     ineffective_program,
@@ -299,6 +299,8 @@ class _Run:
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
         if syntax.SHORT_YEAR.search(masked(text)) and not self.is_export:
             self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
+        if self.version and "FaunaDB" not in self.version and not self.is_export:
+            self.report.notes += [f"{table}: {note}" for note in _replaced_characters(text)]
         self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(masked(text))]
         if creates and sequence_tables.is_sequence(text):
             self.sequence_tables.append((self.database, table))
@@ -407,6 +409,14 @@ class _Run:
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
 
 
+def _replaced_characters(definition: str) -> Iterator[str]:
+    """Report what the source server may have replaced when it converted a table for the dump."""
+    if "?" in definition:
+        yield "a ? in its definition may stand for an emoji; an import from the running server reads exact defaults and members"
+    if found := syntax.LEGACY_CHARSET.search(masked(definition)):
+        yield f"a dump changes any {found[1]} codes that have no Unicode character; an import from the running server counts them"
+
+
 def _list_all_warnings(link: Link) -> None:
     with suppress(Error):  # MySQL requires a privilege
         link.run("SET max_error_count = 65535")
@@ -471,7 +481,7 @@ def _closing_notes(run: _Run) -> Iterator[str]:
             "an import from the running server compares them"
         )
     if run.with_0900:
-        yield from cluster_collation_notes(run.link, run.with_0900)
+        yield from collation_notes(run.link, run.with_0900, run.version)
     if run.version and is_faunadb(run.link):
         yield from dialect_notes(run.version, run.computing)
 

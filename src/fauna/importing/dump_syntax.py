@@ -34,6 +34,7 @@ EMPTIES: Final = re.compile(
     _BEFORE + rb"(?:(?:DROP|CREATE\s+OR\s+REPLACE)\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _TABLE_NAME,
     re.IGNORECASE,
 )
+LEGACY_CHARSET: Final = re.compile(r"\b(?:CHARSET=|CHARACTER SET )(?!utf|ucs2|latin1|binary)(\w+)")
 SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
 DELETE: Final = re.compile(_BEFORE + rb"DELETE\s", re.IGNORECASE)
 BINARY_TYPE: Final = re.compile(r"\s(?:\w*blob|(?:var)?binary\(|bit\b|geometry|point|linestring|polygon)", re.IGNORECASE)

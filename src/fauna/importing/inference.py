@@ -1,8 +1,7 @@
 """Type inference: a column gets a type only if every value converts back to what the file says.
 
 Each column is judged by its own values.  Where they can be read in several ways, the column stays text or `AmbiguousInput` names
-the
-option that decides.
+the option that decides.
 """
 
 from __future__ import annotations
@@ -91,7 +90,7 @@ def _marks_shown(column: Column) -> dict[str, str]:
 
 
 def mark_of(column: Column, given: Conventions) -> str:
-    """Return the column's decimal mark; raise Ask if its values do not show it."""
+    """Return the column's decimal mark; raise AmbiguousInput if its values do not show it."""
     mark, shown = given.mark_for(column), _marks_shown(column)
     if mark is not None:
         return mark
@@ -127,7 +126,7 @@ def _fits_decimal(whole: int, scale: int) -> bool:
 
 
 def check_units(column: Column, way_out: str) -> None:
-    """Raise Ask if the numbers would become comparable by losing their units."""
+    """Raise AmbiguousInput if the numbers would become comparable by losing their units."""
     if len(column.units) > 1:
         shown = ", ".join(sorted(unit or "none" for unit in column.units))
         raise AmbiguousInput(f"{column.name} has numbers with different units ({shown}; {column.styled}): {way_out}")
@@ -136,7 +135,7 @@ def check_units(column: Column, way_out: str) -> None:
 
 
 def check_serials(column: Column, given: Conventions) -> None:
-    """Raise Ask if a column that is named like a date has the numbers by which spreadsheets count days."""
+    """Raise AmbiguousInput if a column that is named like a date has the numbers by which spreadsheets count days."""
     seen = column.kinds["number"]
     if _NAMED_AS_DATE.search(column.name) and column.whole == 5 and dates.is_serial(seen.value):
         raise AmbiguousInput(
@@ -163,9 +162,19 @@ def check_second_digits(column: Column, sql_type: str) -> None:
 
 
 def check_doubtful(column: Column, given: Conventions) -> None:
-    """Raise Ask for values such as 10-11-12, unless the user or the column's name says that they are dates."""
+    """Raise AmbiguousInput for values such as 10-11-12, unless the user or the column's name says that they are dates."""
     if column.doubtful.count and given.order_for(column) is None and not _NAMED_AS_DATE.search(column.name):
+        _check_year_first(column)
         raise _which_order(column, column.doubtful.line, column.doubtful.value, column.orders or column.open_orders)
+
+
+def _check_year_first(column: Column) -> None:
+    """Raise AmbiguousInput if only dates such as 31/04/24, which may be typing errors, suggest that the year comes first."""
+    if "ymd" in column.orders and not column.year_first:
+        raise AmbiguousInput(
+            f"{column.name} has dates that are valid only if the year comes first ({column.orders['ymd']}): correct them, or "
+            f"choose the order with --dates dmy, --dates mdy or --dates ymd; {as_text(column)}"
+        )
 
 
 def with_digits(sql_type: str, column: Column) -> str:
@@ -173,13 +182,20 @@ def with_digits(sql_type: str, column: Column) -> str:
 
 
 def order_of(column: Column, given: Conventions) -> str:
-    """Return the order of day, month and year in the column; raise Ask if its values do not show it."""
+    """Return the order of day, month and year in the column; raise AmbiguousInput if its values do not show it."""
     order = given.order_for(column)
     if order is not None:
         return order
     if len(column.orders) > 1:
         shown = "; ".join(f"{dates.ORDERS[order]}: {seen}" for order, seen in column.orders.items())
         raise AmbiguousInput(f"{column.name} has dates in several orders ({shown}): correct them, or {as_text(column)}")
+    _check_year_first(column)
+    if column.orders and column.open_orders.isdisjoint(column.orders):
+        ((order, seen),) = column.orders.items()
+        raise AmbiguousInput(
+            f"{column.name} has dates in several orders ({dates.ORDERS[order]}: {seen}; others are invalid in that order): "
+            f"correct them, or {as_text(column)}"
+        )
     for notation in column.notations.values():  # 05.03.2024 is no evidence about 1/2/2024
         if len(notation.orders) > 1:
             raise _which_order(column, notation.seen.line, notation.seen.value, notation.orders)

@@ -176,7 +176,7 @@ class Records:
             try:
                 yield number, _cells(each, places, number, notices)
             except (ValueError, RecursionError) as problem:
-                yield number, Malformed(str(problem))
+                yield number, Malformed(_reason(problem))
 
 
 def _cells(row: Any, places: dict[str, int] | None, number: int, notices: Notices) -> Cells:
@@ -225,7 +225,7 @@ def _documents(file: TextFile) -> list[Any]:
         try:
             value, at = _DECODER.raw_decode(text, space.end())
         except (ValueError, RecursionError) as problem:
-            raise InterfaceError(0, f"{file.name}: invalid JSON: {problem}") from None
+            raise InterfaceError(0, f"{file.name}: invalid JSON: {_reason(problem)}") from None
         found.append(value)
     return found
 
@@ -235,7 +235,7 @@ def _loaded(text: str) -> Any:
     try:
         return _DECODER.decode(text)
     except (ValueError, RecursionError) as problem:
-        return ValueError(f"invalid JSON: {problem}")
+        return ValueError(f"invalid JSON: {_reason(problem)}")
 
 
 def _cell(value: Any, number: int, notices: Notices) -> str | None:
@@ -281,3 +281,7 @@ class _Writer:
         _notice_repeated(value, self._number, self._notices)
         members = [f"{self.text(name, depth)}: {self.text(each, depth + 1)}" for name, each in value.items()]
         return f"{{{', '.join(members)}}}"
+
+
+def _reason(problem: Exception) -> str:
+    return "arrays or objects are nested too deeply" if isinstance(problem, RecursionError) else str(problem)

@@ -49,7 +49,7 @@ class Layout:
             f"lines above the table are left out: {'; '.join(self.above[:3])}{more}; --header-line N selects another header row"
         )
         renamed = (
-            f"columns were renamed, because names must be unique and at most {NAME_CHARS_MAX} characters long: "
+            f"columns were renamed, because names must be unique, singly spaced and at most {NAME_CHARS_MAX} characters long: "
             f"{'; '.join(self.renamed[:5])}"
         )
         return [note for note, given in ((above, self.above), (renamed, self.renamed)) if given]
@@ -247,8 +247,8 @@ def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] 
             name = f"{base[: NAME_CHARS_MAX - 5]}_{again}"
         taken.add(name.lower())
         names.append(name)
-        if name != given:
-            renamed.append(f"{given[:80]!r} is {name}")
+        if name != (written := (cell or "").strip() or given):
+            renamed.append(f"{written[:80]!r} is {name}")
     return Layout(tuple(names), header, first, above, fenced, tuple(renamed), tuple(str(cell or "") for cell in cells))
 
 

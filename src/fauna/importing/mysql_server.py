@@ -16,7 +16,7 @@ from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import (
     FLAT_GEOMETRY,
-    cluster_collation_notes,
+    collation_notes,
     default_collation_notes,
     from_mysql,
     ineffective_program,
@@ -124,8 +124,9 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         progress(1.0, "comparing the views")
         report.notes += view_notes(link, old, views)
     if is_faunadb(link):
-        report.notes += cluster_collation_notes(link, [report.database])
-        report.notes += dialect_notes(old.strings("SELECT VERSION()")[0], [*computing, *views])
+        [version] = old.strings("SELECT VERSION()")
+        report.notes += collation_notes(link, [report.database], version)
+        report.notes += dialect_notes(version, [*computing, *views])
 
 
 def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> dict[str, str]:

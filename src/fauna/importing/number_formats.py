@@ -19,6 +19,9 @@ _PLACEHOLDERS: Final = ("0", "#", "?")
 _OF_QUANTITIES: Final = frozenset("%Ee?@")  # percentages, exponents, fractions; @ is the text format
 _NO_GROUPING: Final = re.compile(r",(?![0#]{3})")  # such a comma scales the number
 _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
+_LAYOUT: Final = "0123456789 \xa0\u202f()+-.,/:"  # escaped characters that group digits or show a sign
+_SYMBOL: Final = re.compile(r"[$'<>~]|[^\x00-\x7f\s]")
+_ZONE_OR_WORD: Final = re.compile(r"[0-9]|[A-Za-z]{2}")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
 _ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
 _DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0(?: *[A-Za-z]|\Z)|\AStandard\Z")
@@ -59,15 +62,31 @@ def unit_of(number_format: str) -> Unit:
         if currency := _CURRENCY.fullmatch(token):
             symbol += currency[1]
             locale = "" if _ONE_CURRENCY.fullmatch(currency[1]) else currency[2] or ""
-        elif (
-            token[0] == '"' or token[0] == "\\" and token[-1].isalpha() or token[0] not in "[_*" and _CURRENCY_SIGN.search(token)
-        ):
+        elif token[0] == '"' or token[0] == "\\" and token[-1] not in _LAYOUT or len(token) == 1 and _SYMBOL.match(token):
             symbol += _literal(token)
         elif token.isalpha() and not (token in "Ee" and following in ("+", "-")):
             symbol += token
     if re.fullmatch(r"[0-9A-Fa-f]+", locale):
         locale = locale[-_LOCALE_DIGITS:].lstrip("0").upper()
     return Unit(symbol.strip(), locale)
+
+
+def section_of(value: float, number_format: str) -> str:
+    """Return the section that shows a number's unit.  The usual section for zero, a dash, has none."""
+    if (chosen := conditional_section(value, number_format)) is not None:
+        return chosen
+    sections = _sections(number_format)
+    if value > 0 or len(sections) < (2 if value else 3):
+        return number_format
+    own = "".join(sections[1 if value else 2])
+    return own if any(map(str.isalpha, unit_of(own).symbol.removeprefix(unit_of(number_format).symbol))) else number_format
+
+
+@lru_cache(maxsize=256)
+def text_beside_time(number_format: str) -> str:
+    """Return the words or digits, such as a time zone, that a date or time format adds to its value; "" if it adds none."""
+    literals = [_literal(token) if token[0] in '"\\' else " " for token in _sections(number_format)[0]]
+    return " ".join(word for word in "".join(literals).split() if _ZONE_OR_WORD.search(word))
 
 
 def has_digits(number_format: str) -> bool:
@@ -95,6 +114,10 @@ def conditional_section(value: float, number_format: str) -> str | None:
 def shows_time_or_date(section: str) -> bool:
     tokens = _sections(section)[0]
     return any(re.fullmatch(r"(?i)[dmyhs]|\[[hms]+\]", token) for token in tokens) and not has_digits(section)
+
+
+def shows_only_time(number_format: str) -> bool:
+    return shows_time_or_date(number_format) and not shows_day(number_format)
 
 
 def shows_duration(section: str) -> bool:

@@ -66,7 +66,12 @@ def _parser(source: Any, strings: Any) -> Any:
                 element.set("t", "inlineStr")
             elif element.get("t") == "inlineStr" and element.find(INLINE_STRING) is None and element.findtext(VALUE_TAG):
                 element.set("t", "str")
-            cell = super().parse_cell(element)
+            try:
+                if element.get("t") == "s" and element.findtext(VALUE_TAG, "").lstrip().startswith("-"):
+                    raise IndexError  # Python would count from the last shared string
+                cell = super().parse_cell(element)
+            except (ValueError, IndexError):
+                raise ValueError(f"the cell {element.get('r', 'without an address')} has an invalid value") from None
             if (formula := element.findtext(FORMULA_TAG)) is not None:
                 cell["formula"] = f"{{{formula}}}" if element.find(FORMULA_TAG).get("t") == "array" else formula
             if cell["data_type"] == "d" and (text := element.findtext(VALUE_TAG, ""))[:1].isdigit():

@@ -64,6 +64,11 @@ def _temporal(value: Any) -> Any:
     return (found.literal("") if found else dates.clock(value) or value).rstrip().removesuffix(" 00:00:00")
 
 
+def _add_binary_collation(connection: apsw.Connection, name: str) -> None:
+    """Stand in for an application's collation, such as Android's LOCALIZED.  Rows are read by full scans, which need no order."""
+    connection.create_collation(name, lambda one, other: (one > other) - (one < other))
+
+
 class SqliteFile:
     """An SQLite file opened read-only.  `objects` holds the type, name, table and SQL text of each schema entry."""
 
@@ -72,8 +77,11 @@ class SqliteFile:
             self._connection = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
             self._connection.create_scalar_function("fauna_folded", lambda *values: _folded(values[0]), 1)
             self._connection.create_scalar_function("fauna_temporal", lambda *values: _temporal(values[0]), 1)
+            self._connection.collation_needed(_add_binary_collation)
             self.run("BEGIN")
             self.objects = self.run("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY rowid")
+        except UnicodeDecodeError:
+            raise InterfaceError(0, f"{name}: a definition in the SQLite file is not UTF-8; create that object again") from None
         except apsw.Error as problem:
             raise InterfaceError(0, f"{name}: cannot open the SQLite file: {problem}") from None
 

@@ -29,6 +29,7 @@ _ROW_TIME_TYPES: Final = {
 }
 _SYSTEM_PERIOD: Final = re.compile(r",\s*\n\s*PERIOD FOR SYSTEM_TIME \(`_*`, (`_*`)\)")
 _LAST_KEY_PART: Final = re.compile(r"(?m)(^\s*(?:PRIMARY|UNIQUE) KEY [^\n]*),(`_*`)\)")
+_PRIMARY_KEY: Final = re.compile(r"\n\s*(PRIMARY) KEY ")
 _SEQUENCE_TYPE: Final = re.compile(r"CREATE SEQUENCE (`_*`)( as \w+(?: unsigned)?) start with .*? maxvalue (-?\d+)")
 _SEQUENCE_CALL: Final = re.compile(r"\b((?:next|last|set)val\()`_*`\.(`_*`)")
 _ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
@@ -133,6 +134,13 @@ def _sequence_type(definition: str) -> Substituted | None:
     return _spliced(bounded, found, "", 2), told
 
 
+def _generated_primary_key(definition: str) -> Substituted | None:
+    found = _PRIMARY_KEY.search(masked(definition))
+    if found is None:
+        return None
+    return _spliced(definition, found, "UNIQUE", 1), "the primary key on a generated column: it is a unique key"
+
+
 # By a pattern in the target's error message.
 _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"data type: '(?:vector|KEY|INDEX)'": _vector,
@@ -141,4 +149,5 @@ _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,
     r"'GENERATED ALWAYS AS ROW": _row_times,
     r"near 'as \w*int\b": _sequence_type,
+    r"Primary key cannot be defined upon a generated": _generated_primary_key,
 }

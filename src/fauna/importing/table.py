@@ -160,6 +160,8 @@ def import_table(
         *(note for each in decisions for note in each.notes),
         *notices.notes(),
     ]
+    margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_nothing(number) and column.empty.count]
+    notes += [f"columns without a name that hold only empty strings are left out: {', '.join(margins)}"] if margins else []
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
 
@@ -214,7 +216,7 @@ def _as_created(
 def _conventions(source: TableSource, options: TableOptions) -> Iterator[Conventions]:
     """Yield the conventions for planning columns, and report an ambiguity as an error in the file."""
     try:
-        yield replace(options.conventions, point=source.declares, day_zero=source.day_zero)
+        yield replace(options.conventions, point=source.is_json, day_zero=source.day_zero)
     except AmbiguousInput as question:
         raise InterfaceError(0, f"{source.name}: {question}") from None
 
@@ -287,8 +289,10 @@ def _seen(source: TableSource, options: TableOptions, bad: Told, notices: Notice
             progress(line)
     line, cells = last
     word = next((cell for cell in cells if cell), "")
-    if options.sums is None and count > 1 and _SUM.match(word) and None in cells:
-        raise _no_row(source, line, f"this row looks like a totals row ({word!r})")
+    if options.sums is None and count > 1 and _SUM.match(word):
+        if None in cells:
+            raise _no_row(source, line, f"this row looks like a totals row ({word!r})")
+        notices.add("the last row is imported, but may hold totals; --skip-lines leaves it out", line, word)
     return _Seen(columns, count)
 
 

@@ -65,6 +65,7 @@ class TableSource:
     notes       doubts about the detected format
     day_zero    the epoch of the file's serial dates
     sparse      a row may omit any column, as a JSON object does
+    is_json     numbers in its strings have decimal points, unless a value shows otherwise
     """
 
     name: str
@@ -79,6 +80,7 @@ class TableSource:
     notes: tuple[str, ...] = ()
     day_zero: datetime = dates.SERIAL_ZERO
     sparse: bool = False
+    is_json: bool = False
 
     def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """Yield the rows that have the table's width, and report the others to `bad`."""
@@ -86,7 +88,11 @@ class TableSource:
         for line, cells in self.read(notices):
             if skipped and isinstance(line, LineRange):
                 self._check_skipped(line, notices)
-            if line < first or line in skipped:
+            if line < first:
+                continue
+            if line in skipped:
+                shown = "" if isinstance(cells, Malformed) else " ".join(filter(None, cells))
+                notices.add("rows are left out by --skip-lines", line, shown)
                 continue
             if isinstance(cells, Malformed):
                 bad(line, cells.why)
@@ -157,7 +163,7 @@ def _json(file: TextFile, options: SourceOptions) -> TableSource:
             notes += ("--no-header and --header-line do not apply to JSON objects",)
         names = records.names()
         source = TableSource(file.name, partial(records.rows, names), layout.named(list(names)), told, skipped=options.skipped)
-    return replace(source, declares=True, sparse=not records.arrays, left_out=tuple(records.left_out), notes=notes)
+    return replace(source, declares=True, is_json=True, sparse=not records.arrays, left_out=tuple(records.left_out), notes=notes)
 
 
 def _delimited(file: TextFile, options: SourceOptions) -> TableSource:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.client.compressed_files import reading, unpacked
-from fauna.client.sql_lines import WIDE_MARKS
+from fauna.client.sql_lines import WIDE_MARKS, decoding_problem
 from fauna.importing.encodings import SAMPLE_BYTES, readings
 from fauna.link.exceptions import InterfaceError
 
@@ -51,13 +51,11 @@ class TextFile:
                 for line in text:
                     number += 1
                     yield line
-            except UnicodeDecodeError as problem:
+            except UnicodeError as problem:
                 raise InterfaceError(
                     0,
-                    f"{self.name}, after line {number}: the text is not {self.encoding}: {problem.reason}; specify "
-                    "the "
-                    "encoding "
-                    "with --encoding NAME",
+                    f"{self.name}, after line {number}: the text is not {self.encoding}: {decoding_problem(problem)}; "
+                    "specify the encoding with --encoding NAME",
                 ) from None
 
 

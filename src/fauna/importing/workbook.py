@@ -36,12 +36,13 @@ _ATTACHMENTS: Final = {
 }
 _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"')
 _DAY_MILLISECONDS: Final = 86_400_000
+_YEAR_DAYS: Final = 366
 _FALSE_LEAP_DAY: Final = 60  # 29 February 1900, which only the 1900 calendar of spreadsheets has
 _NOISE_MILLISECONDS: Final = 0.02  # a day's number of 15 digits is exact to about 0.01 ms
 _TIME_NOISE: Final = 0.01  # a time of day has more digits for its fraction
 _ESCAPE: Final = re.compile(r"_x([Dd][89ABab][0-9A-Fa-f]{2})__x([Dd][C-Fc-f][0-9A-Fa-f]{2})_|_x([0-9A-Fa-f]{4})_")
 # openpyxl raises whatever its parsers do; xml.etree's ParseError and lxml's are SyntaxErrors.
-_DAMAGED: Final = (KeyError, IndexError, ValueError, TypeError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error)
+_DAMAGED: Final = (LookupError, ValueError, TypeError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error)
 
 
 def is_workbook(path: Path) -> bool:
@@ -171,8 +172,7 @@ def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices)
     for cell in row:
         if cell.data_type != "n" or cell.value is None:
             continue
-        shown = cell.number_format or ""
-        if not (unit := number_formats.unit_of(number_formats.conditional_section(cell.value, shown) or shown)).symbol:
+        if not (unit := number_formats.unit_of(number_formats.section_of(cell.value, cell.number_format or ""))).symbol:
             continue
         notices.add(f"column {cell.column_letter} shows a currency or unit, which is not stored", line, unit.symbol)
         if unit.differs(units.setdefault(cell.column, unit)):
@@ -200,6 +200,9 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
             else re.sub(r"T00:00:00(?:\.0+)?\Z", "", str(value)).replace("T", " ")
         )
     if isinstance(value, str):
+        if escape := _ESCAPE.search(value):
+            effect = "are kept as written" if _unescaped(escape) == escape[0] else "are decoded"
+            notices.add(f"character escapes {effect}", line, escape[0])
         return value if cell.data_type == "e" else Text(_ESCAPE.sub(_unescaped, value))
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -211,6 +214,10 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
         return _number(value, "", line, notices)
     if value < 0 and text[:1] != "-":
         notices.add("programs number the days before 1900 differently; those of XlsxWriter are read one day early", line, text)
+    if added := number_formats.text_beside_time(cell.number_format or ""):
+        notices.add("text in a date format, such as a time zone, is neither stored nor applied", line, added)
+    if "-" in text[1:] and (0 < value < _YEAR_DAYS or number_formats.shows_only_time(cell.number_format or "")):
+        notices.add("numbers that may be durations or times of day are read as dates", line, f"{value} is {text}")
     milliseconds = value % 1 * _DAY_MILLISECONDS
     if abs(milliseconds - round(milliseconds)) > _NOISE_MILLISECONDS * (1 if abs(value) >= 1 else _TIME_NOISE):
         notices.add("times are rounded to milliseconds, as the spreadsheet does on display", line, text)
