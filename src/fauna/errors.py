@@ -129,8 +129,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         1104,
         "42000",
         "More than {1} rows match the other conditions and need a comparison with the HASHED column {0}; each "
-        "comparison takes as long "
-        "as a login: {2}",
+        "comparison takes as long as a login: {2}",
     ),
     "HASH_NEEDS_ROOM": (
         1246,
@@ -526,8 +525,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         1180,
         "08007",
         "Got error 'connection to the primary lost' during COMMIT: the change may or may not have been committed; "
-        "check before "
-        "retrying",
+        "check before retrying",
     ),
     "STOPPED_WITH_TRANSACTION": (
         1213,

@@ -48,8 +48,7 @@ def check_size_and_hash(reader: FileReader, element: Element) -> None:
     if reader.size != element.size or reader.sha256 != element.sha256:
         raise Damaged(
             f"'{reader.path}' has {reader.size:,} bytes with SHA-256 {reader.sha256}; expected {element.size:,} "
-            "bytes with "
-            f"SHA-256 {element.sha256}"
+            f"bytes with SHA-256 {element.sha256}"
         )
 
 

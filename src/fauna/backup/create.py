@@ -89,8 +89,7 @@ def take(
             if manifest.database != source.database:
                 raise BackupError(
                     f"'{target}' is a backup of database {manifest.database}, not of this database "
-                    f"({source.database}): "
-                    "use a separate backup directory for each database"
+                    f"({source.database}): use a separate backup directory for each database"
                 )
         else:
             _must_be_free(target)
@@ -108,8 +107,7 @@ def _read(source: OpenDatabase, target: Path, secret: Secret | None) -> tuple[Ma
             raise
         raise BackupError(
             f"{problem}. A backup without its own key uses the data directory's key, but this one was started with "
-            "another: "
-            "use a new directory"
+            "another: use a new directory"
         ) from None
 
 

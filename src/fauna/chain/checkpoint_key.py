@@ -55,8 +55,7 @@ def _load(path: Path) -> Ed25519PrivateKey:
             raise CheckpointError(
                 f"the checkpoint signing key '{path}' is accessible to other users (mode {stat.S_IMODE(status.st_mode):04o})",
                 "run chmod 600 on the file; if others may have read it, move it away: a new key is then generated, "
-                "and you must "
-                "distribute its public key",
+                "and you must distribute its public key",
             )
         data = file.read(_KEY_MAX)
     try:

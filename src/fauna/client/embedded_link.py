@@ -90,8 +90,7 @@ def _shared_by_a_server(path: Path, problem: InUse) -> StartError:
     return StartError(
         problem.message,
         "only one process at a time can open a data directory; if that process is a server, connect to it; "
-        "otherwise stop it, run "
-        f"faunadb serve --data {shlex.quote(str(path))} instead, and connect every program to "
+        f"otherwise stop it, run faunadb serve --data {shlex.quote(str(path))} instead, and connect every program to "
         "faunadb://root:PASSWORD@127.0.0.1:3306/DATABASE",
     )
 

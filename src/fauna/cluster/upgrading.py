@@ -72,8 +72,7 @@ def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str, shard:
         time.sleep(_LOOK_S)
     raise FaunaError(
         f"'{name}' did not restart within {_BACK_S_MAX:.0f} s; no other node was touched. Check its log, and that "
-        "its service "
-        "manager restarts it (Restart=always)"
+        "its service manager restarts it (Restart=always)"
     )
 
 

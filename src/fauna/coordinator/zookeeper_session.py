@@ -82,8 +82,7 @@ class ZooKeeperSession:
     def _refused(self, problem: Exception) -> CoordinatorRefused:
         return CoordinatorRefused(
             f"ZooKeeper at {self._hosts} refused the request ({type(problem).__name__}): the password is wrong, or "
-            "the data belongs to "
-            "another user"
+            "the data belongs to another user"
         )
 
     def close(self) -> None:

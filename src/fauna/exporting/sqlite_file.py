@@ -280,8 +280,7 @@ def _foreign_keys(source: Snapshot, table: str) -> list[str]:
     keys: dict[str, list[tuple[Any, ...]]] = {}
     for row in source.link.run(
         "SELECT k.constraint_name, k.column_name, k.referenced_table_name, k.referenced_column_name, r.update_rule, "
-        "r.delete_rule "
-        "FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r "
+        "r.delete_rule FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r "
         "ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name "
         f"WHERE k.table_schema = DATABASE() AND k.table_name = {quote_for_any_mode(table)} "
         "AND k.referenced_table_name IS NOT NULL "

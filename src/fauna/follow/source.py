@@ -174,8 +174,7 @@ def must_continue(source: Source, heads: Heads, database: str, known: dict[int, 
         if found is None:
             raise WrongSource(
                 f"shard {shard} has {head.height} blocks on the source and {height} on this follower: the histories "
-                "differ; "
-                "nothing has been changed"
+                "differ; nothing has been changed"
             )
         if found != expected:
             raise WrongSource(

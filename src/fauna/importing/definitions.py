@@ -83,8 +83,7 @@ def default_collation_notes(definition: str) -> list[str]:
     """Report the lines of a MySQL 8 definition that may compare texts in utf8mb4's default collation, which differs here."""
     return [
         f"{line.strip(' ,')[:80]}: may give different results, because strings that do not come from a column "
-        "compare in the target's "
-        "default collation of utf8mb4 instead of utf8mb4_0900_ai_ci; add COLLATE to the expression"
+        "compare in the target's default collation of utf8mb4 instead of utf8mb4_0900_ai_ci; add COLLATE to the expression"
         for line, mask in zip(definition.split("\n"), _masked_lines(definition), strict=True)
         if _UTF8MB4_TEXT.search(rest := _DECIDED.sub("", mask)) and _COMPARISON.search(rest)
     ]

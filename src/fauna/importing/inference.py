@@ -105,8 +105,7 @@ def mark_of(column: Column, given: Conventions) -> str:
     readings = " or ".join(numbers.number(either.value, mark) for mark in ".,")
     raise AmbiguousInput(
         f"{column.name}, line {either.line}: {either.value} can be {readings}: choose the decimal mark with "
-        "--decimal . or "
-        f"--decimal , (for this column only: --decimal '{column.name}=.')"
+        f"--decimal . or --decimal , (for this column only: --decimal '{column.name}=.')"
     )
 
 

@@ -109,8 +109,7 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
         raise InterfaceError(
             0,
             f"{name}, line {first}: this line is not UTF-8, but {valid:,} other lines are; correct the line, or "
-            "specify "
-            "the file's encoding with --encoding NAME",
+            "specify the file's encoding with --encoding NAME",
         )
     joined = b"".join(sample)[:SAMPLE_BYTES]
     found, certain = readings(joined[: joined.rfind(b"\n") + 1] if len(joined) == SAMPLE_BYTES and b"\n" in joined else joined)

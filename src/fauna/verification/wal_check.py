@@ -58,8 +58,7 @@ def _problems(file: BinaryIO) -> Iterator[str]:
         if later:
             yield (
                 f"frame {number} of the write-ahead log is damaged: the commits in it and in the {later} frames "
-                "after it "
-                "would be lost (or the machine lost power before the frame was synced, and these commits were "
+                "after it would be lost (or the machine lost power before the frame was synced, and these commits were "
                 "never acknowledged)"
             )
         elif _is_one_byte(head, page, running, order, salts):

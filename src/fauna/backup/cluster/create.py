@@ -102,8 +102,7 @@ class Backup:
                 if backup.cluster != group.cluster:
                     raise BackupError(
                         f"'{self._target}' is a backup of cluster {backup.cluster}, not of this cluster "
-                        f"({group.cluster}): "
-                        "use a separate backup directory for each cluster"
+                        f"({group.cluster}): use a separate backup directory for each cluster"
                     )
             else:
                 self._must_be_free()

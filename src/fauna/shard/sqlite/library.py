@@ -32,8 +32,7 @@ def unsound(version: str) -> str:
     if _parts(version) < _SOUND_FROM:
         return (
             f"SQLite {version} can, in rare cases, corrupt a database when a commit coincides with two WAL "
-            "checkpoints "
-            "(https://sqlite.org/wal.html#walresetbug, fixed in 3.51.3)"
+            "checkpoints (https://sqlite.org/wal.html#walresetbug, fixed in 3.51.3)"
         )
     return f"SQLite {version} was withdrawn by its developers" if _parts(version) == _WITHDRAWN else ""
 

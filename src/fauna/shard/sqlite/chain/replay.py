@@ -152,8 +152,7 @@ class Applying:
         if header.previous != previous:
             raise _Misfit(
                 f"the block follows hash {header.previous.hex()}, but the last local block has hash "
-                f"{previous.hex()}: "
-                "the histories differ"
+                f"{previous.hex()}: the histories differ"
             )
         if header.time_us <= time_us:
             raise _Misfit("the block's time is not later than that of the previous block")
