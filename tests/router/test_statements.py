@@ -89,3 +89,14 @@ def test_a_client_is_served_after_a_command_that_waits_for_the_server(client: py
     raw._execute_command(command[0], command[1:])
     raw._read_packet()
     assert run(client, "SELECT id FROM t") == ((1,),)
+
+
+@pytest.mark.parametrize(
+    ("column", "exact"),
+    [
+        ("FLOAT DEFAULT 1.2345678", 1.2345677614212036), ("FLOAT ZEROFILL DEFAULT 16777216", 16777216),
+        ("FLOAT(9, 2) DEFAULT -1.25", -1.25), ("FLOAT DEFAULT 3.402823466e38", 3.4028234663852886e38),
+    ],
+)  # fmt: skip
+def test_a_float_default_keeps_its_digits(client: pymysql.Connection, column: str, exact: float) -> None:
+    assert run(client, f"CREATE TABLE t (f {column})", "INSERT INTO t VALUES ()", "SELECT f + 0e0 FROM t") == ((exact,),)

@@ -6,6 +6,7 @@ MariaDB enforces all that it can see.  It gets no default, CHECK or foreign key 
 from __future__ import annotations
 
 import re
+from array import array
 from collections.abc import Iterable
 from typing import Final
 
@@ -123,6 +124,9 @@ def _default(table: Table, column: Column, zone: str) -> list[str]:
         return [f"DEFAULT {in_time_zone(column, zone).default_text}"]
     if isinstance(column.default, bytes) and column.sql_type.kind in BYTES:
         return [f"DEFAULT x'{column.default.hex()}'"]
+    if column.sql_type.kind is Kind.FLOAT and isinstance(column.default, float):  # its text has only six digits
+        if array("f", [column.default]) != array("f", [float(column.default_text)]):
+            return [f"DEFAULT {column.default:.16e}"]
     return [f"DEFAULT {column.default_text}"]
 
 
