@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from fauna.catalog.literals import quote_name
 from fauna.importing import dates, sqlite_expressions
+from fauna.importing.checksums import row_hash
 from fauna.importing.definitions import run_in_dependency_order
 from fauna.importing.literals import family
 from fauna.importing.report import Report
@@ -92,23 +93,28 @@ def _difference(link: Link, file: SqliteFile, name: str, sql: str) -> str:
     if source.rows != target.rows:
         return f"it would have {'more' if target.rows > source.rows else 'fewer'} rows than the {source.rows:,} in SQLite"
     places = [str(place + 1) for place in sorted(source.sums | target.sums) if source.sums[place] != target.sums[place]]
+    if not places and source.row_sum != target.row_sum:
+        return "its values would be in other rows than in SQLite"
     return f"its values would differ from those in SQLite, in column {', '.join(places)}" if places else ""
 
 
 class _Checksums:
-    """The row count and a sum of hashes for each column, for values from either SQLite or the target."""
+    """The row count and a sum of hashes for each column and for whole rows, for values from either SQLite or the target."""
 
     def __init__(self, kinds: Sequence[str]) -> None:
-        self.rows = 0
+        self.rows = self.row_sum = 0
         self.sums: Counter[int] = Counter()
         self._kinds = dict(enumerate(kinds))
 
     def add(self, rows: Iterable[Sequence[Any]]) -> None:
         for row in rows:
             self.rows += 1
+            hashes = []
             for place, value in enumerate(row):
                 found = None if value is None else _normalized(value, self._kinds.get(place, "text"))
-                self.sums[place] += hash((found.encode() if isinstance(found, str) else found,)) % (1 << 61) + 1
+                hashes.append(hash((found.encode() if isinstance(found, str) else found,)) % (1 << 61) + 1)
+                self.sums[place] += hashes[-1]
+            self.row_sum += row_hash(hashes)
 
 
 def _normalized(value: Any, kind: str) -> str | bytes:
