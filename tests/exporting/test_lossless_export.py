@@ -33,4 +33,5 @@ def test_numbers_and_json_null(tmp_path: Path, capfd: pytest.CaptureFixture[str]
         assert "f: any digits of this FLOAT" in export("--query", "SELECT f FROM b")[1]
         assert export("--query", "SELECT f FROM a") == ("f\r\n1234567.25\r\n", "")
         assert "b.j: the difference between JSON null (1 of" in export("b", "--format", "jsonl")[1]
+        assert "query.j: the structure of text" in export("--query", "SELECT j FROM b", "--format", "jsonl")[1]
         assert "DEFAULT 1.2345677614212036" in export("b", "--format", "sql")[0]

@@ -64,3 +64,19 @@ def test_text_that_may_differ_from_the_source(importer: Importer, attribute: str
 def test_letter_pairs_of_unicode_9(importer: Importer) -> None:
     query = "SELECT UPPER('აéı' COLLATE utf8mb4_0900_ai_ci), UPPER('ა' COLLATE utf8mb4_uca1400_ai_ci)"
     assert importer.texts(query) == [("აÉI", "Ა")]
+
+
+@pytest.mark.parametrize(
+    ("charset", "column", "note"),
+    [
+        ("utf8", "text", "the dump is in utf8"), ("binary", "char(1) DEFAULT 'é'", "garbled"), ("utf8mb4", "point", "longitude"),
+        ("utf8mb4", "int AUTO_INCREMENT", "allows NULL"), ("utf8mb4", "int NOT NULL AUTO_INCREMENT", ""),
+        ("utf8mb4", "enum('b','a ')", "ends in a space"), ("utf8mb4", "set('','a')", "is empty"),
+        ("utf8mb4", "enum('a b','c') DEFAULT 'a b'", ""),
+    ],
+)  # fmt: skip
+def test_what_a_dump_program_may_have_lost(importer: Importer, charset: str, column: str, note: str) -> None:
+    key = ", KEY (c)" * ("AUTO" in column)
+    table = f"CREATE TABLE t (\n  `c` {column}{key}) AUTO_INCREMENT=2 CHARSET=utf8mb4; INSERT INTO t VALUES ();"
+    notes = told(importer, f"-- Server version 8.4.2\n/*!50503 SET NAMES {charset} */;\n{table}")
+    assert note in notes and bool(note) == bool(notes)

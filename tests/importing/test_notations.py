@@ -245,3 +245,23 @@ def test_sqlite_definitions_that_only_the_application_understands(importer: Impo
     path.write_bytes(content.replace(b"NOCASE", b"LOCALE"))
     assert "the collation LOCALE" in importer.run(path).told
     assert sorted(values(importer)) == ["B", "a", "c"]
+
+
+@pytest.mark.parametrize(
+    ("content", "option", "told"),
+    [
+        ("id,t,T\n1,5,300\n", "--type=T=skip", "'T' is renamed to T_2"),
+        ("id,a\n1,x\n2,y\n3,z\n", "--skip-lines=2,4", "line 2: '1 x' and 1 more"),
+        ("id,a\n1,x\n", "--skip-lines=3-99999999999", "at most 10,000,000 lines"),
+        ("1,,2\n3,,4\n", "--no-header", "without a name or a value are left out: 2"),
+    ],
+)
+def test_options_leave_nothing_out_unnoticed(importer: Importer, content: str, option: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(importer.file("t.csv", content), option).told
+
+
+def test_nan_among_json_strings(importer: Importer) -> None:
+    importer.clear()
+    assert "NaN is read as NULL" in importer.run(importer.file("t.json", '[{"v": "NaN"}, {"v": "a"}, {"v": NaN}]')).told
+    assert values(importer) == ["NaN", "a", None]

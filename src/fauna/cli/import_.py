@@ -48,6 +48,7 @@ from fauna.progress import Progress
 
 _SERVER: Final = re.compile(r"(?:mysql|mariadb|fauna|faunadb)(?:\+\w+)?://", re.IGNORECASE)
 Told = Callable[[float, str], None]
+_SKIPPED_MAX: Final = 10_000_000
 _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", "pipe": "|"}
 # The options that tabular files accept, with their defaults, and those of them that each other source accepts.
 _TABLE_OPTIONS: Final[dict[str, object]] = {
@@ -312,6 +313,8 @@ def _lines(given: str) -> frozenset[int]:
     ranges = [[int(number) for number in part.split("-")] for part in given.split(",") if part]
     if any(each[0] > each[-1] for each in ranges):
         raise StartError(f"--skip-lines needs ascending ranges, such as 7-9, not {given!r}")
+    if sum(each[-1] - each[0] + 1 for each in ranges) > _SKIPPED_MAX:
+        raise StartError(f"--skip-lines takes at most {_SKIPPED_MAX:,} lines; shorten the range or the file")
     return frozenset(line for each in ranges for line in range(each[0], each[-1] + 1))
 
 

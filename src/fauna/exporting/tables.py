@@ -32,6 +32,7 @@ Told = Callable[[str, int], None]
 _TYPES: Final = {
     0: "decimal", 1: "tinyint", 2: "smallint", 3: "int", 4: "double", 5: "double", 8: "bigint", 9: "mediumint", 13: "year",
     7: "timestamp", 10: "date", 11: "time", 12: "datetime", 16: "bit", 245: "json", 246: "decimal", 255: "geometry",
+    251: "longtext", 252: "longtext",
 }  # fmt: skip
 
 
@@ -206,7 +207,12 @@ def _counting_inexact_json(
 ) -> Iterator[Sequence[Any]]:
     """Count the values that a JSON file cannot keep, by column and by the message for them."""
     places = [place for place, column in enumerate(columns) if column.is_json]
+    texts = {place: 0 for place, column in enumerate(columns) if column.data_type in ("longtext", "json") and not column.is_json}
     for row in rows:
+        for place in [place for place in texts if row[place] is not None]:
+            texts[place] += 1
+            if not json_lines.is_standard(row[place]):
+                del texts[place]
         for place in places:
             if (value := row[place]) is None:
                 continue
@@ -215,6 +221,8 @@ def _counting_inexact_json(
             elif not json_lines.is_standard(value):
                 changed[columns[place].name, "the structure of nonstandard JSON ({}), which is written as a string"] += 1
         yield row
+    untyped = "the structure of text that may be JSON ({}), which is written as a string unless a table declares it JSON"
+    changed.update({(columns[place].name, untyped): count for place, count in texts.items() if count})
 
 
 def _counted(rows: Iterable[Sequence[Any]], name: str, told: Told) -> Iterator[Sequence[Any]]:

@@ -56,7 +56,8 @@ def hidden_objects(source: Snapshot, *, programs: bool = True) -> list[str]:
 
 
 def _reads_routine_table(source: Snapshot, grants: list[re.Match[str]]) -> bool:
-    if {"SELECT", _ALL} & _privileges([grant for grant in grants if grant["database"] == "*"], source.database):
+    global_grants = [grant for grant in grants if grant["database"] == "*" or grant["verb"] == "REVOKE"]
+    if {"SELECT", _ALL} & _privileges(global_grants, source.database):
         return True
     return source.is_mariadb and bool({"SELECT", _ALL} & _privileges(grants, "mysql", "`proc`"))
 

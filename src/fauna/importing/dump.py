@@ -27,6 +27,7 @@ from fauna.importing.definitions import (
     ineffective_program,
     make,
 )
+from fauna.importing.dump_losses import loss_notes
 from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
@@ -96,6 +97,7 @@ class _Run:
     has_history: bool = False
     from_mysql_8: bool = False
     version: str = ""  # of the source server, if a comment gives it
+    charset: str = ""  # of the last SET NAMES
     has_collation: bool = False  # the dump records its database's
     has_programs: bool = False
     is_export: bool = False  # `faunadb export` has written it
@@ -179,6 +181,8 @@ class _Run:
             notes = default_collation_notes(text) + difference_notes(text)
             self.report.notes += [f"line {piece.line}: {name_in(defined)}: {note}" for note in notes]
         if syntax.SET.match(piece.sql):
+            if names := syntax.NAMES.match(piece.sql):
+                self.charset = names[1].decode().lower()
             if b"max_error_count" in piece.sql.lower():
                 _list_all_warnings(self.link)
             self.has_history |= b"system_versioning_insert_history" in piece.sql
@@ -299,8 +303,9 @@ class _Run:
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
         if syntax.SHORT_YEAR.search(masked(text)) and not self.is_export:
             self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
-        if self.version and "FaunaDB" not in self.version and not self.is_export:
-            self.report.notes += [f"{table}: {note}" for note in _replaced_characters(text)]
+        if creates and self.version and "FaunaDB" not in self.version and not self.is_export:
+            losses = loss_notes(piece.sql.decode("utf-8", "replace"), self.charset, from_mysql_8=self.from_mysql_8)
+            self.report.notes += [f"{table}: {note}" for note in losses]
         self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(masked(text))]
         if creates and sequence_tables.is_sequence(text):
             self.sequence_tables.append((self.database, table))
@@ -407,14 +412,6 @@ class _Run:
             hint = _other_encoding(piece) or "change its definition; --skip-bad leaves out the table with all its rows"
         hint = f"; the earlier statements are not undone ({hint})" if self.options.add else f"; nothing is imported ({hint})"
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
-
-
-def _replaced_characters(definition: str) -> Iterator[str]:
-    """Report what the source server may have replaced when it converted a table for the dump."""
-    if "?" in definition:
-        yield "a ? in its definition may stand for an emoji; an import from the running server reads exact defaults and members"
-    if found := syntax.LEGACY_CHARSET.search(masked(definition)):
-        yield f"a dump changes any {found[1]} codes that have no Unicode character; an import from the running server counts them"
 
 
 def _list_all_warnings(link: Link) -> None:

@@ -35,6 +35,10 @@ EMPTIES: Final = re.compile(
     re.IGNORECASE,
 )
 LEGACY_CHARSET: Final = re.compile(r"\b(?:CHARSET=|CHARACTER SET )(?!utf|ucs2|latin1|binary)(\w+)")
+NAMES: Final = re.compile(_BEFORE + rb"SET\s+NAMES\s+(\w+)", re.IGNORECASE)
+NULLABLE_COUNTER: Final = re.compile(r"(?<!NOT NULL) AUTO_INCREMENT\b(?!=)")
+BLANK_MEMBER: Final = re.compile(r"(?m)^  `(?:[^`]|``)+` (?:enum|set)\((?:'(?:[^']|'')*',)*?(?:''|'(?:[^']|'')* ')[,)]")
+GEOMETRY: Final = re.compile(r"` (?:multi)?(?:geom|point|linestring|polygon)")
 SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
 DELETE: Final = re.compile(_BEFORE + rb"DELETE\s", re.IGNORECASE)
 BINARY_TYPE: Final = re.compile(r"\s(?:\w*blob|(?:var)?binary\(|bit\b|geometry|point|linestring|polygon)", re.IGNORECASE)

@@ -242,7 +242,10 @@ def _cell(value: Any, number: int, notices: Notices) -> str | None:
     if value is None:
         return None
     if isinstance(value, _Raw):
-        return Number(value) if numbers.FORMS.fullmatch(value) else str(value)  # NaN and Infinity are no JSON numbers
+        if value == "NaN":  # Python writes it for a missing value of any type
+            notices.add("NaN is read as NULL", number, value)
+            return None
+        return Number(value) if numbers.FORMS.fullmatch(value) else str(value)  # Infinity is no JSON number
     if isinstance(value, bool):
         return "true" if value else "false"
     found: str

@@ -50,7 +50,7 @@ class Layout:
         )
         renamed = (
             f"columns were renamed, because names must be unique, singly spaced and at most {NAME_CHARS_MAX} characters long: "
-            f"{'; '.join(self.renamed[:5])}"
+            f"{'; '.join(self.renamed[:5])}; options use the new names and ignore letter case"
         )
         return [note for note, given in ((above, self.above), (renamed, self.renamed)) if given]
 

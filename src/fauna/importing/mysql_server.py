@@ -290,6 +290,8 @@ def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
         )
         if not old.is_mariadb and is_mariadb(link):
             notes += difference_notes(text)
+        if "??" in text and not program.collation.startswith("utf8mb4"):
+            notes.append("the source may show characters outside its creator's character set as ?; a dump keeps them")
         try:
             _set(link, program.sql_mode, program.time_zone or before[1])
             lost = _create_program(link, program._replace(text=text))

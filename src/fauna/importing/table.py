@@ -160,8 +160,8 @@ def import_table(
         *(note for each in decisions for note in each.notes),
         *notices.notes(),
     ]
-    margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_nothing(number) and column.empty.count]
-    notes += [f"columns without a name that hold only empty strings are left out: {', '.join(margins)}"] if margins else []
+    margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_nothing(number)]
+    notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
 
@@ -182,6 +182,7 @@ def _planned(
     """Return the plan for each column, notes on columns that only one side has, and the clauses of a new table's key."""
     with _conventions(source, options) as given:
         _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
+        _must_have_current_names(source, columns, [*options.types, *options.key])
         if known and options.key:
             raise AmbiguousInput("--primary-key applies only to a new table; use ALTER TABLE to add a key to an existing one")
         if known:
@@ -322,6 +323,14 @@ def _must_be_there(columns: list[Column], told: Iterable[str]) -> None:
         raise AmbiguousInput(
             f"there is no column {unknown.pop()!r}; the columns are {', '.join(column.name for column in columns)}"
         )
+
+
+def _must_have_current_names(source: TableSource, columns: list[Column], named: list[str]) -> None:
+    """Refuse a renamed column's old name, which would select the column that differs from it only in letter case."""
+    current = {column.name for column in columns}
+    for written, column in zip(source.layout.written, columns, strict=False):
+        if written in named and written not in current:
+            raise AmbiguousInput(f"the column {written!r} is renamed to {column.name}; use that name in options")
 
 
 def _known_columns(

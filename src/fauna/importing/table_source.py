@@ -88,7 +88,7 @@ class TableSource:
         for line, cells in self.read(notices):
             if skipped and isinstance(line, LineRange):
                 self._check_skipped(line, notices)
-            if line < first:
+            if line < first and line not in skipped:
                 continue
             if line in skipped:
                 shown = "" if isinstance(cells, Malformed) else " ".join(filter(None, cells))

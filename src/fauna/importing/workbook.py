@@ -34,7 +34,7 @@ _ATTACHMENTS: Final = {
     b'/comments"': "the comments on cells",
     b'/drawing"': "pictures, charts and text boxes",
 }
-_RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"')
+_RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"|calcOnSave="(?:0|false)"')
 _DAY_MILLISECONDS: Final = 86_400_000
 _YEAR_DAYS: Final = 366
 _FALSE_LEAP_DAY: Final = 60  # 29 February 1900, which only the 1900 calendar of spreadsheets has
