@@ -676,6 +676,15 @@ def test_script(deployment: Deployment, name: str) -> None:
     deployment.tell("SELECT * FROM o WHERE id > 1 => [(2, 'bob@%', 'BOB', 4242)] \n SELECT s FROM dp_far.hid => [('HIDDEN',)]")
 
 
+def test_a_syntax_error_does_not_depend_on_hidden_names(deployment: Deployment) -> None:
+    deployment.tell("CREATE TABLE dp_far.vault (pin TEXT HASHED)")
+    with deployment.server.connect(user="dp_nob", password="pw") as connection:
+        for name in ("vault", "pin", "absent"):
+            with pytest.raises(pymysql.MySQLError, match=f"{name} '<secret>'"):
+                connection.cursor().execute(f"SELECT ) {name} 'hunter2'")
+    deployment.tell("DROP TABLE dp_far.vault")
+
+
 def test_a_prepared_statement_can_be_reset_after_a_refusal(deployment: Deployment) -> None:
     server = deployment.server
     options = {"host": server.host, "port": server.port, "user": "dp_nob", "password": "pw", "autocommit": True}

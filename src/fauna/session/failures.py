@@ -101,7 +101,10 @@ def without_secrets_in_error(session: State, text: str, problem: SqlError) -> Sq
     """Remove secrets from a syntax error, which quotes the statement and may end up in application logs."""
     own = session.temporaries.by_name.values()
     names = secret_names(session.storage.catalog, own) if problem.errno == PARSE_ERROR else frozenset[str]()
-    hidden = secrets_in(text, names) if names else None
+    if not names:
+        return problem
+    # Redacting by name would tell an ordinary account the names of objects that it may not see.
+    hidden = secrets_in(text, names) if session.security.granted_privileges is None else "values"
     if hidden is None:
         return problem
     flags = session.scope.flags
