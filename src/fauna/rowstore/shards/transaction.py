@@ -406,10 +406,13 @@ class ShardedTransaction:
         for each in self.numbers:
             each.clear()
 
+    def restarting(self) -> AbstractContextManager[None]:
+        return nullcontext()
+
     def aside(self) -> AbstractContextManager[None]:
         return nullcontext()
 
     def lock(self) -> None:
         pass
 
-    stop_waiting = keep_snapshot = retreat = lock
+    stop_waiting = keep_snapshot = lock
