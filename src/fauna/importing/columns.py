@@ -124,9 +124,9 @@ class Column:
 
     # Dates and times.
     orders: dict[str, Occurrences] = field(default_factory=dict)  # of dates that can be read in one order only
-    year_first: bool = False  # some date proves that order
     open_dates: Occurrences = field(default_factory=Occurrences)  # in several
     open_orders: frozenset[str] = frozenset(dates.ORDERS)
+    year_first: bool = False  # some date proves that the year comes first
     notations: dict[str, Notation] = field(default_factory=dict)  # by mark
     short_years: Occurrences = field(default_factory=Occurrences)
     doubtful: Occurrences = field(default_factory=Occurrences)  # 10-11-12 and 10.11.12, which may be part numbers and versions

@@ -88,11 +88,11 @@ class TableSource:
         for line, cells in self.read(notices):
             if skipped and isinstance(line, LineRange):
                 self._check_skipped(line, notices)
-            if line < first and line not in skipped:
-                continue
             if line in skipped:
                 shown = "" if isinstance(cells, Malformed) else " ".join(filter(None, cells))
                 notices.add("rows are left out by --skip-lines", line, shown)
+                continue
+            if line < first:
                 continue
             if isinstance(cells, Malformed):
                 bad(line, cells.why)

@@ -6,7 +6,6 @@ MariaDB enforces all that it can see.  It gets no default, CHECK or foreign key 
 from __future__ import annotations
 
 import re
-from array import array
 from collections.abc import Iterable
 from typing import Final
 
@@ -18,7 +17,7 @@ from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.mariadb import ROW_KEY, SUBSTITUTE_COLLATIONS, server_collation
 from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Check, Column, Database, ForeignKey, Index, IndexPart, Sequence, Table
-from fauna.catalog.values import column_type_text
+from fauna.catalog.values import column_type_text, single
 from fauna.errors import unsupported
 from fauna.parser import ast, parse_expression
 from fauna.parser.lexer import tokenize
@@ -125,7 +124,7 @@ def _default(table: Table, column: Column, zone: str) -> list[str]:
     if isinstance(column.default, bytes) and column.sql_type.kind in BYTES:
         return [f"DEFAULT x'{column.default.hex()}'"]
     if column.sql_type.kind is Kind.FLOAT and isinstance(column.default, float):  # its text has only six digits
-        if array("f", [column.default]) != array("f", [float(column.default_text)]):
+        if single(column.default) != single(float(column.default_text)):
             return [f"DEFAULT {column.default:.16e}"]
     return [f"DEFAULT {column.default_text}"]
 
