@@ -80,3 +80,51 @@ def test_what_a_dump_program_may_have_lost(importer: Importer, charset: str, col
     table = f"CREATE TABLE t (\n  `c` {column}{key}) AUTO_INCREMENT=2 CHARSET=utf8mb4; INSERT INTO t VALUES ();"
     notes = told(importer, f"-- Server version 8.4.2\n/*!50503 SET NAMES {charset} */;\n{table}")
     assert note in notes and bool(note) == bool(notes)
+
+
+@pytest.mark.parametrize(
+    ("script", "count"),
+    [(f"{ROW} ROLLBACK;", "1"), (f"{ROW} SET autocommit = 0; {ROW} ROLLBACK;", "1"), (f"BEGIN; {ROW} ROLLBACK;", "0")],
+)
+def test_rollback_undoes_only_the_scripts_own_transaction(importer: Importer, script: str, count: str) -> None:
+    told(importer, TABLE + script)
+    assert importer.texts("SELECT COUNT(*) FROM x.t") == [(count,)]
+
+
+def test_rollback_of_a_partly_committed_transaction(importer: Importer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fauna.importing.dump.COMMIT_BYTES", 10)
+    importer.clear()
+    assert "cannot roll back" in importer.run(importer.file("t.sql", f"{TABLE} BEGIN; {ROW} ROLLBACK;")).told
+
+
+@pytest.mark.parametrize(
+    ("omitted", "note"),
+    [
+        ("", ""), ("-- Dumping routines for database 'x'", "without --routines, so"), ("SET time_zone='+00:00';", "--tz-utc"),
+        ("ENGINE=InnoDB", "no table options"),
+    ],
+)  # fmt: skip
+def test_options_of_a_dump_program_that_omit_something(importer: Importer, omitted: str, note: str) -> None:
+    script = (
+        "-- MySQL dump 10.13  Distrib 8.4.2, for Linux\n-- Server version 8.4.2\nSET time_zone='+00:00';\n"
+        "CREATE TABLE t (at TIMESTAMP) ENGINE=InnoDB; INSERT INTO t VALUES ('2024-01-01');\n"
+        "-- Dumping events for database 'x'\n-- Dumping routines for database 'x'\n-- Dump completed\n"
+    )
+    notes = told(importer, script.replace(omitted, ""))
+    assert note in notes and bool(note) == bool(notes)
+
+
+@pytest.mark.parametrize(("setting", "name"), [("sql_mode = 'ANSI'", '"t"'), ("NAMES binary, sql_mode = ''", "`t`")])
+def test_the_invalid_enum_value_in_other_kinds_of_dump(importer: Importer, setting: str, name: str) -> None:
+    told(importer, f"SET {setting}; CREATE TABLE {name} (e ENUM('a')); INSERT INTO {name} VALUES (''), ('a');")
+    assert importer.texts("SELECT e + 0 FROM x.t") == [("0",), ("1",)]
+
+
+@pytest.mark.parametrize("name", ['"c"', "c"])
+def test_notes_do_not_depend_on_backticks(importer: Importer, name: str) -> None:
+    table = f"SET sql_mode = 'ANSI'; CREATE TABLE t (\n  {name} set('','a')); INSERT INTO t VALUES ();"
+    assert "is empty" in told(importer, "-- Server version 8.4.2\n" + table)
+
+
+def test_an_existing_database_with_another_collation(importer: Importer) -> None:
+    assert "instead of the source's latin1_bin" in told(importer, "CREATE DATABASE old COLLATE latin1_bin;" + TABLE + ROW)

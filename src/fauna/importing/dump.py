@@ -27,7 +27,7 @@ from fauna.importing.definitions import (
     ineffective_program,
     make,
 )
-from fauna.importing.dump_losses import loss_notes
+from fauna.importing.dump_losses import WITHOUT_OPTIONS, loss_notes, with_backticks
 from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
@@ -45,7 +45,7 @@ from fauna.importing.qualified_names import qualifiers_of_targets
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
-from fauna.importing.target import value_of
+from fauna.importing.target import as_text, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
 
@@ -54,6 +54,7 @@ NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
 # MySQL's warnings that mean that a value was changed.
 _CHANGED_VALUES: Final = frozenset({1048, 1263, 1264, 1265, 1292, 1300, 1366, 1406})
+_INVALID_NUMBER_OR_DATE: Final = frozenset({1264, 1292})
 _FOREIGN: Final = {
     b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
     b"PRAGMA foreign_keys": "from SQLite; import the database file itself instead",
@@ -111,6 +112,10 @@ class _Run:
     refused_mode: Error | None = None  # why the script's current sql_mode is not in effect
     has_begun: bool = False  # the script, not the import, has started the open transaction
     has_written: bool = False  # in the open transaction
+    has_split: bool = False  # the import has committed a part of that transaction
+    sections: set[bytes] | None = None  # of routines and events; None unless mysqldump or mariadb-dump wrote the file
+    has_zone: bool = False  # the dump sets its time zone
+    with_timestamps: list[str] = field(default_factory=list)
 
     def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
         """Yield the lines, and recognise the comments that describe the source."""
@@ -124,6 +129,10 @@ class _Run:
                 self.version, self.from_mysql_8 = server[1].decode(), bool(syntax.MYSQL_8.match(line))
             elif syntax.FIRST_COMMENT.match(line) or line.startswith(syntax.LAST_COMMENTS):
                 self.lacks_end = not line.startswith(syntax.LAST_COMMENTS)
+                if self.lacks_end and not self.is_export:
+                    self.sections = self.sections or set()
+            elif self.sections is not None and (section := syntax.SECTION.match(line)):
+                self.sections.add(section[1])
             yield line
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
@@ -145,8 +154,7 @@ class _Run:
         if self.refused_mode and (program := syntax.PROGRAM.match(piece.sql)) and program["kind"].upper() != b"VIEW":
             self._failed(self.refused_mode, piece)  # under another mode it would compute other results
             return
-        if not self.link.in_transaction:
-            self.has_begun = self.has_written = False
+        self._before_transaction_control(piece)
         chosen = syntax.DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
             return
@@ -185,8 +193,25 @@ class _Run:
                 self.charset = names[1].decode().lower()
             if b"max_error_count" in piece.sql.lower():
                 _list_all_warnings(self.link)
+            self.has_zone |= b"time_zone" in piece.sql.lower()
             self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
+
+    def _before_transaction_control(self, piece: Piece) -> None:
+        """Keep the transactions in which the import batches rows from changing what the script's ROLLBACK undoes."""
+        if self.link.in_transaction and syntax.MAY_ROLL_BACK.match(piece.sql):
+            if not self.in_own_transaction():
+                self.link.run("COMMIT")
+            elif self.has_split and syntax.ROLLBACK.match(piece.sql):
+                why = f"the import cannot roll back a transaction of over {COMMIT_BYTES >> 20} MiB; use `faunadb sql`"
+                raise InterfaceError(0, f"{self.name}, line {piece.line}: {why}")
+        if not self.link.in_transaction:
+            self.has_begun = self.has_written = self.has_split = False
+            self.size = 0
+
+    def in_own_transaction(self) -> bool:
+        """Tell whether the open transaction is the script's, rather than a batch of the import."""
+        return self.has_begun or value_of(self.link, "SELECT @@autocommit + 0") == "0"
 
     def _with_known_databases(self, piece: Piece) -> Piece:
         """Treat a database that qualifies a written table as one that USE names: it must be empty, and `--into` replaces it."""
@@ -248,6 +273,8 @@ class _Run:
     def _set_defaults(self, clauses: bytes, *, is_guess: bool = False) -> None:
         """Give a database that `--into` has created the source's character set and collation."""
         into = self.options.into
+        if into and (collation := syntax.COLLATE.search(clauses)):
+            self.databases.expect_collation(into, collation[1].decode())
         self.has_collation |= bool(clauses.strip()) and not is_guess
         if into and clauses.strip() and self.databases.is_new(into):
             try:
@@ -272,6 +299,8 @@ class _Run:
             self._set_defaults(b" ".join(syntax.TEXT_DEFAULTS.findall(piece.sql, chosen.end())))
             return False
         self.databases.enter(name)
+        if collation := syntax.COLLATE.search(piece.sql, chosen.end()):
+            self.databases.expect_collation(name, collation[1].decode())
         if self.options.add and syntax.DROPS_DATABASE.match(chosen["verb"]):
             self.report.notes.append(f"line {piece.line}: {summary(piece)} has removed any tables that {name} had")
         self.has_collation |= chosen["verb"].upper().startswith(b"CREATE")
@@ -298,13 +327,19 @@ class _Run:
             return
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
         if "FaunaDB" not in self.version or syntax.TIMESTAMP.search(masked(text)):  # its value depends on the creator's time zone
-            self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+            self.generated += [f"{table}.{column}" for column in generated_columns(with_backticks(text))]
         if self.options.encoding not in (None, "utf-8", "utf8") and syntax.BINARY_TYPE.search(masked(text)):
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
+        if syntax.TIMESTAMP.search(masked(text)) and not self.has_zone:
+            self.with_timestamps.append(table)
+        if creates and self.sections is not None and "ENGINE=" not in text:
+            self.report.notes.append(f"{table}: {WITHOUT_OPTIONS}")
         if syntax.SHORT_YEAR.search(masked(text)) and not self.is_export:
             self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
         if creates and self.version and "FaunaDB" not in self.version and not self.is_export:
-            losses = loss_notes(piece.sql.decode("utf-8", "replace"), self.charset, from_mysql_8=self.from_mysql_8)
+            losses = loss_notes(
+                with_backticks(piece.sql.decode("utf-8", "replace")), self.charset, from_mysql_8=self.from_mysql_8
+            )
             self.report.notes += [f"{table}: {note}" for note in losses]
         self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(masked(text))]
         if creates and sequence_tables.is_sequence(text):
@@ -352,7 +387,7 @@ class _Run:
                     self.refused_mode = problem
             return
         if syntax.BEGIN.match(piece.sql):
-            self.has_begun, self.has_written = True, False
+            self.has_begun, self.has_written, self.has_split, self.size = True, False, False, 0
         self.has_written |= answer.affected_rows > 0 and answer.shape is None
         if answer.affected_rows and syntax.DELETE.match(piece.sql):
             self.report.notes.append(
@@ -365,7 +400,7 @@ class _Run:
             if self.size > COMMIT_BYTES and self.link.in_transaction:
                 self.link.run("COMMIT")
                 self.link.run("START TRANSACTION")  # for the script, its transaction is still open
-                self.size = 0
+                self.has_split, self.size = True, 0
 
     def _added_rows(self, insert: re.Match[bytes], answer: Answer) -> int:
         """Return how many rows a statement has added, and count those that REPLACE or IGNORE has lost."""
@@ -390,7 +425,7 @@ class _Run:
 
     def _look_at_warnings(self, sql: bytes, count: int) -> None:
         """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off."""
-        warnings = [(int(number), str(message)) for _, number, message in self.link.run("SHOW WARNINGS").rows]
+        warnings = [(int(number), as_text(message)) for _, number, message in self.link.run("SHOW WARNINGS").rows]
         changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
         if len(warnings) == count:  # otherwise a warning that is not listed may be of a changed value
             changed = invalid_members.other_warnings(self.link, sql, changed)
@@ -404,12 +439,12 @@ class _Run:
         if problem.errno == NOT_SUPPORTED and not syntax.INSERT.match(piece.sql) or self.options.skip_bad and self.link.open:
             self.report.left_out.append(f"{message} ({summary(piece)})")
             return
-        hint = _other_encoding(piece) or "--skip-bad skips statements that fail"
+        hint = _other_encoding(piece, problem) or "--skip-bad skips statements that fail"
         cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
         if problem.errno == NO_SUCH_TABLE and cause is not None:
             message = cause
         if message in self.not_created.values():
-            hint = _other_encoding(piece) or "change its definition; --skip-bad leaves out the table with all its rows"
+            hint = _other_encoding(piece, problem) or "change its definition; --skip-bad leaves out the table with all its rows"
         hint = f"; the earlier statements are not undone ({hint})" if self.options.add else f"; nothing is imported ({hint})"
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
 
@@ -434,7 +469,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
                 run.statement(piece, splitter)
                 progress(min(file.tell() / size, 1.0), f"{sum(run.rows.values()):,} rows")
         if link.in_transaction:
-            if run.has_written and (run.has_begun or value_of(link, "SELECT @@autocommit + 0") == "0"):
+            if run.has_written and run.in_own_transaction():
                 run.report.notes.append(
                     "the script ends in an open transaction, which the import has committed although a server would roll it "
                     "back; the file may be truncated"
@@ -463,6 +498,11 @@ def _closing_notes(run: _Run) -> Iterator[str]:
             f"the dump lacks its database's collation, so the variables of stored programs use {collation}; "
             "dump with --databases to keep it"
         )
+    if run.sections is not None and (absent := [each.decode() for each in (b"routines", b"events") if each not in run.sections]):
+        yield f"the dump was made without --{' and --'.join(absent)}, so it lacks any {' and '.join(absent)} of the source"
+    if run.version and (tables := listed(table for table in run.with_timestamps if run.rows.get(table))):
+        yield f"the dump sets no time zone, so the TIMESTAMP values of {tables} are read in the target's; dump with --tz-utc"
+    yield from run.databases.kept_collations()
     for table in run.versioned:
         if run.rows.get(table) and not run.has_history:
             yield f"{table}: the dump has no history of its rows; the history begins with this import"
@@ -505,8 +545,10 @@ def _pieces(lines: Iterator[bytes], splitter: Splitter, name: str) -> Iterator[P
         yield last
 
 
-def _other_encoding(piece: Piece) -> str:
+def _other_encoding(piece: Piece, problem: Error) -> str:
     """Return a hint for a statement that is not valid UTF-8, whatever it declares; otherwise ''."""
+    if b"_binary '" in piece.sql or problem.errno in _INVALID_NUMBER_OR_DATE:
+        return ""
     try:
         piece.sql.decode("utf-8")
         return ""

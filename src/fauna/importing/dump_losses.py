@@ -2,11 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
+from typing import Final
 
-from fauna.exporting.sql_text import masked
+from fauna.catalog.literals import quote_name
+from fauna.exporting.sql_text import masked, replaced
 from fauna.importing import dump_syntax as syntax
 from fauna.importing.definitions import FLAT_GEOMETRY
+
+WITHOUT_OPTIONS: Final = (
+    "the dump has no table options, so character sets, collations, AUTO_INCREMENT and ON UPDATE may be missing; "
+    "dump without --compatible, --skip-opt and --skip-create-options"
+)
+_COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?:"_*"|\w+)(?= [a-z])')
+
+
+def with_backticks(definition: str) -> str:
+    """Quote the column names of a dump made with --compatible=ansi or --skip-quote-names as an ordinary dump does."""
+    return replaced(definition, _COLUMN_NAME, lambda found: quote_name(definition[found.start() : found.end()].strip('"')))
 
 
 def loss_notes(definition: str, charset: str, *, from_mysql_8: bool) -> Iterator[str]:

@@ -8,13 +8,13 @@ from typing import Final
 from fauna.client.statements import Piece
 
 _BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|/\*M?!\d*+\s*+|(?!))*+"
-_NAME: Final = rb"(?:`(?P<quoted>(?:[^`]|``)+)`|(?P<plain>[^\s`;(/]+))"
+_NAME: Final = rb'(?:`(?P<quoted>(?:[^`]|``)+)`|"(?P<ansi>(?:[^"]|"")+)"|(?P<plain>[^\s`;(/]+))'
 DATABASE: Final = re.compile(
     _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
     rb"(?:IF\s+(?:NOT\s+)?EXISTS\s*)?(?:\*/\s*)?" + _NAME, re.IGNORECASE,
 )  # fmt: skip
 DROPS_DATABASE: Final = re.compile(rb"DROP|CREATE\s+OR", re.IGNORECASE)
-_TABLE_NAME: Final = rb"(?:(?:`(?:[^`]|``)+`|[\w$]+)\.)?" + _NAME
+_TABLE_NAME: Final = rb'(?:(?:`(?:[^`]|``)+`|"[^"]+"|[\w$]+)\.)?' + _NAME
 INSERT: Final = re.compile(
     _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:DELAYED\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\s+)?" + _TABLE_NAME, re.IGNORECASE
 )
@@ -22,7 +22,8 @@ ABOUT_TABLES: Final = re.compile(
     _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
 )
 TABLE: Final = re.compile(
-    _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _TABLE_NAME, re.IGNORECASE
+    _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+|OR\s+REPLACE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _TABLE_NAME,
+    re.IGNORECASE,
 )
 SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
@@ -46,6 +47,12 @@ TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
 SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 SQL_MODE: Final = re.compile(rb"(?<![\w@])(?:@@)?sql_mode\s*:?=", re.IGNORECASE)  # in a SET statement
 BEGIN: Final = re.compile(_BEFORE + rb"(?:START\s+TRANSACTION|BEGIN(?!\s+NOT\b))\b", re.IGNORECASE)
+ROLLBACK: Final = re.compile(_BEFORE + rb"ROLLBACK\b", re.IGNORECASE)
+MAY_ROLL_BACK: Final = re.compile(
+    _BEFORE + rb"(?:ROLLBACK|SAVEPOINT|CALL|EXECUTE|XA|BEGIN\s+NOT|SET\s[\s\S]*?(?:autocommit|TRANSACTION))\b", re.IGNORECASE
+)
+COLLATE: Final = re.compile(rb"\bCOLLATE[\s='`]+(\w+)", re.IGNORECASE)
+SECTION: Final = re.compile(rb"-- Dumping (routines|events) for database")
 FLOAT_COLUMN: Final = re.compile(r"""[(,]\s*(`_*`|"_*"|\w+)\s+float\b(?!\s*\()""", re.IGNORECASE)  # in masked text
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
 REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
@@ -77,7 +84,8 @@ def is_trigger_or_event(piece: Piece) -> bool:
 
 
 def name_in(found: re.Match[bytes]) -> str:
-    return (found["quoted"] or found["plain"]).replace(b"``", b"`").decode("utf-8", "replace")
+    name = found["ansi"].replace(b'""', b'"') if found["ansi"] else (found["quoted"] or found["plain"]).replace(b"``", b"`")
+    return name.decode("utf-8", "replace")
 
 
 def summary(piece: Piece) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Iterator
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.importing.target import value_of
@@ -22,6 +23,7 @@ class Databases:
         self._link = link
         self._add = add
         self._made: dict[str, str | None] = {}  # the original CREATE DATABASE; None if it did not exist
+        self._collations: dict[str, str] = {}  # of the sources of existing databases
 
     @property
     def names(self) -> list[str]:
@@ -50,6 +52,18 @@ class Databases:
             )  # fmt: skip
         if not self._add:
             self._made[name] = str(next(iter(self._link.run(f"SHOW CREATE DATABASE {quote_name(name)}").rows))[1])
+
+    def expect_collation(self, name: str, collation: str) -> None:
+        """Record the default collation that the database has in the source."""
+        if not self.is_new(name):
+            self._collations[name] = collation
+
+    def kept_collations(self) -> Iterator[str]:
+        """Report the existing databases whose default collation differs from the source's."""
+        query = "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = "
+        for name, collation in self._collations.items():
+            if (own := value_of(self._link, query + quote_for_any_mode(name))) not in (None, collation):
+                yield f"the existing database {name} keeps its default collation {own} instead of the source's {collation}"
 
     def take_back(self) -> None:
         """Restore the databases to their original state, as far as that is still possible."""

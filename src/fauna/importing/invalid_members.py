@@ -12,8 +12,9 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.errors import SqlError
 from fauna.exporting.snapshot import Column, Snapshot, is_generated
+from fauna.importing.target import as_text, value_of
 from fauna.link.interface import Link
-from fauna.parser import ast, parse
+from fauna.parser import ast, parse, parse_flags_of
 
 _OF_COLUMN: Final = re.compile(r"for column (?:`[^`]*`\.)*['`](.+)['`] at row (\d+)\Z")
 
@@ -28,22 +29,22 @@ def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> l
     if not any(_OF_COLUMN.search(message) for _, message in warnings):
         return warnings
     try:
-        statement = parse(sql.decode("utf-8", "surrogateescape"))
+        statement = parse(sql.decode("utf-8", "surrogateescape"), parse_flags_of(value_of(link, "SELECT @@sql_mode") or ""))
     except SqlError:
         return warnings
     if not isinstance(statement, ast.Insert):
         return warnings
     table = quote_name(*filter(None, (statement.table.schema, statement.table.name)))
     columns = list(link.run(f"SHOW COLUMNS FROM {table}").rows)
-    enums = {str(row[0]).lower() for row in columns if str(row[1]).startswith("enum(")}
-    written = statement.columns or [str(row[0]) for row in columns if "INVISIBLE" not in str(row[5])]
+    enums = {as_text(row[0]).lower() for row in columns if as_text(row[1]).startswith("enum(")}
+    written = statement.columns or [as_text(row[0]) for row in columns if "INVISIBLE" not in as_text(row[5])]
     empty = {
         (name.lower(), str(number))
         for number, row in enumerate(statement.rows, 1)
         for name, value in zip(written, row, strict=False)
         if name.lower() in enums and isinstance(value, ast.Literal) and value.value == ""
     }
-    generated = {str(row[0]).lower() for row in columns if is_generated(str(row[5]))}
+    generated = {as_text(row[0]).lower() for row in columns if is_generated(as_text(row[5]))}
 
     def is_expected(message: str) -> bool:
         found = _OF_COLUMN.search(message)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
 
@@ -68,6 +69,8 @@ def import_server(
         databases.enter(into)
         set_modes(link, backslash_escapes=True)
         report.left_out += _make_database(link, old, into)
+        databases.expect_collation(into, old.collation())
+        report.notes += databases.kept_collations()
         link.run("SET foreign_key_checks = 0")
         _bring(link, old, report, progress)
         link.run("SET foreign_key_checks = 1")
@@ -86,7 +89,11 @@ def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
     collation = old.collation()
     lost = make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {quote_plain(collation)}")
     link.run(f"USE {quote_name(into)}")
-    return [f"the database's collation: {what}" for what in lost]
+    query = "SELECT schema_comment FROM information_schema.schemata WHERE schema_name = DATABASE() AND schema_comment <> ''"
+    comments = []
+    with suppress(Error):  # only MariaDB 10.5 and later have them
+        comments = [f"the database's comment {comment[:80]!r}" for comment in old.strings(query)]
+    return [f"the database's collation: {what}" for what in lost] + comments
 
 
 def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float, str], None]) -> None:

@@ -26,9 +26,14 @@ Row = tuple[int, str]
 """The line or number of a row, for messages, and its literals with commas between them."""
 
 
+def as_text(value: object) -> str:
+    """Return a result's value as text, also after a dump's SET NAMES binary."""
+    return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
+
+
 def value_of(link: Link, sql: str) -> str | None:
     row = next(iter(link.run(sql).rows), None)
-    return None if row is None or row[0] is None else str(row[0])
+    return None if row is None or row[0] is None else as_text(row[0])
 
 
 def set_modes(link: Link, *, backslash_escapes: bool = False, strict: bool = True) -> None:
