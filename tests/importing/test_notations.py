@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import sqlite3
+import threading
 import zipfile
 from contextlib import closing
 from decimal import Decimal
@@ -265,3 +267,33 @@ def test_nan_among_json_strings(importer: Importer) -> None:
     importer.clear()
     assert "NaN is read as NULL" in importer.run(importer.file("t.json", '[{"v": "NaN"}, {"v": "a"}, {"v": NaN}]')).told
     assert values(importer) == ["NaN", "a", None]
+
+
+@pytest.mark.parametrize(
+    ("cells", "option", "told"),
+    [
+        ("1.5 -0.0", "--header", "-0 is stored as 0"), ("a b #REF!", "--skip-bad", "errors are stored as text"),
+        ("a b true", "--header", "some values are booleans"), ("a", "--type=v=BINARY(3)", "pads shorter values"),
+    ],
+)  # fmt: skip
+def test_values_that_their_type_changes(importer: Importer, cells: str, option: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(importer.file("t.csv", "id,v\n" + "".join(f"1,{each}\n" for each in cells.split())), option).told
+
+
+def test_a_pipe_and_repeated_skip_lines(importer: Importer, tmp_path: Path) -> None:
+    importer.clear()
+    os.mkfifo(pipe := tmp_path / "t.csv")
+    threading.Thread(target=pipe.write_text, args=("id,v\n1,a\n2,b\n3,c\n",), daemon=True).start()
+    importer.run(pipe, "--skip-lines=2", "--skip-lines=4")
+    assert values(importer) == ["b"]
+
+
+def test_sqlite_attributes_of_keys_and_generated_columns(importer: Importer) -> None:
+    importer.clear()
+    script = """CREATE TABLE t (id INTEGER PRIMARY KEY, v INT, w INT AS (v + 1) NOT NULL) WITHOUT ROWID;
+        CREATE INDEX i ON t (v DESC);
+        CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO u VALUES (9223372036854775807)"""
+    assert not importer.run(sqlite_file(importer, script)).told
+    [(_, shown)] = importer.texts("SHOW CREATE TABLE x.t")
+    assert "AUTO_INCREMENT" not in shown and "`v` DESC" in shown and "`w` is not null" in shown.lower()

@@ -23,7 +23,7 @@ import sys
 import tempfile
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 from pathlib import Path
 from typing import Final
 
@@ -34,6 +34,7 @@ from fauna.client.database import open_link
 from fauna.errors import StartError
 from fauna.exporting.visibility import refuse_masks
 from fauna.importing import directory, dump, mysql_server, sqlite_file
+from fauna.importing.column_plans import SKIP
 from fauna.importing.columns import Conventions
 from fauna.importing.dates import FIRST_YEAR, ORDERS
 from fauna.importing.delimited import BACKSLASHES
@@ -54,7 +55,7 @@ _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", 
 _TABLE_OPTIONS: Final[dict[str, object]] = {
     "skip_bad": False, "round": False, "encoding": None, "delimiter": None, "header": None,
     "header_line": None, "no_quotes": False, "backslashes": None, "decimal": [], "dates": [], "first_year": FIRST_YEAR,
-    "type": [], "sheet": None, "rows": None, "skip_lines": "", "sums": None, "formulas": False,
+    "type": [], "sheet": None, "rows": None, "skip_lines": [], "sums": None, "formulas": False,
 }  # fmt: skip
 _SOURCES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {
     "dump": ("a dump", ("encoding", "skip_bad")),
@@ -101,7 +102,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     text.add_argument(
         "--skip-lines",
         metavar="N,N-N",
-        default="",
+        action="append",
+        default=[],
         help="line numbers and ranges to skip, such as 3,7-9; in a JSON array, element numbers",
     )
     text.add_argument(
@@ -123,7 +125,7 @@ def _choice(*choices: str) -> Callable[[str], tuple[str, str]]:
         column, _, choice = given.rpartition("=")
         if choice not in choices:
             raise argparse.ArgumentTypeError(f"invalid choice: {choice!r} (choose from {', '.join(map(repr, choices))})")
-        return column.strip().lower(), choice
+        return column.strip(), choice
 
     return parsed
 
@@ -246,10 +248,11 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
         raise StartError("--header-line must be at least 1; use --no-header if the file has no header")
     if args.header_line and args.header is False:
         raise StartError("--header-line contradicts --no-header; omit one of them")
+    skipped = _lines(",".join(part.rstrip(",") for part in args.skip_lines if part))
     options = TableOptions(
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
-        dict(map(_type, args.type)), _lines(args.skip_lines), args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
+        dict(map(_type, args.type)), skipped, args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
         rows=args.rows, quotes=not args.no_quotes, rounds=args.round, backslashes=args.backslashes,
         key=tuple(name.strip() for name in args.primary_key.split(",") if name.strip()),
     )  # fmt: skip
@@ -271,12 +274,13 @@ _CALLS: Final = {"table": _table, "dump": _dump, "sqlite": _sqlite}
 
 @contextmanager
 def _kept(source: str) -> Iterator[Path]:
-    """Yield the path of the source. Standard input is copied to a temporary file, because it is read more than once."""
-    if source != "-":
+    """Yield the path of the source. A pipe is copied to a temporary file, because the source is read more than once."""
+    if source != "-" and not (Path(source).is_fifo() or source == "/dev/stdin"):
         yield Path(source)
         return
     with tempfile.NamedTemporaryFile(prefix="faunadb-import-") as kept:
-        shutil.copyfileobj(sys.stdin.buffer, kept)
+        with nullcontext(sys.stdin.buffer) if source == "-" else open(source, "rb") as pipe:
+            shutil.copyfileobj(pipe, kept)
         kept.flush()
         yield Path(kept.name)
 
@@ -304,7 +308,7 @@ def _type(given: str) -> tuple[str, str]:
     name, sign, sql_type = given.rpartition("=")
     if not sign or not name or not sql_type:
         raise StartError(f"--type must be COLUMN=TYPE, not {given!r}")
-    return name.strip(), sql_type.strip()
+    return name.strip(), SKIP if sql_type.strip().lower() == SKIP else sql_type.strip()
 
 
 def _lines(given: str) -> frozenset[int]:

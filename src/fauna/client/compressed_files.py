@@ -126,7 +126,7 @@ def _zip_member(file: IO[bytes]) -> IO[bytes]:
 
 _FORMS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
     b"\x1f\x8b": lambda file: gzip.open(file, "rb"),
-    b"BZh": lambda file: _StreamsFile(file, bz2.BZ2Decompressor),
+    **{b"BZh%d" % level: lambda file: _StreamsFile(file, bz2.BZ2Decompressor) for level in range(1, 10)},
     b"\xfd7zXZ\0": lambda file: _StreamsFile(file, lzma.LZMADecompressor),
     b"\x28\xb5\x2f\xfd": _ZstdFile,
     b"\x50\x2a\x4d\x18": _ZstdFile,  # a skippable frame, with which pzstd begins

@@ -171,11 +171,11 @@ def unused_types(matched: dict[str, ExistingColumn], types: dict[str, str]) -> I
 
 
 def _without_spaces(name: str) -> str:
-    return re.sub(r"[\s_-]+", "", unicodedata.normalize("NFKC", name)).casefold()
+    return re.sub(r"[\s_]+|(?<=[^\W\d])-(?=[^\W\d])", "", unicodedata.normalize("NFC", name)).lower()
 
 
 def _key(name: str) -> str:
-    return "".join(char for char in _without_spaces(name) if unicodedata.category(char)[0] in "LMN")
+    return "".join(char for char in unicodedata.normalize("NFKC", name).casefold() if unicodedata.category(char)[0] in "LMN")
 
 
 def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, told: bool = False) -> ColumnPlan:
@@ -192,6 +192,8 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
         notes = [f"read as hours and minutes ({column.no_seconds})"] if column.no_seconds.count else []
     else:
         literal, notes = literals.for_texts(sql_type, formulas=formulas, decodes=told), list(_text_notes(column, formulas))
+        if sql_type.lower().startswith("binary"):
+            notes.append(f"{sql_type} pads shorter values with zero bytes")
         if column.encoded.count and sql_type.lower() == "json":
             effect = "are decoded" if told else f"stay strings; --type '{column.name}=json' decodes them"
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
@@ -217,7 +219,9 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
     if column.kinds["truth"].count and (column.kinds["number"].count or not is_boolean):
         yield f"true and false are stored as 1 and 0 ({column.kinds['truth']})"
     if column.code.count:
-        yield f"leading zeros are removed from the numbers ({column.code})"
+        yield f"leading zeros are removed from the numbers, with any text that their format adds ({column.code})"
+    if column.negative_zero.count:
+        yield f"-0 is stored as 0 ({column.negative_zero})"
 
 
 def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]:
@@ -243,5 +247,7 @@ def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]
 def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
     if column.formula.count and not formulas:
         yield (f"the leading apostrophe that escapes spreadsheet formulas is removed ({column.formula}); --formulas keeps it")
+    if column.error.count:
+        yield f"spreadsheet errors are stored as text ({column.error})"
     if column.hard_spaces.count:
         yield f"no-break spaces are kept ({column.hard_spaces})"

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
@@ -48,7 +48,7 @@ class Conventions:
 
     mark           the decimal mark, '.' or ','
     order          the order of day, month and year: a key of `dates.ORDERS`
-    marks, orders  the same for individual columns, by lower-case name
+    marks, orders  the same for individual columns, by name
     first_year     two-digit years fall in the hundred years starting with this one
     point          the file format uses decimal points, so "1.234" in a string is not ambiguous
     day_zero       the epoch of the file's serial dates
@@ -61,6 +61,15 @@ class Conventions:
     first_year: int = dates.FIRST_YEAR
     point: bool = False
     day_zero: datetime = dates.SERIAL_ZERO
+
+    @property
+    def column_names(self) -> list[str]:
+        return [*self.marks, *self.orders]
+
+    def in_lower_case(self) -> Conventions:
+        """Return the conventions with the column names that `mark_for` and `order_for` look up."""
+        marks, orders = ({name.lower(): value for name, value in given.items()} for given in (self.marks, self.orders))
+        return replace(self, marks=marks, orders=orders)
 
     def mark_for(self, column: Column) -> str | None:
         return self.marks.get(column.name.lower(), self.mark)
@@ -87,6 +96,7 @@ class Column:
     """Statistics of the values of one column that have been read so far."""
 
     name: str
+    is_unnamed: bool = False  # the name is a generated one
     kinds: dict[str, Occurrences] = field(default_factory=lambda: {kind: Occurrences() for kind in _KINDS})
     missing: Occurrences = field(default_factory=Occurrences)
     empty: Occurrences = field(default_factory=Occurrences)  # strings without a visible character, as opposed to empty cells
@@ -111,6 +121,7 @@ class Column:
     fraction: int = 0
     cents: bool = False  # a fraction other than .0
     beyond_double: Occurrences = field(default_factory=Occurrences)
+    negative_zero: Occurrences = field(default_factory=Occurrences)
     code: Occurrences = field(default_factory=Occurrences)  # digits that are no number: 007, 10.0.0.1
     plus: Occurrences = field(default_factory=Occurrences)  # +49 is a code, unless the column is `signed`
     signed: bool = False
@@ -221,6 +232,8 @@ class Column:
         if fraction:
             self.fraction = max(self.fraction, len(fraction))
             self.cents = self.cents or fraction != "0"
+        if literal[0] == "-" and not literal.strip("-0."):
+            self.negative_zero.add(line, value)
         if not self.beyond_double.count and not numbers.fits_double(literal):
             self.beyond_double.add(line, value)
 
@@ -299,9 +312,10 @@ class Column:
         others = total - self.kinds[best].count
         return "text" if not total or others and (others * _FEW > total and others > 1 or total < 3) else best
 
-    def is_nothing(self, number: int) -> bool:
+    @property
+    def is_margin(self) -> bool:
         """Return whether the column has neither a name nor a value, so that it is a margin beside the table."""
-        return self.name == f"column_{number}" and not self.longest
+        return self.is_unnamed and not self.longest
 
     def slips(self, kind: str) -> list[Occurrences]:
         """Return the values that are not of this kind."""

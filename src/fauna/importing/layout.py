@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from fauna.importing import dates, numbers
@@ -49,8 +49,8 @@ class Layout:
             f"lines above the table are left out: {'; '.join(self.above[:3])}{more}; --header-line N selects another header row"
         )
         renamed = (
-            f"columns were renamed, because names must be unique, singly spaced and at most {NAME_CHARS_MAX} characters long: "
-            f"{'; '.join(self.renamed[:5])}; options use the new names and ignore letter case"
+            f"columns were renamed, because names must be unique, singly spaced, at most {NAME_CHARS_MAX} characters long and "
+            f"without a comment sign: {'; '.join(self.renamed)}; options use the new names and ignore letter case"
         )
         return [note for note, given in ((above, self.above), (renamed, self.renamed)) if given]
 
@@ -100,8 +100,11 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
         first = next((below for below, _ in sample if below > line), line + 1)
         width = max(filled(cells), rows.usual, min(len(cells), max(filled(row) for _, row in full[top:])))
         given = [*cells, *[None] * width][:width]
-        given[0] = _COMMENT.sub("", given[0], 1) if given[0] and _COMMENT.match(given[0]) else given[0]
-        return named(given, line, first, above, fenced)
+        if not _is_comment(given):
+            return named(given, line, first, above, fenced)
+        found = named([_COMMENT.sub("", given[0] or "", 1), *given[1:]], line, first, above, fenced)
+        renamed = f"{given[0]!r} is {found.names[0]}"
+        return replace(found, renamed=(renamed, *found.renamed), written=(str(given[0]), *found.written[1:]))
     width = max(filled(row) for _, row in full[top:])
     return Layout(tuple(f"column_{number}" for number in range(1, width + 1)), 0, line if top else 0, above, fenced)
 
@@ -238,16 +241,18 @@ def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] 
     names: list[str] = []
     renamed: list[str] = []
     taken: set[str] = set()
-    for number, cell in enumerate(cells, 1):
-        given = " ".join((cell or "").replace("\0", " ").split()) or f"column_{number}"
+    spaced = [" ".join((cell or "").replace("\0", " ").split()) for cell in cells]
+    reserved = {name.lower() for name in spaced}  # a generated name must not displace one that the file has
+    for number, (cell, own) in enumerate(zip(cells, spaced, strict=True), 1):
+        given = own or f"column_{number}"
         name = base = given[:NAME_CHARS_MAX].rstrip()
         again = 1
-        while name.lower() in taken:
+        while name.lower() in taken or name != own and name.lower() in reserved:
             again += 1
             name = f"{base[: NAME_CHARS_MAX - 5]}_{again}"
         taken.add(name.lower())
         names.append(name)
-        if name != (written := (cell or "").strip() or given):
+        if name != (written := cell or given):
             renamed.append(f"{written[:80]!r} is {name}")
     return Layout(tuple(names), header, first, above, fenced, tuple(renamed), tuple(str(cell or "") for cell in cells))
 

@@ -62,7 +62,7 @@ def _parser(source: Any, strings: Any) -> Any:
 
     class Parser(WorkSheetParser):  # type: ignore[misc]
         def parse_cell(self, element: Any) -> Any:
-            if element.get("t") is None and element.find(INLINE_STRING) is not None:
+            if element.get("t", "n") == "n" and element.find(INLINE_STRING) is not None:
                 element.set("t", "inlineStr")
             elif element.get("t") == "inlineStr" and element.find(INLINE_STRING) is None and element.findtext(VALUE_TAG):
                 element.set("t", "str")

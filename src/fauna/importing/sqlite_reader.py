@@ -36,6 +36,7 @@ class Index:
     partial: bool
     columns: tuple[str | None, ...]
     collations: tuple[str, ...]
+    descending: frozenset[str] = frozenset()
 
 
 def quoted(name: str) -> str:
@@ -125,7 +126,8 @@ class SqliteFile:
         for _, name, unique, origin, partial in self.run(f"PRAGMA index_list({quoted(table)})"):
             parts = [row for row in self.run(f"PRAGMA index_xinfo({quoted(name)})") if row[5]]
             columns, collations = tuple(row[2] for row in parts), tuple(str(row[4]).upper() for row in parts)
-            found.append(Index(name, bool(unique), origin == "pk", bool(partial), columns, collations))
+            descending = frozenset(row[2] for row in parts if row[3])
+            found.append(Index(name, bool(unique), origin == "pk", bool(partial), columns, collations, descending))
         return found
 
     def collides(self, table: str, columns: Sequence[str], changed: set[str], how: Literal["folded", "temporal"]) -> bool:

@@ -20,6 +20,7 @@ from fauna.link.interface import Link
 # Compares like SQLite: case, accents and trailing spaces are significant.
 COLLATION: Final = "utf8mb4_nopad_bin"
 _COLLATIONS: Final = {"BINARY": "", "NOCASE": "utf8mb4_uca1400_nopad_as_ci", "RTRIM": "utf8mb4_bin"}
+_ROWID_MAX: Final = (1 << 63) - 1
 _INVALID_DEFAULT: Final = frozenset({1067, 1101})
 _KEY_TOO_LONG: Final = frozenset({1071, 1170})
 _LITERAL: Final = re.compile(
@@ -225,13 +226,14 @@ class Schema:
         parts = [self._column(table, column, defaults.get(column.name)) for column in table.columns]
         if table.key:
             parts.append(f"PRIMARY KEY ({', '.join(quote_name(column.name) for column in table.key)})")
-        start = self._file.next_row_id(table.name)
+        start = min(self._file.next_row_id(table.name), _ROWID_MAX)
         options = f"DEFAULT CHARSET = utf8mb4 COLLATE = {COLLATION}" + (f" AUTO_INCREMENT = {start}" if start > 1 else "")
         return f"CREATE TABLE {quote_name(table.name)} ({', '.join(parts)}) {options}"
 
     def _column(self, table: Table, column: Column, default: str | None) -> str:
         text = _name_and_type(column) + (" NOT NULL" if column.required or column in table.key else "")
-        if table.key == [column] and column.sql_type == "BIGINT" and column.declared.upper() == "INTEGER":
+        is_rowid = table.key == [column] and not any(index.primary for index in table.indexes)
+        if is_rowid and column.sql_type == "BIGINT":
             return f"{text} AUTO_INCREMENT"
         return f"{text} DEFAULT {default}" if default else text
 
@@ -265,8 +267,9 @@ class Schema:
             and sqlite_expressions.means_the_same(expression, families, family(column.sql_type))
             and (column.is_text or not self._may_overflow(table, expression))
         ):
+            check = f" CHECK ({quoted(column.name)} IS NOT NULL)" if column.required else ""  # MariaDB has no NOT NULL here
             why = run_in_dialect(
-                self._link, f"ALTER TABLE {quoted(table.name)} MODIFY {_name_and_type(column)} AS {expression} STORED"
+                self._link, f"ALTER TABLE {quoted(table.name)} MODIFY {_name_and_type(column)} AS {expression} STORED{check}"
             )
         column.computed = not why
         if why:
@@ -308,7 +311,7 @@ class Schema:
             return
         label = "" if index.name.startswith("sqlite_autoindex_") else quote_name(index.name[:64])
         parts = [
-            f"(LOWER({quote_name(each.name)}))" if low else quote_name(each.name)
+            (f"(LOWER({quote_name(each.name)}))" if low else quote_name(each.name)) + " DESC" * (each.name in index.descending)
             for each, low in zip(columns, lowered, strict=True)
         ]
         problem = self._alter(table, f"ADD {'UNIQUE ' * index.unique}KEY {label} ({', '.join(parts)})")

@@ -110,7 +110,7 @@ def is_temporal(declared: str) -> bool:
 def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | None:
     """Say why a column does not have the type that it declares, or what its type reinterprets."""
     counts = {"integer": facts.integers, "real": facts.reals, "text": facts.texts, "blob": facts.blobs}
-    held = " and ".join(f"{count:,} {kind}" for kind, count in counts.items() if count)
+    held = " and ".join(f"{count:,} {kind}" for kind, count in counts.items() if count) or "no"
     stored, meant = family(sql_type), family(declared)
     if stored == "text" and not facts.texts and facts.count:
         return f"{sql_type}, because no numeric type holds all of its {held} values exactly"
@@ -127,7 +127,7 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
     elif _word(declared) in (*INT_BITS, "integer", "bool", "boolean") and facts.reals:
         notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
     elif declared and not _is_equivalent(declared, sql_type):
-        notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if held else ""))
+        notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if facts.count else ""))
     return "; ".join(notes) or None
 
 

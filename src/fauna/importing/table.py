@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from itertools import groupby
+from itertools import groupby, zip_longest
 from operator import itemgetter
 from pathlib import Path
 from typing import Final
@@ -128,11 +128,7 @@ def import_table(
     zone = zone_of(link)
     set_modes(link)
     known = _columns_of(link, database, table)
-    written = [_unescaped_name(each, source, options) for each in source.layout.written]
-    if written and len(set(written)) == len(written) and {each.name for each in known}.issuperset(written):
-        source = replace(source, layout=replace(source.layout, renamed=()))  # the table has these very names
-        for column, exact in zip(seen.columns, written, strict=True):
-            column.name = exact
+    source = _name_columns(source, seen.columns, [each.name for each in known], options)
     decisions, notes, key = _planned(source, seen.columns, known, options)
     _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:
@@ -160,10 +156,26 @@ def import_table(
         *(note for each in decisions for note in each.notes),
         *notices.notes(),
     ]
-    margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_nothing(number)]
+    margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_margin]
     notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
+
+
+def _name_columns(source: TableSource, columns: list[Column], known: list[str], options: TableOptions) -> TableSource:
+    """Give the columns the `known` names of an existing table, if the file has exactly these names or has no header."""
+    names, notes = [_unescaped_name(each, source, options) for each in source.layout.written], list(source.notes)
+    if escaped := [written for written, name in zip(source.layout.written, names, strict=True) if written != name]:
+        notes.append(f"the apostrophe before the column name {escaped[0]!r} is removed; --formulas keeps it")
+    by_position = not names and options.header is False and len(columns) == len(known)
+    if by_position and not {name.lower() for name in known} & set(source.layout.names):
+        names = known
+        notes.append(f"the file has no header, so its columns are matched by position: {', '.join(known)}")
+    if names and len(set(names)) == len(names) and set(known).issuperset(names):
+        source = replace(source, layout=replace(source.layout, renamed=()))
+        for column, name in zip(columns, names, strict=True):
+            column.name, column.is_unnamed = name, False
+    return replace(source, notes=tuple(notes))
 
 
 def _require_empty(link: Link, database: str, table: str, options: TableOptions) -> None:
@@ -182,7 +194,7 @@ def _planned(
     """Return the plan for each column, notes on columns that only one side has, and the clauses of a new table's key."""
     with _conventions(source, options) as given:
         _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
-        _must_have_current_names(source, columns, [*options.types, *options.key])
+        _must_have_current_names(source, columns, [*options.types, *options.key, *options.conventions.column_names])
         if known and options.key:
             raise AmbiguousInput("--primary-key applies only to a new table; use ALTER TABLE to add a key to an existing one")
         if known:
@@ -217,7 +229,7 @@ def _as_created(
 def _conventions(source: TableSource, options: TableOptions) -> Iterator[Conventions]:
     """Yield the conventions for planning columns, and report an ambiguity as an error in the file."""
     try:
-        yield replace(options.conventions, point=source.is_json, day_zero=source.day_zero)
+        yield replace(options.conventions.in_lower_case(), point=source.is_json, day_zero=source.day_zero)
     except AmbiguousInput as question:
         raise InterfaceError(0, f"{source.name}: {question}") from None
 
@@ -276,7 +288,10 @@ class _Seen:
 
 def _seen(source: TableSource, options: TableOptions, bad: Told, notices: Notices, progress: Callable[[int], None]) -> _Seen:
     """Collect the column statistics, and check for a first row of units and a last row of totals."""
-    columns = [Column(_unescaped_name(name, source, options)) for name in source.layout.names]
+    columns = [
+        Column(_unescaped_name(name, source, options), is_unnamed=not written.strip())
+        for name, written in zip_longest(source.layout.names, source.layout.written, fillvalue="")
+    ]
     count, last = 0, (0, list[str | None]())
     for line, cells in source.rows(bad, notices):
         if not count and options.sums is None and only_dashes(cells):
@@ -306,8 +321,8 @@ def _new_columns(columns: list[Column], options: TableOptions, given: Convention
     if all(told.get(column.name.lower()) == column_plans.SKIP for column in columns):
         raise AmbiguousInput("no columns to import: every column is skipped")
     found = []
-    for number, column in enumerate(columns, 1):
-        sql_type = column_plans.SKIP if column.is_nothing(number) else told.get(column.name.lower())
+    for column in columns:
+        sql_type = column_plans.SKIP if column.is_margin else told.get(column.name.lower())
         if sql_type is None:
             found.append(column_plans.inferred(column, given, formulas=options.formulas))
         elif sql_type == column_plans.SKIP:
@@ -339,7 +354,7 @@ def _known_columns(
     """Match the file's columns to an existing table; also return notes on columns that only one side has."""
     told = {name.lower() for name in options.types}
     skipped = {name.lower() for name, sql_type in options.types.items() if sql_type == column_plans.SKIP}
-    skipped |= {column.name for number, column in enumerate(columns, 1) if column.is_nothing(number)}
+    skipped |= {column.name for column in columns if column.is_margin}
     places = column_plans.places([column.name for column in columns if column.name.lower() not in skipped], known)
     taken = [each.name for each in places.values()]
     absent = [each.name for each in known if each.name not in taken and not each.computed and not each.counted]
@@ -350,7 +365,8 @@ def _known_columns(
         )
     if not taken:
         hint = (
-            "; no header was detected; use --header to treat the first row as the header" if columns[0].name == "column_1" else ""
+            "; use --header to treat the first row as the header; --no-header matches the columns by position, if the file "
+            f"has all {len(known)}"
         )
         raise AmbiguousInput(
             f"no column of the file matches the table, whose columns are {', '.join(each.name for each in known)}{hint}"

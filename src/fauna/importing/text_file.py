@@ -50,7 +50,7 @@ class TextFile:
             try:
                 for line in text:
                     number += 1
-                    yield line
+                    yield line.removeprefix("\ufeff") if number == 1 else line  # most codecs keep a byte order mark
             except UnicodeError as problem:
                 raise InterfaceError(
                     0,
