@@ -128,3 +128,8 @@ def test_notes_do_not_depend_on_backticks(importer: Importer, name: str) -> None
 
 def test_an_existing_database_with_another_collation(importer: Importer) -> None:
     assert "instead of the source's latin1_bin" in told(importer, "CREATE DATABASE old COLLATE latin1_bin;" + TABLE + ROW)
+
+
+def test_an_event_from_a_mysql_replica(importer: Importer) -> None:
+    assert not told(importer, TABLE + ROW + "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DISABLE ON REPLICA DO DELETE FROM t;")
+    assert importer.texts("SELECT status FROM information_schema.events") == [("SLAVESIDE_DISABLED",)]

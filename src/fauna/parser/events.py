@@ -83,7 +83,8 @@ def _status_and_comment(p: Stream) -> dict[str, Any]:
     if p.accept("ENABLE"):
         found["status"] = "ENABLED"
     elif p.accept("DISABLE"):
-        found["status"] = "SLAVESIDE_DISABLED" if p.accept_words("ON", "SLAVE") else "DISABLED"
+        on_replica = p.accept_words("ON", "SLAVE") or p.accept_words("ON", "REPLICA")
+        found["status"] = "SLAVESIDE_DISABLED" if on_replica else "DISABLED"
     if p.accept("COMMENT"):
         found["comment"] = p.string()
     return found
