@@ -38,7 +38,7 @@ class Copy:
             assert main(["export", "--uri", self.uri, "-o", str(self.file)]) == 0
         elif way == "dump":
             login = [f"-h{self.server.host}", f"-P{self.server.port}", "-uroot", f"--password={self.server.password}"]
-            self.file.write_bytes(subprocess.check_output(["mariadb-dump", "--no-defaults", *login, "-R", "-B", "origin"]))
+            self.file.write_bytes(subprocess.check_output(["mariadb-dump", "--no-defaults", *login, "-RE", "-B", "origin"]))
         told = self.capsys.readouterr().err
         source = self.uri if way == "live" else str(self.file)
         assert main(["import", source, "--path", str(self.data), "--into", "copy", "--json"]) == 0
