@@ -101,12 +101,12 @@ def test_rollback_of_a_partly_committed_transaction(importer: Importer, monkeypa
     ("omitted", "note"),
     [
         ("", ""), ("-- Dumping routines for database 'x'", "without --routines, so"), ("SET time_zone='+00:00';", "--tz-utc"),
-        ("ENGINE=InnoDB", "no table options"),
+        ("ENGINE=InnoDB", "no table options"), ("SET NAMES utf8mb4;", "no character set"),
     ],
 )  # fmt: skip
 def test_options_of_a_dump_program_that_omit_something(importer: Importer, omitted: str, note: str) -> None:
     script = (
-        "-- MySQL dump 10.13  Distrib 8.4.2, for Linux\n-- Server version 8.4.2\nSET time_zone='+00:00';\n"
+        "-- MySQL dump 10.13  Distrib 8.4.2, for Linux\n-- Server version 8.4.2\nSET NAMES utf8mb4; SET time_zone='+00:00';\n"
         "CREATE TABLE t (at TIMESTAMP) ENGINE=InnoDB; INSERT INTO t VALUES ('2024-01-01');\n"
         "-- Dumping events for database 'x'\n-- Dumping routines for database 'x'\n-- Dump completed\n"
     )
@@ -133,3 +133,17 @@ def test_an_existing_database_with_another_collation(importer: Importer) -> None
 def test_an_event_from_a_mysql_replica(importer: Importer) -> None:
     assert not told(importer, TABLE + ROW + "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DISABLE ON REPLICA DO DELETE FROM t;")
     assert importer.texts("SELECT status FROM information_schema.events") == [("SLAVESIDE_DISABLED",)]
+
+
+@pytest.mark.parametrize("value", ["5", "500"])
+def test_the_position_of_a_sequence(importer: Importer, value: str) -> None:
+    told(importer, f"-- Server version 11.8.2-MariaDB\nCREATE SEQUENCE `s` START 100; DO SETVAL(`s`, {value}, 0);{TABLE}{ROW}")
+    assert importer.texts("SELECT NEXTVAL(x.s)") == [(value,)]
+
+
+def test_gb18030_and_a_full_text_index(importer: Importer) -> None:
+    table = "CREATE TABLE t (s TEXT CHARACTER SET gb18030 COLLATE gb18030_chinese_ci, FULLTEXT KEY (s));"
+    notes = told(importer, f"-- Server version 8.4.2\n{table} INSERT INTO t VALUES ('中😀');")
+    assert "the character set gb18030" in notes and "stopwords" in notes and importer.texts() == [("中😀",)]
+    importer.clear()
+    assert importer.run(importer.file("t.sql", "SET NAMES gb18030;" + TABLE + ROW)).refused

@@ -145,6 +145,9 @@ class Snapshot:
             link.run("SET system_versioning_asof = DEFAULT")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
+        if not self.is_faunadb:  # a query of information_schema that times out returns a partial result
+            with contextlib.suppress(Error):
+                link.run(f"SET {'max_statement_time' if self.is_mariadb else 'max_execution_time'} = 0")
         if not self.is_mariadb:
             with contextlib.suppress(Error):  # MySQL has generated primary keys since 8.0.30
                 link.run("SET show_gipk_in_create_table_and_information_schema = ON")

@@ -89,6 +89,12 @@ def default_collation_notes(definition: str) -> list[str]:
     ]
 
 
+def full_text_notes(definition: str) -> list[str]:
+    """Report a FULLTEXT index, whose results depend on server settings that no definition shows."""
+    note = "its FULLTEXT index is built with the target's stopwords, word lengths and ranking, so searches may find other rows"
+    return [note] if "FULLTEXT KEY" in masked(definition) else []
+
+
 def collation_notes(link: Link, databases: Collection[str], version: str) -> Iterator[str]:
     """Report the 0900 collations of columns that keep their names but not the weights of a source with this version."""
     on_cluster = is_cluster(link)

@@ -50,6 +50,7 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
 
 HEAD_BYTES: Final = 4096
+UNKNOWN_CHARSET: Final = 1115
 NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
 # MySQL's warnings that mean that a value was changed.
@@ -179,6 +180,8 @@ class _Run:
         else:
             piece = piece if insert else self._adapted(piece, splitter)
             self._run(piece, insert)
+            if self.version and (position := syntax.SETVAL.match(piece.sql)) and name_in(position) in self.sequences:
+                sequence_tables.restart_before_start(self.link, name_in(position), int(position["value"]))
         if (
             self.from_mysql_8
             and insert is None
@@ -381,7 +384,7 @@ class _Run:
                     f"line {piece.line}: {summary(piece)}: {why}" for why in ineffective_program(self.link, answer)
                 ]
         except Error as problem:
-            if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION) or not self._made_without(piece):
+            if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET) or not self._made_without(piece):
                 self._failed(problem, piece)
                 if sets_mode:
                     self.refused_mode = problem
@@ -502,6 +505,8 @@ def _closing_notes(run: _Run) -> Iterator[str]:
         yield f"the dump was made without --{' and --'.join(absent)}, so it lacks any {' and '.join(absent)} of the source"
     if run.version and (tables := listed(table for table in run.with_timestamps if run.rows.get(table))):
         yield f"the dump sets no time zone, so the TIMESTAMP values of {tables} are read in the target's; dump with --tz-utc"
+    if run.sections is not None and run.rows and not run.charset:
+        yield "the dump declares no character set, and may have ? for characters such as emoji; dump with --set-charset"
     yield from run.databases.kept_collations()
     for table in run.versioned:
         if run.rows.get(table) and not run.has_history:

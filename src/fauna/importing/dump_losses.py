@@ -9,7 +9,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing import dump_syntax as syntax
-from fauna.importing.definitions import FLAT_GEOMETRY
+from fauna.importing.definitions import FLAT_GEOMETRY, full_text_notes
 
 WITHOUT_OPTIONS: Final = (
     "the dump has no table options, so character sets, collations, AUTO_INCREMENT and ON UPDATE may be missing; "
@@ -34,6 +34,7 @@ def loss_notes(definition: str, charset: str, *, from_mysql_8: bool) -> Iterator
         yield "in a binary dump, defaults and members in other character sets than UTF-8 may be garbled"
     elif charset not in ("", "binary", "utf8mb4") and ("utf8mb4" if charset.startswith("utf8") else "utf") in mask:
         yield f"the dump is in {charset}, and has ? for any other character; dump with --default-character-set=utf8mb4"
+    yield from full_text_notes(definition)
     if syntax.NULLABLE_COUNTER.search(mask):
         yield "its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number"
     if syntax.BLANK_MEMBER.search(definition):

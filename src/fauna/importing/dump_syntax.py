@@ -26,6 +26,7 @@ TABLE: Final = re.compile(
     re.IGNORECASE,
 )
 SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+SETVAL: Final = re.compile(_BEFORE + rb"(?:SELECT|DO) SETVAL\(" + _NAME + rb", (?P<value>-?\d+), 0\)")
 WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
 # MariaDB 10.11 and FaunaDB skip the comments for MySQL 5.7 and later, and those for later releases of MariaDB.
 SKIPPED_WRITE: Final = re.compile(

@@ -20,6 +20,7 @@ from fauna.importing.definitions import (
     collation_notes,
     default_collation_notes,
     from_mysql,
+    full_text_notes,
     ineffective_program,
     make,
     run_in_dependency_order,
@@ -87,13 +88,18 @@ def import_server(
 
 def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
     collation = old.collation()
-    lost = make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {quote_plain(collation)}")
+    lost = make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {_collation_name(collation)}")
     link.run(f"USE {quote_name(into)}")
     query = "SELECT schema_comment FROM information_schema.schemata WHERE schema_name = DATABASE() AND schema_comment <> ''"
     comments = []
     with suppress(Error):  # only MariaDB 10.5 and later have them
         comments = [f"the database's comment {comment[:80]!r}" for comment in old.strings(query)]
     return [f"the database's collation: {what}" for what in lost] + comments
+
+
+def _collation_name(collation: str) -> str:
+    """Quote a collation only if necessary, because substitutes do not look inside quotes."""
+    return collation if collation.isidentifier() else quote_plain(collation)
 
 
 def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float, str], None]) -> None:
@@ -181,6 +187,7 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     """Create the table, and return its definition."""
     definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
     definition = _with_collations(link, old, definition)
+    report.notes += [f"{name}: {note}" for note in full_text_notes(definition) if not old.is_faunadb]
     if _changes_default_collation(link, old):
         report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
     if not old.is_mariadb and is_mariadb(link):

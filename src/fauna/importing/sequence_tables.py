@@ -33,3 +33,11 @@ def convert(link: Link, database: str, table: str) -> bool:
     )
     link.run(position)
     return True
+
+
+def restart_before_start(link: Link, sequence: str, value: int) -> None:
+    """Move a new sequence to a value that precedes its start value, which a dump's SETVAL fails to do."""
+    name = quote_name(sequence)
+    [(start, increment)] = link.run(f"SELECT start_value, increment FROM {name}").rows
+    if (value - int(start)) * (int(increment) or 1) < 0:
+        link.run(f"ALTER SEQUENCE {name} RESTART WITH {value}")

@@ -19,6 +19,7 @@ _ITEM_END: Final = r"(?=,?\s*\n)"
 _VECTOR_KEY: Final = re.compile(rf",\s*\n\s*VECTOR (?:KEY|INDEX) [^\n]*?{_ITEM_END}")
 _VECTOR: Final = re.compile(r"(`_*`) vector\((\d+)\)")
 _NEWER_UUID: Final = re.compile(r"\n\s*(`_*`)[^\n]*?\b(uuid_v[47])\(\)")
+_GB18030: Final = re.compile(r"\bgb18030(\w*)")
 _PERIOD: Final = re.compile(r"PERIOD FOR (`_*`) \((`_*`), (`_*`)\)")
 _KEY_WITHOUT_OVERLAPS: Final = re.compile(rf",\s*\n\s*(?:PRIMARY|UNIQUE) KEY [^\n]* WITHOUT OVERLAPS[^\n]*?{_ITEM_END}")
 _UNVERSIONED: Final = re.compile(r"\n\s*(`_*`)[^\n]*( WITHOUT SYSTEM VERSIONING)")
@@ -141,9 +142,21 @@ def _generated_primary_key(definition: str) -> Substituted | None:
     return _spliced(definition, found, "UNIQUE", 1), "the primary key on a generated column: it is a unique key"
 
 
+def _gb18030(definition: str) -> Substituted | None:
+    if not re.search(r"\b(?:CREATE|ALTER) (?:TABLE|DATABASE)\b", masked(definition)):  # SET NAMES describes the dump's bytes
+        return None
+
+    def unicode_name(found: re.Match[str]) -> str:
+        return "utf8mb4" + found[1].replace("_chinese_ci", "_general_ci")
+
+    told = "the character set gb18030: utf8mb4 has the same characters, with other bytes and in another order"
+    return replaced(definition, _GB18030, unicode_name), told
+
+
 # By a pattern in the target's error message.
 _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"data type: '(?:vector|KEY|INDEX)'": _vector,
+    r"(?:character set|collation): 'gb18030": _gb18030,
     r"uuid_v[47]": _newer_uuid,
     r"'PERIOD FOR'|'WITHOUT OVERLAPS": _period,
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,
