@@ -16,7 +16,7 @@ from openpyxl import Workbook
 from openpyxl.comments import Comment
 from openpyxl.utils.datetime import CALENDAR_MAC_1904
 
-from fauna.importing import numbers
+from fauna.importing import literals, numbers
 from fauna.importing.number_formats import code_text, unit_of
 from tests.importing.importer import Importer
 
@@ -297,3 +297,61 @@ def test_sqlite_attributes_of_keys_and_generated_columns(importer: Importer) -> 
     assert not importer.run(sqlite_file(importer, script)).told
     [(_, shown)] = importer.texts("SHOW CREATE TABLE x.t")
     assert "AUTO_INCREMENT" not in shown and "`v` DESC" in shown and "`w` is not null" in shown.lower()
+
+
+def test_a_sheet_without_values_is_listed(importer: Importer) -> None:
+    importer.clear()
+    book = Workbook()
+    book.create_sheet("sums")["A1"] = "=1+1"
+    book.create_sheet("remarks")["A1"].comment = Comment("why", "")
+    book.create_sheet("blank")
+    told = importer.run(workbook(importer, (1, "0"), book=book)).told
+    assert "'sums'" in told and "'remarks'" in told and "'blank'" not in told
+
+
+@pytest.mark.parametrize(("written", "stored"), [("81234567890123.46", "81234567890123.46"), ("0.10000000000000001", "0.1")])
+def test_a_cell_with_more_digits_than_a_double(importer: Importer, written: str, stored: str) -> None:
+    importer.clear()
+    path = workbook(importer, (7.25, "General"))
+    with zipfile.ZipFile(path) as archive:
+        parts = {name: archive.read(name) for name in archive.namelist()}
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, content in parts.items():
+            archive.writestr(name, content.replace(b"<v>7.25", b"<v>" + written.encode()))
+    importer.run(path)
+    assert values(importer) == [stored]
+
+
+@pytest.mark.parametrize(
+    ("other", "told"),
+    [('"a": {"b": [{"v": 2}]}', "--rows a.b or --rows a.b_2"), ('"c": {"d": {"e": {"f": {"g": 1}}}}', "c.d.e.f")],
+)
+def test_no_member_beside_the_rows_is_overlooked(importer: Importer, other: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(importer.file("t.json", f'{{"a.b": [{{"v": 1}}], {other}}}')).told
+
+
+@pytest.mark.parametrize(
+    ("column", "value", "fits"),
+    [
+        ("DOUBLE(30,20)", "-0.1", False), ("DOUBLE(30,20)", "-0.5", True), ("DOUBLE(10,2)", "-0.1", True),
+        ("ENUM('a?', 'e')", "é", False), (r"ENUM('a\\b', 'e')", "é", False), (r"ENUM('a\\b', 'e')", r"a\b", True),
+    ],
+)  # fmt: skip
+def test_values_that_the_server_would_replace(importer: Importer, column: str, value: str, fits: bool) -> None:
+    importer.clear(f"CREATE TABLE t (id INT, v {column})")
+    assert importer.run(importer.file("t.csv", f"id,v\n1,{value}\n")).refused != fits
+
+
+@pytest.mark.parametrize(
+    ("column", "value", "literal"),
+    [("enum('e','é')", "é", "2"), ("enum('e','é')", "E", "'E'"), ("set('a','e','é')", "é,a", "5"), ("enum('?')", "👍", "'👍'")],
+)
+def test_exact_members_are_written_by_number(column: str, value: str, literal: str) -> None:
+    assert literals.for_texts(column, formulas=False, decodes=False)(value) == literal
+
+
+def test_the_63rd_member_of_a_set(importer: Importer) -> None:
+    importer.clear(f"CREATE TABLE t (id INT, v SET{tuple(f'm{at}' for at in range(64))})")
+    importer.run(importer.file("t.csv", 'id,v\n1,"m0,m62"\n'))
+    assert values(importer) == ["m0,m62"]

@@ -101,7 +101,10 @@ def with_given_type(column: Column, sql_type: str, given: Conventions, *, formul
     """Give the column the type that the user names: one of `WORDS`, or MySQL's."""
     word = sql_type.strip().lower()
     sql_type = _type_for(word, column, given) if word in WORDS else sql_type
-    return replace(_of_type(column, sql_type, given, formulas, told=True), rounds=True)
+    plan = replace(_of_type(column, sql_type, given, formulas, told=True), rounds=True)
+    if word == "date" and sql_type != "DATE":
+        return replace(plan, notes=(*plan.notes, f"{column.name}: {sql_type}, because some values have a time of day"))
+    return plan
 
 
 def as_created(plan: ColumnPlan, column: Column, created: ExistingColumn, given: Conventions, *, formulas: bool) -> ColumnPlan:
@@ -194,6 +197,8 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
         literal, notes = literals.for_texts(sql_type, formulas=formulas, decodes=told), list(_text_notes(column, formulas))
         if sql_type.lower().startswith("binary"):
             notes.append(f"{sql_type} pads shorter values with zero bytes")
+        elif sql_type.lower().startswith(("enum", "set")) and "?" in sql_type:
+            notes.append("a ? in a member may stand for an emoji; the column's collation decides which emoji match it")
         if column.encoded.count and sql_type.lower() == "json":
             effect = "are decoded" if told else f"stay strings; --type '{column.name}=json' decodes them"
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
@@ -210,7 +215,7 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
     forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
-    for seen in (None if units else column.styled, next(filter(None, forms), None), column.exponent_code):
+    for seen in (None if units else column.styled, *forms, column.exponent_code):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
                 yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"

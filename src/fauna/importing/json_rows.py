@@ -105,17 +105,21 @@ class Records:
             and _endings(self._file) & {"jsonl", "ndjson"}
         ):
             return [document]
-        members = dict(_members(document, ""))
+        members: dict[str, Any] = {}
+        for member, value in _members(document, ""):
+            while member in members:  # a name with a dot can spell the path of a nested member
+                member += "_2"
+            members[member] = value
         self.path = self.path or self._only_table(document, members)
         if self.path is None:
             return [document]
         if not isinstance(members.get(self.path), list):
             arrays = ", ".join(path for path, value in members.items() if isinstance(value, list)) or "none"
             raise InterfaceError(0, f"{self._file.name}: --rows {self.path}: no such array; the arrays are {arrays}")
-        others = [path for path, value in members.items() if path != self.path and not isinstance(value, dict)]
+        others = [path for path in members if path != self.path and not _is_expanded(path, members[path])]
         if others:
             self.left_out.append(
-                f"the members other than {self.path}: {', '.join(others[:10])}; --rows . imports the whole object"
+                f"the members other than {self.path}: {', '.join(others[:10])}{' …' * (len(others) > 10)}; --rows . imports the whole object"
             )
         self.left_out += [
             f"all but the last value of the duplicate member {each.repeated!r}"
@@ -200,10 +204,15 @@ def _notice_repeated(value: dict[str, Any], number: int, notices: Notices) -> No
         notices.add("an object has a duplicate member name; the last value is used", number, value.repeated)
 
 
+def _is_expanded(path: str, value: Any) -> bool:
+    """Tell whether `_members` also yields the members of this value."""
+    return isinstance(value, dict) and bool(value) and path.count(".") < _WRAPPERS_MAX
+
+
 def _members(value: dict[str, Any], prefix: str) -> Iterator[tuple[str, Any]]:
     for name, each in value.items():
         yield prefix + name, each
-        if isinstance(each, dict) and prefix.count(".") < _WRAPPERS_MAX:
+        if _is_expanded(prefix + name, each):
             yield from _members(each, f"{prefix}{name}.")
 
 
@@ -255,6 +264,8 @@ def _cell(value: Any, number: int, notices: Notices) -> str | None:
         writer = _Writer(number, notices)
         text = writer.text(value, 1)
         found = Document(text) if writer.valid else Text(text)
+        if not writer.valid:
+            notices.add(f"JSON with NaN, Infinity or over {_DEPTH_MAX} levels is read as text", number, text)
     if not _is_unicode(found):
         raise ValueError("a string contains half of a surrogate pair, which is not valid Unicode")
     return found

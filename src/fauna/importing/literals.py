@@ -6,6 +6,7 @@ A converter raises ValueError for a cell that is no value of the type, and `Inex
 from __future__ import annotations
 
 import json
+import math
 import re
 import struct
 from collections.abc import Callable
@@ -45,6 +46,10 @@ _FLOAT_DIGITS: Final = 6  # as many as a server prints
 _EXPONENT: Final = re.compile(r"[0-9][eE][-+]?[0-9]")
 _FLOAT_MAX_PRINTED: Final = 3.4028235e38  # the shortest spelling, which servers refuse as out of range
 _MEMBER: Final = re.compile(r"'((?:[^']|'')*)'")
+_HEX_MEMBER: Final = re.compile(r"[(,](?:x'|0x)")
+_ESCAPE: Final = re.compile(r"\\([nr0Z\\])")
+_ESCAPED: Final = {"n": "\n", "r": "\r", "0": "\0", "Z": "\x1a", "\\": "\\"}
+_FOUR_BYTES: Final = re.compile("[\U00010000-\U0010ffff]")  # MySQL and MariaDB list these as question marks
 
 
 class Inexact(ValueError):
@@ -100,11 +105,29 @@ def for_texts(sql_type: str, *, formulas: bool, decodes: bool) -> Literal:
     if word in _TEXT_BYTES:
         return partial(_spaces_fit, text, _TEXT_BYTES[word])
     if word in ("enum", "set"):
-        members = frozenset(each.replace("''", "'").lower() for each in _MEMBER.findall(sql_type))
-        return partial(_member, text, members, word == "set", "?" not in sql_type and "\\" not in sql_type)
+        return _for_members(text, sql_type, is_set=word == "set")
     if word in ("char", "varchar"):
         return partial(_spaces_kept, text, size, word == "char")
     return partial(_json, text, decodes) if word == "json" else text
+
+
+def _for_members(text: Literal, sql_type: str, *, is_set: bool) -> Literal:
+    listed = [each.replace("''", "'") for each in _MEMBER.findall(sql_type)]
+    members = [_ESCAPE.sub(lambda found: _ESCAPED[found[1]], each) for each in listed]
+    by_name = partial(_member, text, frozenset(map(str.lower, listed + members)), is_set)
+    if _HEX_MEMBER.search(sql_type):
+        return by_name
+    numbered = {each: 1 << at if is_set else at + 1 for at, each in enumerate(members) if each and not {"?", "\\"} & set(each)}
+    return partial(_member_number, by_name, numbered, is_set)
+
+
+def _member_number(by_name: Literal, numbered: dict[str, int], is_set: bool, value: str) -> str:
+    """Write exact members by number, because by name the server takes the first member that its collation finds equal."""
+    literal = by_name(value)
+    parts = set(value.split(",")) if is_set else {value}
+    is_exact = literal == quote_plain(value) and parts <= numbered.keys()
+    number = sum(numbered[part] for part in parts) if is_exact else 0
+    return str(number) if 0 < number < 1 << 63 else literal  # the number of a SET is signed
 
 
 def is_rounded(value: str, sql_type: str) -> bool:
@@ -146,8 +169,10 @@ def _fixed(scale: int, literal: str) -> str:
 def _scaled_float(scale: int, form: str, literal: str) -> str:
     """Convert for FLOAT(M,D) or DOUBLE(M,D), which show their binary value with D decimal places.  form: that of `struct`."""
     value = float(_fixed(scale, literal))
-    if form == "f" and abs(value) > FLOAT_MAX:
+    if math.isinf(value) or form == "f" and abs(value) > FLOAT_MAX:
         raise ValueError(literal)
+    whole, factor = math.floor(value), float(10**scale)
+    value = whole + round((value - whole) * factor) / factor  # the server's rounding, which loses digits of a small negative
     stored = struct.unpack(form, struct.pack(form, value))[0]
     if Decimal(literal) not in (Decimal(f"{stored:.{scale}f}"), Decimal(repr(stored))):
         raise Inexact(literal)
@@ -260,19 +285,17 @@ def _spaces_fit(text: Literal, size: int, value: str) -> str:
     return text(value)
 
 
-def _member(text: Literal, members: frozenset[str], is_set: bool, exact: bool, value: str) -> str:
-    """Refuse a value that the server would store as another member: digits by position, or a word with other accents.
-
-    exact  `members` is reliable; the server lists some characters as escapes or question marks
-    """
+def _member(text: Literal, members: frozenset[str], is_set: bool, value: str) -> str:
+    """Refuse a value that the server would store as another member: digits by position, or a word with other accents."""
     literal = text(value)
     if _HEX.fullmatch(value) and value.lower() not in members:
         member = bytes.fromhex(value[2:]).decode()
         if text_of(member.encode(), binary=True) == value:  # as an export writes a binary member
             literal = quote_plain(member)
     stored = literal[1:-1].replace("''", "'").lower().rstrip(" ")
-    if stored and (exact or stored.isdigit()) and not members.issuperset(stored.split(",") if is_set else [stored]):
-        raise ValueError(value)
+    for part in (stored.split(",") if is_set else [stored]) if stored else ():
+        if members.isdisjoint((part, _FOUR_BYTES.sub("?", part), _FOUR_BYTES.sub("????", part))):
+            raise ValueError(value)
     return literal
 
 

@@ -9,9 +9,25 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, BinaryIO, Final
 
+from fauna.importing import numbers
+
 UNCALCULATED: Final = "f"
 """The `data_type` of a formula without a saved result."""
 _COLUMNS_MAX: Final = 16_384
+
+
+class LongNumber(float):
+    """A number that the file has `written` with digits that a double does not keep."""
+
+    written: str
+
+
+def _exact(value: float, text: str) -> float:
+    if not numbers.FORMS.fullmatch(text) or numbers.fits_double(numbers.number(text, ".")):
+        return value
+    number = LongNumber(value)
+    number.written = text
+    return number
 
 
 def stored_book(file: BinaryIO) -> Any:
@@ -76,6 +92,8 @@ def _parser(source: Any, strings: Any) -> Any:
                 cell["formula"] = f"{{{formula}}}" if element.find(FORMULA_TAG).get("t") == "array" else formula
             if cell["data_type"] == "d" and (text := element.findtext(VALUE_TAG, ""))[:1].isdigit():
                 cell["value"] = text
+            elif isinstance(cell["value"], float):
+                cell["value"] = _exact(cell["value"], element.findtext(VALUE_TAG, "").strip())
             elif cell["value"] is None and cell["data_type"] == "n" and formula is not None:
                 cell["data_type"] = UNCALCULATED  # an empty string result has no value either, but is typed as text
             return cell

@@ -83,7 +83,8 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
         if b"\0" in head[:2] and len(head) > 1:
             return TextFile(path, name, "utf-16-be" if head[0] == 0 else "utf-16-le", "by its zero bytes")
         if head.isascii() and b"\x1b$B" in head:
-            return TextFile(path, name, "iso2022_jp_ext", "by its escape sequences")
+            doubt = "escape sequences are read as ISO-2022-JP; --encoding utf-8 keeps them as they are"
+            return TextFile(path, name, "iso2022_jp_ext", "by its escape sequences", (doubt,))
         return TextFile(path, name, *_by_content(content, name))
 
 

@@ -19,7 +19,7 @@ from fauna.importing import dates, number_formats
 from fauna.importing.cells import Cells, Code, Malformed, Notices, Number, Text
 from fauna.importing.delimited import EMPTY_ROWS
 from fauna.importing.number_formats import Unit
-from fauna.importing.sheet_cells import UNCALCULATED, stored_book, stored_rows
+from fauna.importing.sheet_cells import UNCALCULATED, LongNumber, stored_book, stored_rows
 from fauna.link.exceptions import InterfaceError
 
 UNPACKED_BYTES_MAX: Final = 4 << 30
@@ -28,6 +28,7 @@ _CONTENT_TYPES: Final = "[Content_Types].xml"
 _CONTENT_TYPES_BYTES: Final = 1 << 20
 _FIRST_CUSTOM_FORMAT: Final = 164
 _NOISE_DIGITS: Final = 12
+_NOISE_BELOW: Final = 1e9  # the 16th digit of a larger number may be a microsecond or a cent
 _RELATIONSHIPS_BYTES: Final = 1 << 26
 _ATTACHMENTS: Final = {
     b'/hyperlink"': "the targets of hyperlinks",
@@ -60,7 +61,7 @@ class Sheet:
     """The named sheet or, by default, the first visible sheet with at least two rows and two columns.
 
     others       the other sheets that have values
-    attachments  the sheet's content other than cell values
+    attachments  the content other than cell values, of this sheet and of sheets without values
     day_zero     the epoch of the workbook's serial dates
     """
 
@@ -87,7 +88,11 @@ class Sheet:
                 raise InterfaceError(0, f"{name}: the visible sheets contain no rows{hidden}")
             self.name: str = sheet or next((each for each in visible if _has_rows(each, 2, 2)), visible[0]).title
             self.others = [f"{each.title!r}{'' if each in visible else ' (hidden)'}" for each in used if each.title != self.name]
-            self.attachments = _attachments(path, PurePosixPath(book[self.name]._worksheet_path))
+            self.attachments = _attachments(path, book[self.name]) + [
+                f"the sheet {each.title!r}, which has only drawings, comments or formulas without saved results"
+                for each in (*book.worksheets, *book.chartsheets)
+                if each not in used and (each in book.chartsheets or _attachments(path, each) or _has_formulas(each))
+            ]
             self.day_zero: datetime = book.epoch
 
     @contextmanager
@@ -157,8 +162,13 @@ def _shows_number(book: Any, style: int) -> bool:
     return bool(custom >= 0 and number_formats.has_digits(book._number_formats[custom]))
 
 
-def _attachments(path: Path, sheet: PurePosixPath) -> list[str]:
-    name = f"{sheet.parent}/_rels/{sheet.name}.rels"
+def _has_formulas(sheet: Any) -> bool:
+    return any(formulas for _, _, formulas in stored_rows(sheet))
+
+
+def _attachments(path: Path, sheet: Any) -> list[str]:
+    part = PurePosixPath(sheet._worksheet_path)
+    name = f"{part.parent}/_rels/{part.name}.rels"
     with zipfile.ZipFile(path) as archive:
         if name not in archive.namelist():
             return []
@@ -174,7 +184,7 @@ def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices)
             continue
         if not (unit := number_formats.unit_of(number_formats.section_of(cell.value, cell.number_format or ""))).symbol:
             continue
-        notices.add(f"column {cell.column_letter} shows a currency or unit, which is not stored", line, unit.symbol)
+        notices.add(f"column {cell.column_letter} shows a currency or unit, which is not stored in a number", line, unit.symbol)
         if unit.differs(units.setdefault(cell.column, unit)):
             what = f"column {cell.column_letter} shows several currencies or units; its numbers are stored without them"
             notices.add(what, line, f"{unit} after {units[cell.column]}")
@@ -277,10 +287,12 @@ def _number(value: float, number_format: str, line: int, notices: Notices) -> st
 def _exact_number(value: float, line: int, notices: Notices) -> Number:
     if isinstance(value, int):
         return Number(value)
+    if isinstance(value, LongNumber):
+        return Number(value.written)
     shown = f"{value:.15g}"
     if float(shown) == value:
         return Number(shown)
-    if float(f"{value:.{_NOISE_DIGITS}g}") != float(shown):
+    if abs(value) >= _NOISE_BELOW or float(f"{value:.{_NOISE_DIGITS}g}") != float(shown):
         return Number(repr(value))
     notices.add("binary rounding errors are removed, as the spreadsheet does on display", line, f"{value!r} is {shown}")
     return Number(shown)
