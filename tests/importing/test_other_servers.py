@@ -142,7 +142,10 @@ def test_every_column_attribute_arrives(
         if source.name == "mariadb118":
             expected += ["stamped: the dump has no history", "versioned: the dump has no history"]
     if way == "dump":
-        expected += ["six digits of a FLOAT", "lacks its database's collation"]
+        expected += ["six digits of a FLOAT", "lacks its database's collation", "texts: a dump changes any ascii codes"]
+        expected += ["shapes: for any values with a spatial"] * (source.name != "mariadb118")
+    if way != "export":
+        expected.append("texts: its FULLTEXT index")
     if way == "live":
         expected.append("the time: a_view_of_a_view, v_join")  # not compared: they call a stored function
     assert len(notes) == len(expected) and all(what in "\n".join(notes) for what in expected), notes

@@ -27,7 +27,7 @@ from fauna.importing.definitions import (
     ineffective_program,
     make,
 )
-from fauna.importing.dump_losses import WITHOUT_OPTIONS, loss_notes, with_backticks
+from fauna.importing.dump_losses import DumpOrigin
 from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
@@ -35,9 +35,7 @@ from fauna.importing.mysql_expressions import (
     default_collation,
     dialect_notes,
     difference_notes,
-    generated_columns,
     has_expressions,
-    listed,
     with_default_collation,
     with_json_types,
 )
@@ -88,6 +86,7 @@ class _Run:
     options: Options
     databases: Databases
     report: Report
+    origin: DumpOrigin = field(default_factory=DumpOrigin)
     renamed: str | None = None  # the dump's own database, which `options.into` replaces
     database: str = ""
     rows: dict[str, int] = field(default_factory=dict)
@@ -95,49 +94,30 @@ class _Run:
     not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
     sequences: set[str] = field(default_factory=set)
     sequence_tables: list[tuple[str, str]] = field(default_factory=list)  # by database and name
-    versioned: list[str] = field(default_factory=list)
-    has_history: bool = False
-    from_mysql_8: bool = False
-    version: str = ""  # of the source server, if a comment gives it
-    charset: str = ""  # of the last SET NAMES
     has_collation: bool = False  # the dump records its database's
     has_programs: bool = False
-    is_export: bool = False  # `faunadb export` has written it
     skipped: Counter[tuple[str, str]] = field(default_factory=Counter)  # by table and reason
-    lacks_end: bool = False  # the dump has its program's first comment, but not yet its last
-    generated: list[str] = field(default_factory=list)
     computing: list[str] = field(default_factory=list)  # the objects that have expressions
     source: str = ""  # the dump's own database, according to its comments or its last USE
-    floats: list[tuple[str, str]] = field(default_factory=list)  # the FLOAT columns, by table and name
     with_0900: set[str] = field(default_factory=set)  # the databases whose definitions name a 0900 collation
     refused_mode: Error | None = None  # why the script's current sql_mode is not in effect
     has_begun: bool = False  # the script, not the import, has started the open transaction
     has_written: bool = False  # in the open transaction
     has_split: bool = False  # the import has committed a part of that transaction
-    sections: set[bytes] | None = None  # of routines and events; None unless mysqldump or mariadb-dump wrote the file
-    has_zone: bool = False  # the dump sets its time zone
-    with_timestamps: list[str] = field(default_factory=list)
 
     def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
         """Yield the lines, and recognise the comments that describe the source."""
         for number, line in enumerate(lines, 1):
             if not self.source and (source := syntax.SOURCE.match(line)):
                 self.source = b"".join(source.groups(b"")).decode("utf-8", "replace")
-                self.is_export = source[3] is not None
+                self.origin.is_export = source[3] is not None
             elif number == 2 and (collation := syntax.SOURCE_COLLATION.match(line)):
                 self._set_defaults(b"COLLATE " + collation[1])
-            if server := syntax.SERVER.match(line):
-                self.version, self.from_mysql_8 = server[1].decode(), bool(syntax.MYSQL_8.match(line))
-            elif syntax.FIRST_COMMENT.match(line) or line.startswith(syntax.LAST_COMMENTS):
-                self.lacks_end = not line.startswith(syntax.LAST_COMMENTS)
-                if self.lacks_end and not self.is_export:
-                    self.sections = self.sections or set()
-            elif self.sections is not None and (section := syntax.SECTION.match(line)):
-                self.sections.add(section[1])
+            self.origin.see_line(line)
             yield line
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
-        if piece.unended and self.lacks_end:
+        if piece.unended and self.origin.lacks_end:
             self._failed(Error(0, "the dump ends in the middle of a statement, so the file is truncated"), piece)
             return
         if (
@@ -169,7 +149,7 @@ class _Run:
         if insert is not None and not self.link.in_transaction:
             self.link.run("START TRANSACTION")  # avoids one commit per row
         table = syntax.TABLE.match(piece.sql)
-        if insert is None and default_collation(self.version) and is_faunadb(self.link):
+        if insert is None and default_collation(self.origin.version) and is_faunadb(self.link):
             piece = self._for_later_server(piece, is_table=table is not None)
         if insert is None and b"_0900_" in piece.sql:
             self.with_0900.add(self.database)
@@ -180,10 +160,10 @@ class _Run:
         else:
             piece = piece if insert else self._adapted(piece, splitter)
             self._run(piece, insert)
-            if self.version and (position := syntax.SETVAL.match(piece.sql)) and name_in(position) in self.sequences:
+            if self.origin.version and (position := syntax.SETVAL.match(piece.sql)) and name_in(position) in self.sequences:
                 sequence_tables.restart_before_start(self.link, name_in(position), int(position["value"]))
         if (
-            self.from_mysql_8
+            self.origin.from_mysql_8
             and insert is None
             and (defined := table or syntax.PROGRAM.match(piece.sql))
             and is_mariadb(self.link)
@@ -192,12 +172,9 @@ class _Run:
             notes = default_collation_notes(text) + difference_notes(text)
             self.report.notes += [f"line {piece.line}: {name_in(defined)}: {note}" for note in notes]
         if syntax.SET.match(piece.sql):
-            if names := syntax.NAMES.match(piece.sql):
-                self.charset = names[1].decode().lower()
+            self.origin.see_settings(piece.sql)
             if b"max_error_count" in piece.sql.lower():
                 _list_all_warnings(self.link)
-            self.has_zone |= b"time_zone" in piece.sql.lower()
-            self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
 
     def _before_transaction_control(self, piece: Piece) -> None:
@@ -249,12 +226,12 @@ class _Run:
 
     def _for_later_server(self, piece: Piece, *, is_table: bool) -> Piece:
         """Keep the meaning that a statement has on MySQL 8 or MariaDB 11."""
-        text, collation = piece.sql.decode("utf-8", "surrogateescape"), default_collation(self.version)
+        text, collation = piece.sql.decode("utf-8", "surrogateescape"), default_collation(self.origin.version)
         if is_table and not self.has_collation and f"COLLATE={collation}" in text:
             self._set_defaults(f"COLLATE {collation}".encode(), is_guess=True)
         if syntax.SET.match(piece.sql):  # fractional seconds are truncated here by default
             text = re.sub(r",?\bTIME_TRUNCATE_FRACTIONAL\b", "", text)
-        return replace(piece, sql=with_default_collation(text, self.version).encode("utf-8", "surrogateescape"))
+        return replace(piece, sql=with_default_collation(text, self.origin.version).encode("utf-8", "surrogateescape"))
 
     def _adapted(self, piece: Piece, splitter: Splitter) -> Piece:
         """Return the statement with the target database in place of the dump's, and with MySQL's JSON types in a view."""
@@ -268,7 +245,7 @@ class _Run:
             if self.database:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
                 self.report.notes += [f"line {piece.line}: {name_in(program)}: {note}" for note in notes]
-            if self.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
+            if self.origin.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
                 text = with_json_types(text)
             sql = text.encode("utf-8", "surrogateescape")
         return replace(piece, sql=sql)
@@ -329,27 +306,13 @@ class _Run:
             self._failed(problem, piece)
             return
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
-        if "FaunaDB" not in self.version or syntax.TIMESTAMP.search(masked(text)):  # its value depends on the creator's time zone
-            self.generated += [f"{table}.{column}" for column in generated_columns(with_backticks(text))]
         if self.options.encoding not in (None, "utf-8", "utf8") and syntax.BINARY_TYPE.search(masked(text)):
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
-        if syntax.TIMESTAMP.search(masked(text)) and not self.has_zone:
-            self.with_timestamps.append(table)
-        if creates and self.sections is not None and "ENGINE=" not in text:
-            self.report.notes.append(f"{table}: {WITHOUT_OPTIONS}")
-        if syntax.SHORT_YEAR.search(masked(text)) and not self.is_export:
-            self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
-        if creates and self.version and "FaunaDB" not in self.version and not self.is_export:
-            losses = loss_notes(
-                with_backticks(piece.sql.decode("utf-8", "replace")), self.charset, from_mysql_8=self.from_mysql_8
-            )
-            self.report.notes += [f"{table}: {note}" for note in losses]
-        self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(masked(text))]
+        losses = self.origin.see_table(table, piece.sql.decode("utf-8", "replace"), creates=creates)
+        self.report.notes += [f"{table}: {note}" for note in losses]
         if creates and sequence_tables.is_sequence(text):
             self.sequence_tables.append((self.database, table))
         self.computing += [table] if has_expressions(text) else []
-        if creates and syntax.VERSIONED.search(masked(text)):
-            self.versioned.append(table)
 
     def _define_sequence(self, piece: Piece, name: str) -> None:
         try:
@@ -493,39 +456,18 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
 
 
 def _closing_notes(run: _Run) -> Iterator[str]:
-    if run.lacks_end:
-        yield "the dump lacks its closing comment: it may be truncated, and tables or rows may be missing"
-    if run.version and run.has_programs and not run.has_collation:
+    yield from run.origin.closing_notes(run.rows)
+    if run.origin.version and run.has_programs and not run.has_collation:
         collation = value_of(run.link, "SELECT @@collation_database")
         yield (
             f"the dump lacks its database's collation, so the variables of stored programs use {collation}; "
             "dump with --databases to keep it"
         )
-    if run.sections is not None and (absent := [each.decode() for each in (b"routines", b"events") if each not in run.sections]):
-        yield f"the dump was made without --{' and --'.join(absent)}, so it lacks any {' and '.join(absent)} of the source"
-    if run.version and (tables := listed(table for table in run.with_timestamps if run.rows.get(table))):
-        yield f"the dump sets no time zone, so the TIMESTAMP values of {tables} are read in the target's; dump with --tz-utc"
-    if run.sections is not None and run.rows and not run.charset:
-        yield "the dump declares no character set, and may have ? for characters such as emoji; dump with --set-charset"
     yield from run.databases.kept_collations()
-    for table in run.versioned:
-        if run.rows.get(table) and not run.has_history:
-            yield f"{table}: the dump has no history of its rows; the history begins with this import"
-    floats = [f"{table}.{column}" for table, column in run.floats if run.rows.get(table)]
-    if floats and run.version and not run.is_export:
-        yield (
-            f"dump programs print six digits of a FLOAT, so the values of {listed(floats)} may be rounded; "
-            "an import from the running server is exact"
-        )
-    if run.generated and run.version:
-        yield (
-            f"the generated columns {listed(run.generated)} were computed again and may differ from the source's; "
-            "an import from the running server compares them"
-        )
     if run.with_0900:
-        yield from collation_notes(run.link, run.with_0900, run.version)
-    if run.version and is_faunadb(run.link):
-        yield from dialect_notes(run.version, run.computing)
+        yield from collation_notes(run.link, run.with_0900, run.origin.version)
+    if run.origin.version and is_faunadb(run.link):
+        yield from dialect_notes(run.origin.version, run.computing)
 
 
 def _into(run: _Run) -> None:

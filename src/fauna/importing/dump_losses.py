@@ -1,29 +1,110 @@
-"""What a dump program may have lost of a table, as far as the table's definition shows.  Pure."""
+"""What a dump program may have lost of its source, as far as the dump's comments, settings and definitions show.  Pure."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing import dump_syntax as syntax
 from fauna.importing.definitions import FLAT_GEOMETRY, full_text_notes
+from fauna.importing.mysql_expressions import generated_columns, listed
 
-WITHOUT_OPTIONS: Final = (
+_WITHOUT_OPTIONS: Final = (
     "the dump has no table options, so character sets, collations, AUTO_INCREMENT and ON UPDATE may be missing; "
     "dump without --compatible, --skip-opt and --skip-create-options"
 )
 _COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?:"_*"|\w+)(?= [a-z])')
 
 
-def with_backticks(definition: str) -> str:
+@dataclass(slots=True)
+class DumpOrigin:
+    """The facts about a dump's server, program and tables that have been read so far."""
+
+    version: str = ""  # of the source server, if a comment gives it
+    from_mysql_8: bool = False
+    is_export: bool = False  # `faunadb export` has written it
+    charset: str = ""  # of the last SET NAMES
+    lacks_end: bool = False  # the dump has its program's first comment, but not yet its last
+    sections: set[str] | None = None  # of routines and events; None unless mysqldump or mariadb-dump wrote the file
+    has_zone: bool = False  # the dump sets its time zone
+    has_history: bool = False
+    versioned: list[str] = field(default_factory=list)
+    generated: list[str] = field(default_factory=list)
+    floats: list[tuple[str, str]] = field(default_factory=list)  # the FLOAT columns, by table and name
+    with_timestamps: list[str] = field(default_factory=list)
+
+    def see_line(self, line: bytes) -> None:
+        if server := syntax.SERVER.match(line):
+            self.version, self.from_mysql_8 = server[1].decode(), bool(syntax.MYSQL_8.match(line))
+        elif syntax.FIRST_COMMENT.match(line) or line.startswith(syntax.LAST_COMMENTS):
+            self.lacks_end = not line.startswith(syntax.LAST_COMMENTS)
+            if self.lacks_end and not self.is_export:
+                self.sections = self.sections or set()
+        elif self.sections is not None and (section := syntax.SECTION.match(line)):
+            self.sections.add(section[1].decode())
+
+    def see_settings(self, sql: bytes) -> None:
+        if names := syntax.NAMES.match(sql):
+            self.charset = names[1].decode().lower()
+        self.has_zone |= b"time_zone" in sql.lower()
+        self.has_history |= b"system_versioning_insert_history" in sql
+
+    def see_table(self, table: str, definition: str, *, creates: bool) -> list[str]:
+        """Record a CREATE TABLE or ALTER TABLE, and return the notes that do not depend on the table's rows."""
+        text, notes = _with_backticks(definition), []
+        mask = masked(text)
+        has_timestamp = syntax.TIMESTAMP.search(mask) is not None
+        if "FaunaDB" not in self.version or has_timestamp:  # its value depends on the creator's time zone
+            self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+        if has_timestamp and not self.has_zone:
+            self.with_timestamps.append(table)
+        self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(mask)]
+        if creates and syntax.VERSIONED.search(mask):
+            self.versioned.append(table)
+        if creates and self.sections is not None and "ENGINE=" not in mask:
+            notes.append(_WITHOUT_OPTIONS)
+        if syntax.SHORT_YEAR.search(mask) and not self.is_export:
+            notes.append("the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
+        if creates and self.version and "FaunaDB" not in self.version and not self.is_export:
+            notes += _loss_notes(text, self.charset, from_mysql_8=self.from_mysql_8)
+        return notes
+
+    def closing_notes(self, rows: Mapping[str, int]) -> Iterator[str]:
+        """Yield the notes on the whole dump, given the number of `rows` imported into each table."""
+        if self.lacks_end:
+            yield "the dump lacks its closing comment: it may be truncated, and tables or rows may be missing"
+        if self.sections is not None and (absent := sorted({"routines", "events"} - self.sections)):
+            yield f"the dump was made without --{' and --'.join(absent)}, so it lacks any {' and '.join(absent)} of the source"
+        if self.version and (tables := listed(table for table in self.with_timestamps if rows.get(table))):
+            yield f"the dump sets no time zone, so the TIMESTAMP values of {tables} are read in the target's; dump with --tz-utc"
+        if self.sections is not None and rows and not self.charset:
+            yield "the dump declares no character set, and may have ? for characters such as emoji; dump with --set-charset"
+        for table in self.versioned:
+            if rows.get(table) and not self.has_history:
+                yield f"{table}: the dump has no history of its rows; the history begins with this import"
+        floats = [f"{table}.{column}" for table, column in self.floats if rows.get(table)]
+        if floats and self.version and not self.is_export:
+            yield (
+                f"dump programs print six digits of a FLOAT, so the values of {listed(floats)} may be rounded; "
+                "an import from the running server is exact"
+            )
+        if self.generated and self.version:
+            yield (
+                f"the generated columns {listed(self.generated)} were computed again and may differ from the source's; "
+                "an import from the running server compares them"
+            )
+
+
+def _with_backticks(definition: str) -> str:
     """Quote the column names of a dump made with --compatible=ansi or --skip-quote-names as an ordinary dump does."""
     return replaced(definition, _COLUMN_NAME, lambda found: quote_name(definition[found.start() : found.end()].strip('"')))
 
 
-def loss_notes(definition: str, charset: str, *, from_mysql_8: bool) -> Iterator[str]:
+def _loss_notes(definition: str, charset: str, *, from_mysql_8: bool) -> Iterator[str]:
     """Yield the notes for a CREATE TABLE.  `charset` is the one in which the rows were dumped, or "" if unknown."""
     mask = masked(definition)
     if "?" in definition:

@@ -51,9 +51,9 @@ def _reasons_for_text(column: Column, kind: str, given: Conventions) -> Iterator
         yield f"though some values are numbers ({found}); others are not ({other})"
     if column.json_dates.count and not _uniform_dates(column):
         yield f"because not all values are dates in a single format that DATE or DATETIME can hold ({column.json_dates})"
-    for other, what in (("date", "dates"), ("time", "times"), ("truth", "booleans")):
-        if kind == "text" and column.kinds[other].count:
-            yield f"though some values are {what} ({column.kinds[other]})"
+    for minority, what in (("date", "dates"), ("time", "times"), ("truth", "booleans")):
+        if kind == "text" and column.kinds[minority].count:
+            yield f"though some values are {what} ({column.kinds[minority]})"
     if kind == "number":
         yield from _doubts_about_numbers(column, given, convert)
     elif kind == "date" and column.doubtful.count and not _NAMED_AS_DATE.search(column.name):

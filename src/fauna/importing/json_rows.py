@@ -118,9 +118,8 @@ class Records:
             raise InterfaceError(0, f"{self._file.name}: --rows {self.path}: no such array; the arrays are {arrays}")
         others = [path for path in members if path != self.path and not _is_expanded(path, members[path])]
         if others:
-            self.left_out.append(
-                f"the members other than {self.path}: {', '.join(others[:10])}{' …' * (len(others) > 10)}; --rows . imports the whole object"
-            )
+            shown = ", ".join(others[:10]) + " …" * (len(others) > 10)
+            self.left_out.append(f"the members other than {self.path}: {shown}; --rows . imports the whole object")
         self.left_out += [
             f"all but the last value of the duplicate member {each.repeated!r}"
             for each in (document, *members.values())
