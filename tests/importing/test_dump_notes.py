@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from fauna.cli import main
 from fauna.link.exceptions import Error
 from tests.importing.importer import Importer
 
@@ -147,3 +148,13 @@ def test_gb18030_and_a_full_text_index(importer: Importer) -> None:
     assert "the character set gb18030" in notes and "stopwords" in notes and importer.texts() == [("中😀",)]
     importer.clear()
     assert importer.run(importer.file("t.sql", "SET NAMES gb18030;" + TABLE + ROW)).refused
+
+
+@pytest.mark.parametrize("output", ["named.sql", "named/"])
+def test_the_export_of_a_named_sequence(importer: Importer, output: str) -> None:
+    importer.clear(TABLE, ROW, "CREATE SEQUENCE s START 4")
+    data = str(importer.directory / "data")
+    assert main(["export", "--path", data, "-D", "x", "t", "s", "-o", f"{importer.directory}/{output}"]) == 0
+    importer.clear()
+    importer.run(importer.directory / output)
+    assert importer.texts("SELECT NEXTVAL(x.s)") == [("4",)]

@@ -44,7 +44,7 @@ def statements(
     yield f"-- Database collation: {source.collation()}\n"  # a comment, so that no existing database is altered
     yield f"-- Server version: {_one_line(source.strings('SELECT VERSION()')[0])}\n{_HEAD}"
     for name, kind in objects.items():
-        if kind == "SEQUENCE" and tables is None:
+        if kind == "SEQUENCE" and (tables is None or name in tables):
             yield f"\n{source.shown('SEQUENCE', name)};\n{source.position(name)};\n"
     for name, kind in objects.items():
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):

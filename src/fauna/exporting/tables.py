@@ -144,7 +144,9 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
         raise InterfaceError(0, f"{directory} already exists and is not empty; use --replace to overwrite its files")
-    files = {table: directory / f"{file_name(table)}.{form.name}" for table in tables or _all_tables(source)}
+    kinds = source.objects()
+    with_rows = [table for table in tables or _all_tables(source) if kinds.get(table) != "SEQUENCE"]
+    files = {table: directory / f"{file_name(table)}.{form.name}" for table in with_rows}
     for table, path in files.items():
         left_out += write_table(source, table, path, form, told)
     for path in sorted({path for path in directory.iterdir() if path.suffix[1:] in DATA_FORMS} - {*files.values()}):
