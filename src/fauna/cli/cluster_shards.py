@@ -123,7 +123,9 @@ class _Resharding:
         if found["state"] == "stopped":
             return found
         if last < self._used():
-            raise FaunaError(f"shard {last} is still in use, so its data nodes keep running: run this command again")
+            raise FaunaError(
+                f"shard {last} has not been emptied yet, so its data nodes keep running: repeat this command to finish"
+            )
         set_shard_count(self._coordinator, last)
         if not self._args.cluster:
             from fauna.cluster.local.resizing import stop_group

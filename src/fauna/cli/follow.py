@@ -46,7 +46,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     ledger.add_argument("--recopy", action="store_true", help="copy all tables again and skip the binlog up to now")
     ledger.add_argument(
-        "--promote", action="store_true", help="accept writes permanently once the source is read-only and all of it is applied"
+        "--promote",
+        action="store_true",
+        help="become an independent, writable database when the source is read-only and all its commits have been applied",
     )
 
 

@@ -83,7 +83,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--reader",
         action="store_true",
-        help="run a non-voting replica: it serves reads, but never acknowledges commits or becomes primary",
+        help="run a read-only replica: it serves reads, but never acknowledges commits or becomes primary",
     )
     parser.add_argument(
         "--chain",

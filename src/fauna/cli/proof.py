@@ -29,7 +29,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     add_out(parser)
     parser.add_argument("--shard", type=int, help="shard that holds the block [0]")
-    parser.add_argument("--change", type=int, metavar="N", help="also prove change N of the block, counting from 0")
+    parser.add_argument(
+        "--change", type=int, metavar="N", help="also prove that the selected block contains its Nth row change, counting from 0"
+    )
     parser.add_argument("--checkpoint", metavar="FILE", help="checkpoint to prove against [the latest one that covers the block]")
     parser.add_argument("--public-key", metavar="KEY", help="with verify: trusted public key, as a PEM file or 64 hex digits")
     parser.add_argument("--json", action="store_true", help="with verify: print one JSON document")

@@ -123,7 +123,8 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         raise StartError("--promote cannot be used with a query node, which stores no data", "omit --promote")
     if settings.archive_target:
         raise StartError(
-            "archive_target cannot be used with a query node, which stores no data", "schedule `faunadb backup --cluster` instead"
+            "archive_target cannot be used with a query node, which stores no data",
+            "remove that setting, and run `faunadb backup --cluster` from cron or a timer",
         )
     for line in ignored_by_query_node(settings):
         print(f"faunadb serve: {line}", file=sys.stderr)

@@ -85,7 +85,7 @@ def _wait_until_healthy(cluster: ClusterTarget, shard: int) -> dict[str, NodeSta
         if not problems and any(node.role == "primary" for node in nodes.values()):
             return nodes
         if time.monotonic() > ends_s:
-            raise FaunaError(f"{', '.join(problems) or 'there is no primary'}: fix that first (faunadb cluster check)")
+            raise FaunaError(f"{', '.join(problems) or 'there is no primary'}: fix that first (see faunadb cluster check)")
         time.sleep(_LOOK_S)
 
 
