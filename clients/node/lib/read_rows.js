@@ -34,7 +34,7 @@ const named = (row, name) => row[name] ?? row[Object.keys(row).find((each) => ea
 async function readBatch(connection, table, keys) {
   const { primaryKey } = table;
   const possible = keys.filter((key) => !key.includes(NONE));
-  const exact = await readExact(connection, table, possible);
+  const { found: exact } = await readExact(connection, table, possible);
   const found = [];
   for (const [at, key] of possible.entries()) {
     const row = exact[at] ?? (primaryKey.every(isInteger) ? undefined : await readOne(connection, table, key));
@@ -51,20 +51,29 @@ function keysCondition({ primaryKey }, keys) {
   return `(${names}) IN (${list})`;
 }
 
-/** Returns for each key the row whose key has exactly that spelling, or undefined, with one statement. */
+/** Returns as `found` the row with exactly the spelling of each key, or undefined, and the `count` of rows in any spelling. */
 async function readExact(connection, table, keys, { lock = false } = {}) {
-  if (!keys.length) return [];
+  if (!keys.length) return { found: [], count: 0 };
   const { primaryKey } = table;
   const sql = `${selectRows(table)} WHERE ${keysCondition(table, keys)}${lock ? ' FOR UPDATE' : ''}`;
   const { rows } = await run(connection, sql, keys.flatMap((key) => keyParams(table, key)));
   const spelling = (key) => text(keyParams(table, key));
   const byKey = new Map(rows.map((row) => remember(table, row)).map((row) => [spelling(primaryKey.map((column) => row[column.name])), row]));
-  return keys.map((key) => byKey.get(spelling(key)));
+  return { found: keys.map((key) => byKey.get(spelling(key))), count: rows.length };
+}
+
+/** Returns for each key the row that the server finds by it, or undefined.  Only keys in another spelling cost a statement each. */
+async function readExisting(connection, table, keys, { lock }) {
+  const { found, count } = await readExact(connection, table, keys, { lock });
+  if (new Set(found.filter(Boolean)).size === count) return found;
+  for (const [at, key] of keys.entries()) found[at] ??= await readOne(connection, table, key, { lock });
+  return found;
 }
 
 /** Reads one row by the server's comparison, which may equate different spellings: 'a' and 'A', 1.5 and 1.50, a date and a Date. */
-async function readOne(connection, table, key) {
-  const { rows: [row] } = await run(connection, `${selectRows(table)} WHERE ${keyCondition(table, key)}`, keyParams(table, key));
+async function readOne(connection, table, key, { lock = false } = {}) {
+  const sql = `${selectRows(table)} WHERE ${keyCondition(table, key)}${lock ? ' FOR UPDATE' : ''}`;
+  const { rows: [row] } = await run(connection, sql, keyParams(table, key));
   return row && remember(table, row);
 }
 
@@ -105,4 +114,4 @@ const text = (key) => JSON.stringify(key.map((value) => {
   return String(value);
 }));
 
-module.exports = { keysCondition, readExact, readKeys, scan };
+module.exports = { keysCondition, readExisting, readKeys, scan };

@@ -4,7 +4,7 @@ const { isDeepStrictEqual } = require('node:util');
 
 const { batches } = require('./batches.js');
 const { keysToUpdate, refuseDuplicates } = require('./existing_rows.js');
-const { readExact } = require('./read_rows.js');
+const { readExisting } = require('./read_rows.js');
 const { refuseAmbiguousKeys } = require('./repeated_hour.js');
 const { run } = require('./statement.js');
 const { storedForm } = require('./stored_values.js');
@@ -74,7 +74,7 @@ async function restoreStoredForms(connection, table, rows, lock) {
   const pending = rows.filter(({ values, unresolved }) => unresolved.length && keyOf(table, values).every(isGiven));
   let next = 0;
   for (const keys of batches(pending.map(({ values }) => keyOf(table, values)), table.primaryKey.length)) {
-    const found = await ifReadable(readExact(connection, table, keys, { lock }));
+    const found = await ifReadable(readExisting(connection, table, keys, { lock }));
     if (!found) return;
     for (const existing of found) {
       const { values, unresolved } = pending[next++];
@@ -91,7 +91,7 @@ async function keepSecrets(connection, table, rows, lock) {
   const secrets = table.columns.filter((column) => column.secret && !table.primaryKey.includes(column));
   if (!secrets.length || !table.primaryKey.length) return;
   for (const batch of batches(rows.filter((row) => keyOf(table, row).every(isGiven)), table.primaryKey.length)) {
-    const found = await ifReadable(readExact(connection, table, batch.map((row) => keyOf(table, row)), { lock }));
+    const found = await ifReadable(readExisting(connection, table, batch.map((row) => keyOf(table, row)), { lock }));
     found?.forEach((existing, number) => {
       for (const column of existing ? secrets : []) {
         const at = table.columns.indexOf(column);

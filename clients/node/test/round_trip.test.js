@@ -125,6 +125,16 @@ test('changed values are written, and values are read in their usual forms', asy
   await assert.rejects(db.write.table('t', [{ id: 1, p: { x: 5, y: 2 } }]), { errno: 1416 });
 });
 
+for (const [type, part, stored, changed] of [['DECIMAL(5,2)', 'id', '1', { id: 1 }], ['CHAR(1)', 'id', "'a'", { id: 'A' }], ['POINT', 'id(25)', 'POINT(1, 2)', {}]]) {
+  test(`a copy keeps a JSON string if its ${type} key has another spelling`, async () => {
+    await db.execute(`CREATE OR REPLACE TABLE t (id ${type} NOT NULL, j JSON, PRIMARY KEY (${part}))`);
+    await db.execute(`INSERT INTO t VALUES (${stored}, '"12"')`);
+    const rows = await scanned(db, 't');
+    await db.write.table('t', [{ ...rows[0], ...changed }]);
+    assert.deepEqual(await scanned(db, 't'), rows);
+  });
+}
+
 test('transactions that write the same JSON row do not conflict', async () => {
   await db.execute('CREATE TABLE contended (id INT PRIMARY KEY, j JSON)');
   await db.execute("INSERT INTO contended VALUES (1, '{}')");
