@@ -241,7 +241,7 @@ def main() -> int:
         return 0
     reason = obstacle()
     if not reason:
-        print(f"compiling {len(MODULES)} modules (two or three minutes; FAUNA_COMPILE=0 skips this)", flush=True)
+        print(f"compiling {len(MODULES)} modules (this can take over ten minutes; FAUNA_COMPILE=0 skips this)", flush=True)
         started = time.monotonic()
         made = subprocess.run([sys.executable, __file__, "--build"], capture_output=True, text=True)
         if made.returncode == 0:

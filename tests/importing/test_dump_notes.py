@@ -148,6 +148,7 @@ def test_gb18030_and_a_full_text_index(importer: Importer) -> None:
     assert "the character set gb18030" in notes and "stopwords" in notes and importer.texts() == [("中😀",)]
     importer.clear()
     assert importer.run(importer.file("t.sql", "SET NAMES gb18030;" + TABLE + ROW)).refused
+    assert "has gb18030 text" in importer.run(importer.file("t.sql", "SET NAMES binary;" + table)).told
 
 
 @pytest.mark.parametrize("output", ["named.sql", "named/"])

@@ -355,3 +355,11 @@ def test_the_63rd_member_of_a_set(importer: Importer) -> None:
     importer.clear(f"CREATE TABLE t (id INT, v SET{tuple(f'm{at}' for at in range(64))})")
     importer.run(importer.file("t.csv", 'id,v\n1,"m0,m62"\n'))
     assert values(importer) == ["m0,m62"]
+
+
+def test_a_skipped_column_may_have_uncalculated_formulas(importer: Importer) -> None:
+    importer.clear()
+    path = workbook(importer, ("=1+1", "General"), ("=1+2", "General"))
+    assert importer.run(path, "--type=id=skip").refused
+    importer.run(path, "--type=v=skip")
+    assert importer.texts() == [("2",), ("3",)]

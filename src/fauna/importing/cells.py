@@ -58,9 +58,11 @@ class LineRange(int):
 
 @dataclass(frozen=True, slots=True)
 class Malformed:
-    """A placeholder for a row that cannot be split into cells."""
+    """A placeholder for a row that cannot be split into cells, or of whose `cells` those at the places `unreadable` are missing."""
 
     why: str
+    cells: Cells | None = None
+    unreadable: frozenset[int] = frozenset()
 
 
 @dataclass(slots=True)

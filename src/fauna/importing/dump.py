@@ -42,7 +42,7 @@ from fauna.importing.mysql_expressions import (
 from fauna.importing.qualified_names import qualifiers_of_targets
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
-from fauna.importing.substitutes import lost_encryption, with_local_sequences
+from fauna.importing.substitutes import CHARSET_REPLACED, lost_encryption, with_local_sequences
 from fauna.importing.target import as_text, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
@@ -305,6 +305,8 @@ class _Run:
                 self.not_created[table] = f"line {piece.line}: {problem.message}"
             self._failed(problem, piece)
             return
+        if self.origin.charset == "binary" and CHARSET_REPLACED in lost:
+            raise InterfaceError(0, f"{self.name}: {table} has gb18030 text; dump with --default-character-set=utf8mb4")
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
         if self.options.encoding not in (None, "utf-8", "utf8") and syntax.BINARY_TYPE.search(masked(text)):
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")

@@ -69,8 +69,9 @@ class DumpOrigin:
             notes.append(_WITHOUT_OPTIONS)
         if syntax.SHORT_YEAR.search(mask) and not self.is_export:
             notes.append("the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
-        if creates and self.version and "FaunaDB" not in self.version and not self.is_export:
-            notes += _loss_notes(text, self.charset, from_mysql_8=self.from_mysql_8)
+        if creates and self.version and not self.is_export:
+            notes += _row_notes(text)
+            notes += [] if "FaunaDB" in self.version else _server_notes(text, from_mysql_8=self.from_mysql_8)
         return notes
 
     def closing_notes(self, rows: Mapping[str, int]) -> Iterator[str]:
@@ -79,6 +80,11 @@ class DumpOrigin:
             yield "the dump lacks its closing comment: it may be truncated, and tables or rows may be missing"
         if self.sections is not None and (absent := sorted({"routines", "events"} - self.sections)):
             yield f"the dump was made without --{' and --'.join(absent)}, so it lacks any {' and '.join(absent)} of the source"
+        if self.version and self.charset not in ("", "utf8mb4"):
+            yield (
+                f"the dump is in {self.charset}, so its program may have garbled values and definitions in other character sets, "
+                "or replaced characters by ?; dump with --default-character-set=utf8mb4"
+            )
         if self.version and (tables := listed(table for table in self.with_timestamps if rows.get(table))):
             yield f"the dump sets no time zone, so the TIMESTAMP values of {tables} are read in the target's; dump with --tz-utc"
         if self.sections is not None and rows and not self.charset:
@@ -104,21 +110,21 @@ def _with_backticks(definition: str) -> str:
     return replaced(definition, _COLUMN_NAME, lambda found: quote_name(definition[found.start() : found.end()].strip('"')))
 
 
-def _loss_notes(definition: str, charset: str, *, from_mysql_8: bool) -> Iterator[str]:
-    """Yield the notes for a CREATE TABLE.  `charset` is the one in which the rows were dumped, or "" if unknown."""
+def _row_notes(definition: str) -> Iterator[str]:
+    """Yield the notes on values that a dump's INSERT cannot express."""
+    if syntax.NULLABLE_COUNTER.search(masked(definition)):
+        yield "its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number"
+    if syntax.BLANK_MEMBER.search(definition):
+        yield "an ENUM or SET member is empty or ends in a space; such spaces are removed, and numeric forms may change"
+
+
+def _server_notes(definition: str, *, from_mysql_8: bool) -> Iterator[str]:
+    """Yield the notes for a CREATE TABLE from MySQL or MariaDB."""
     mask = masked(definition)
     if "?" in definition:
         yield "a ? in its definition may stand for an emoji; an import from the running server reads exact defaults and members"
     if found := syntax.LEGACY_CHARSET.search(mask):
         yield f"a dump changes any {found[1]} codes that have no Unicode character; an import from the running server counts them"
-    if charset == "binary" and not definition.isascii():
-        yield "in a binary dump, defaults and members in other character sets than UTF-8 may be garbled"
-    elif charset not in ("", "binary", "utf8mb4") and ("utf8mb4" if charset.startswith("utf8") else "utf") in mask:
-        yield f"the dump is in {charset}, and has ? for any other character; dump with --default-character-set=utf8mb4"
     yield from full_text_notes(definition)
-    if syntax.NULLABLE_COUNTER.search(mask):
-        yield "its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number"
-    if syntax.BLANK_MEMBER.search(definition):
-        yield "an ENUM or SET member is empty or ends in a space; such spaces are removed, and numeric forms may change"
     if from_mysql_8 and syntax.GEOMETRY.search(mask) and "SRID" not in mask:
         yield f"for any values with a spatial reference system, {FLAT_GEOMETRY}"

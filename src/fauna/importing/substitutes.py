@@ -13,6 +13,7 @@ from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import masked, replaced
 from fauna.link.exceptions import Error
 
+CHARSET_REPLACED: Final = "the character set gb18030: utf8mb4 has the same characters, with other bytes and in another order"
 _FLOAT_BYTES: Final = 4
 _SEQUENCE_MAX: Final = 2**63 - 2
 _ITEM_END: Final = r"(?=,?\s*\n)"
@@ -149,8 +150,7 @@ def _gb18030(definition: str) -> Substituted | None:
     def unicode_name(found: re.Match[str]) -> str:
         return "utf8mb4" + found[1].replace("_chinese_ci", "_general_ci")
 
-    told = "the character set gb18030: utf8mb4 has the same characters, with other bytes and in another order"
-    return replaced(definition, _GB18030, unicode_name), told
+    return replaced(definition, _GB18030, unicode_name), CHARSET_REPLACED
 
 
 # By a pattern in the target's error message.

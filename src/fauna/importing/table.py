@@ -123,6 +123,8 @@ def import_table(
             raise
         _require_empty(link, database, table, options)
         return Report(name, "a table", database, {"form": "JSON"}, [Table(table)])
+    ignored = {column.lower() for column, sql_type in options.types.items() if sql_type == column_plans.SKIP}
+    source = replace(source, ignored=frozenset(at for at, each in enumerate(source.layout.names) if each.lower() in ignored))
     bad, notices = _Bad(), Notices(source.layout.header + 1 if source.layout.header else source.layout.first)
     seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
     zone = zone_of(link)

@@ -66,6 +66,7 @@ class TableSource:
     day_zero    the epoch of the file's serial dates
     sparse      a row may omit any column, as a JSON object does
     is_json     numbers in its strings have decimal points, unless a value shows otherwise
+    ignored     the places of the columns that are not imported
     """
 
     name: str
@@ -81,6 +82,7 @@ class TableSource:
     day_zero: datetime = dates.SERIAL_ZERO
     sparse: bool = False
     is_json: bool = False
+    ignored: frozenset[int] = frozenset()
 
     def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """Yield the rows that have the table's width, and report the others to `bad`."""
@@ -95,8 +97,10 @@ class TableSource:
             if line < first:
                 continue
             if isinstance(cells, Malformed):
-                bad(line, cells.why)
-                continue
+                if cells.cells is None or not cells.unreadable <= self.ignored:
+                    bad(line, cells.why)
+                    continue
+                cells = cells.cells
             if self.quotes_all and "" in cells:
                 cells = [cell or None for cell in cells]
                 if cells.count(None) == len(cells):

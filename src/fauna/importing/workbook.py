@@ -36,6 +36,7 @@ _ATTACHMENTS: Final = {
     b'/drawing"': "pictures, charts and text boxes",
 }
 _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"|calcOnSave="(?:0|false)"')
+_UNSAVED: Final = "a formula has no calculated value; open the file in a spreadsheet program and save it again"
 _DAY_MILLISECONDS: Final = 86_400_000
 _YEAR_DAYS: Final = 366
 _FALSE_LEAP_DAY: Final = 60  # 29 February 1900, which only the 1900 calendar of spreadsheets has
@@ -139,16 +140,13 @@ class Sheet:
             for number, row, formulas in stored_rows(book[self.name]):
                 for place, formula in formulas.items():
                     notices.add(self._formula_note(formula, row[place].value), number, f"={formula}")
-                if any(cell.data_type == UNCALCULATED for cell in row) or formulas and self._has_placeholders:
-                    yield (
-                        number,
-                        Malformed("a formula has no calculated value; open the file in a spreadsheet program and save it again"),
-                    )
-                elif any(cell.value not in (None, "") for cell in row):
+                unsaved = frozenset(at for at in formulas if row[at].data_type == UNCALCULATED or self._has_placeholders)
+                if unsaved or any(cell.value not in (None, "") for cell in row):
                     for empty in range(last + 1, number):
                         notices.add(EMPTY_ROWS, empty, "")
                     _notice_units([cell for cell in row if not _is_serial(cell, book)], units, number, notices)
-                    yield number, [_cell(cell, book, number, notices) for cell in row]
+                    cells = [None if at in unsaved else _cell(cell, book, number, notices) for at, cell in enumerate(row)]
+                    yield number, Malformed(_UNSAVED, cells, unsaved) if unsaved else cells
                 elif any(cell.data_type != "n" for cell in row):  # empty strings count also at the end of the sheet
                     for empty in range(last + 1, number + 1):
                         notices.add(EMPTY_ROWS, empty, "")
