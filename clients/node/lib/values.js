@@ -1,5 +1,8 @@
 'use strict';
 
+const DOUBLE_DIGITS = 15;
+const DECIMAL_DIGITS = 65;
+
 const isPlain = (value) => {
   if (value === null || typeof value !== 'object') return false;
   const prototype = Object.getPrototypeOf(value);
@@ -19,6 +22,7 @@ const isText = (column) => /char\b|text\b|^enum\b|^set\b/.test(column.type);
 function forColumn(column, value) {
   if (column.format === 'json' && typeof value === 'boolean') return String(value);
   if (isText(column) && (typeof value === 'number' || typeof value === 'bigint')) return String(value);
+  if (/blob|binary|^bit/.test(column.type) && value?.type === 'Buffer') return Buffer.from(value); // after JSON.stringify
   if (Array.isArray(value) || isPlain(value)) return JSON.stringify(value);
   const ownForm = value !== null && typeof value === 'object' && !(value instanceof Date) && !ArrayBuffer.isView(value);
   return ownForm && typeof value.toJSON === 'function' ? value.toJSON() : value;
@@ -32,8 +36,13 @@ function forKey(column, value) {
   return hasMembers(column) && Buffer.from(bytes.toString()).equals(bytes) ? bytes.toString() : value;
 }
 
-/** Returns the placeholder for `forKey(column, value)`.  MariaDB would look up the digits of a BIT key as bytes. */
-const keyMark = (column, value) => (isBit(column) && ArrayBuffer.isView(value) ? 'CAST(? AS UNSIGNED)' : '?');
+/** Returns the placeholder for `forKey(column, value)`.  MariaDB would look up a BIT key as bytes, and a DECIMAL in a list as DOUBLE. */
+function keyMark(column, value) {
+  if (isBit(column) && ArrayBuffer.isView(value)) return 'CAST(? AS UNSIGNED)';
+  const digits = column.type.startsWith('decimal') && /^-?(\d+)\.?(\d{0,38})$/.exec(String(value));
+  const count = digits ? digits[1].length + digits[2].length : 0;
+  return count > DOUBLE_DIGITS && count <= DECIMAL_DIGITS ? `CAST(? AS DECIMAL(${DECIMAL_DIGITS},${digits[2].length}))` : '?';
+}
 
 /** Builds the condition for one primary key, whose parameters are `keyParams(table, key)`. */
 const keyCondition = (table, key) => table.primaryKey.map((column, at) => `${column.quoted} = ${keyMark(column, key[at])}`).join(' AND ');

@@ -135,6 +135,14 @@ for (const [type, part, stored, changed] of [['DECIMAL(5,2)', 'id', '1', { id: 1
   });
 }
 
+test('serialized copies keep their values under long DECIMAL keys', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (id DECIMAL(20,0) PRIMARY KEY, j JSON, b BLOB)');
+  await db.execute(`INSERT INTO t VALUES (10000000000000000001, '"12"', x'ff'), (10000000000000000002, '"12"', '')`);
+  const rows = await scanned(db, 't');
+  await db.write.table('t', JSON.parse(JSON.stringify(rows)));
+  assert.deepEqual(await scanned(db, 't'), rows);
+});
+
 test('transactions that write the same JSON row do not conflict', async () => {
   await db.execute('CREATE TABLE contended (id INT PRIMARY KEY, j JSON)');
   await db.execute("INSERT INTO contended VALUES (1, '{}')");
