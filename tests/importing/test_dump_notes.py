@@ -159,3 +159,9 @@ def test_the_export_of_a_named_sequence(importer: Importer, output: str) -> None
     importer.clear()
     importer.run(importer.directory / output)
     assert importer.texts("SELECT NEXTVAL(x.s)") == [("4",)]
+
+
+@pytest.mark.parametrize("kind", ["ENUM", "SET"])
+def test_binary_members_beyond_latin1(importer: Importer, kind: str) -> None:
+    told(importer, f"CREATE TABLE t (e {kind}('a', '€', '中') CHARSET binary); INSERT INTO t VALUES (2), ('中');")
+    assert importer.texts("SELECT HEX(e) FROM x.t") == [("E282AC",), ("E4B8AD",)]

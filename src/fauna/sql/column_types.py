@@ -159,7 +159,7 @@ def _in_charset(member: str, charset: Charset) -> str:
     """Replace characters that the set lacks with question marks.  A `binary` client may have sent bytes of the set."""
     if not is_text(member):
         return raw(member, "utf-8").decode(charset.codec, "replace").replace("\ufffd", "?")
-    unfit = unfit_bytes(charset, member)
+    unfit = None if charset.holds_all else unfit_bytes(charset, member)
     return member if unfit is None else unfit[0]
 
 
