@@ -273,6 +273,8 @@ def test_nan_among_json_strings(importer: Importer) -> None:
     ("cells", "option", "told"),
     [
         ("1.5 -0.0", "--header", "-0 is stored as 0"), ("a b #REF!", "--skip-bad", "errors are stored as text"),
+        ("3.9 3.10", "--header", "become equal numbers"), ("24-Feb-01", "--header", "is read as the day"),
+        ("99-Mar-02", "--header", "only if the year comes first"), ("99-Mar-02", "--dates=ymd", "two-digit years"),
         ("a b true", "--header", "some values are booleans"), ("a", "--type=v=BINARY(3)", "pads shorter values"),
     ],
 )  # fmt: skip
@@ -363,3 +365,17 @@ def test_a_skipped_column_may_have_uncalculated_formulas(importer: Importer) -> 
     assert importer.run(path, "--type=id=skip").refused
     importer.run(path, "--type=v=skip")
     assert importer.texts() == [("2",), ("3",)]
+
+
+@pytest.mark.parametrize("separator", ["\n1;", " "])
+def test_a_late_word_rules_out_a_character_set(importer: Importer, separator: str) -> None:
+    importer.clear()
+    content = "id;v\n1;" + separator.join(["Kraków"] * 30_000 + ["Łódź Gdańsk"])
+    outcome = importer.run(importer.file("t.csv", content.encode("cp1250")))
+    assert "cp1250" in outcome.told if outcome.refused else values(importer)[-1].endswith("Łódź Gdańsk")
+
+
+def test_a_last_column_whose_first_value_comes_late(importer: Importer) -> None:
+    importer.clear()
+    importer.run(importer.file("t.csv", "1,2,\n" * 300 + "3,4,5\n"))
+    assert importer.texts()[-1] == ("3", "4", "5")

@@ -220,7 +220,7 @@ class Snapshot:
                 charset = find_charset(row[2].decode())
                 found = found if charset is None or charset.codec == "utf-8" else found.decode(charset.codec, "replace")
         except Error as problem:
-            if what not in _GRANTS or problem.errno not in _DENIED:
+            if what not in (*_GRANTS, "FUNCTION", "PROCEDURE") or problem.errno not in _DENIED:
                 raise
             found = None
         if found is None:

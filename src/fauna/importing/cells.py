@@ -58,7 +58,7 @@ class LineRange(int):
 
 @dataclass(frozen=True, slots=True)
 class Malformed:
-    """A placeholder for a row that cannot be split into cells, or of whose `cells` those at the places `unreadable` are missing."""
+    """A row that cannot be read.  If only some places are `unreadable`, `cells` holds the others."""
 
     why: str
     cells: Cells | None = None

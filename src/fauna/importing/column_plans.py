@@ -225,6 +225,8 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
         yield f"true and false are stored as 1 and 0 ({column.kinds['truth']})"
     if column.code.count:
         yield f"leading zeros are removed from the numbers, with any text that their format adds ({column.code})"
+    if column.has_uneven_zeros:
+        yield f"values that differ only in trailing zeros, such as 3.1 and 3.10, become equal numbers ({column.padded})"
     if column.negative_zero.count:
         yield f"-0 is stored as 0 ({column.negative_zero})"
 
@@ -238,6 +240,9 @@ def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]
     elif column.open_dates.count and given.order_for(column) is None:
         proof = f", the only order that fits {column.orders[order]}" if order in column.orders else ""
         yield f"ambiguous dates ({column.open_dates}) are read as {dates.ORDERS[order]}{proof}"
+    if column.named_months.count and given.order_for(column) is None:
+        first = "year" if order == "ymd" else "day"
+        yield f"the number before a month's name is read as the {first} ({column.named_months}); --dates chooses another order"
     if column.zoned.count:
         yield f"times are converted from their time zones to UTC ({column.zoned})"
     if column.short_years.count:

@@ -29,6 +29,7 @@ _KINDS: Final = ("number", "date", "time", "truth", "text")
 _FEW: Final = 5  # one value in so many may be a typing error
 _ERROR: Final = re.compile(r"#(?:DIV/0|N/A|NAME\?|NULL|NUM|REF|VALUE|SPILL|CALC)[!?]?")
 _LEADING_ZERO: Final = re.compile(r"[-+]?(0[0-9]+)(?:[.,]([0-9]+))?")
+_FRACTION: Final = re.compile(r"[0-9]+[.,]([0-9]+)")
 _ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
 # Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555.123.456, 10.100.100.200, 12E3.
 _LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+")
@@ -131,6 +132,8 @@ class Column:
     spellings: dict[str, str] = field(default_factory=dict)  # of fractions, by their digits without trailing zeros
     serial: str = ""  # the first one that may be a spreadsheet's day
     shortened: Occurrences = field(default_factory=Occurrences)  # 1.23457E+15
+    scales: set[int] = field(default_factory=set)  # the lengths of the fractions
+    padded: Occurrences = field(default_factory=Occurrences)  # 1.10
     respelled: Occurrences = field(default_factory=Occurrences)  # 1.10 beside 1.1
 
     # Dates and times.
@@ -139,6 +142,7 @@ class Column:
     open_orders: frozenset[str] = frozenset(dates.ORDERS)
     year_first: bool = False  # some date proves that the year comes first
     notations: dict[str, Notation] = field(default_factory=dict)  # by mark
+    named_months: Occurrences = field(default_factory=Occurrences)  # 24-Feb-01, whose day and year may be swapped
     short_years: Occurrences = field(default_factory=Occurrences)
     doubtful: Occurrences = field(default_factory=Occurrences)  # 10-11-12 and 10.11.12, which may be part numbers and versions
     versions: Occurrences = field(default_factory=Occurrences)  # 1.2.10
@@ -220,6 +224,10 @@ class Column:
         self.marks[form].add(line, value)
         if not form.startswith("either"):
             self._measure(line, value, numbers.number(value, numbers.MARKS.get(form, ".")))
+        if fraction := _FRACTION.fullmatch(value):
+            self.scales.add(len(fraction[1]))
+            if value[-1] == "0" and fraction[1].strip("0"):
+                self.padded.add(line, value)
         if form in ("point", "either_point") and len(self.spellings) < RECENT_MAX and value.replace(".", "").isdigit():
             shortest = value.rstrip("0")
             if shortest[-1] != "." and self.spellings.setdefault(shortest, value) != value:
@@ -283,6 +291,8 @@ class Column:
         (self.zoned if moment.zoned else self.unzoned).add(line, value)
         if moment.short_year:
             self.short_years.add(line, value)
+            if not moment.mark and value[:2].isdigit():
+                self.named_months.add(line, value)
             if re.fullmatch(r"[0-9.-]+", value):
                 self.doubtful.add(line, value)
             if re.fullmatch(r"[0-9]\.[0-9.]+|[0-9]+\.[0-9]\.[0-9]+", value):
@@ -304,6 +314,11 @@ class Column:
     def count(self) -> int:
         """Return the number of values, excluding NULL markers."""
         return sum(seen.count for seen in self.kinds.values()) + self.error.count + self.documents.count
+
+    @property
+    def has_uneven_zeros(self) -> bool:
+        """Return whether trailing zeros may have a meaning, as in 3.9 and 3.10, because they pad to no common length."""
+        return bool(self.padded.count) and len(self.scales) > 1
 
     def kind(self) -> str:
         """Return the kind of most values, or 'text' if too many are of another kind."""

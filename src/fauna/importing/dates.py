@@ -71,7 +71,7 @@ class ParsedDate:
 
     def _possible(self) -> tuple[str, ...]:
         if self._match["a"] is None:
-            return ("",)
+            return ("ymd",) if self.short_year and self._date("", FIRST_YEAR) is None else ("",)
         orders = ("dmy",) if self._match["mark"] == "." else ("dmy", "mdy")  # with dots, the month does not go first
         return (*orders, "ymd") if self.short_year and len(self._match["a"]) == 2 else orders
 

@@ -141,7 +141,8 @@ def _cell_by_cell(
             end = line.find(delimiter, at)
             between = line[at : end if end >= 0 else len(line)]
             if between.strip():
-                return Malformed(f"unexpected {between.strip()[:20]!r} after a closing quote (--no-quotes ignores quotes)")
+                hint = "--backslashes escape reads escaped quotes" if cell.endswith("\\") else "--no-quotes ignores quotes"
+                return Malformed(f"unexpected {between.strip()[:20]!r} after a closing quote ({hint})")
             if is_indented or between.rstrip("\r\n"):
                 notices.add(_TRIMMED, number, cell)
         elif form.backslashes == "escape" and not form.guessed:

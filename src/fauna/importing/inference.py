@@ -16,6 +16,7 @@ from fauna.importing.columns import AmbiguousInput, Column, Conventions
 VARCHAR_CHARS: Final = 255
 SECOND_DIGITS: Final = 6
 _INT_DIGITS, _BIGINT_DIGITS, _DECIMAL_DIGITS, _DECIMAL_SCALE = 9, 18, 65, 30
+_NAMED_AS_VERSION: Final = re.compile(r"(?:^|[\W_])(?:version|release)|版本", re.IGNORECASE)
 _NAMED_AS_DATE: Final = re.compile(
     r"(?:^|[\W_])(?:date|day|datum|born|birth|fecha|geburt)|(?:date|_at|_on|datum|tag|time|zeit)$|日期|时间|時間|日付|날짜|дата",
     re.IGNORECASE,
@@ -75,6 +76,8 @@ def _doubts_about_numbers(column: Column, given: Conventions, convert: str) -> I
         yield f"because some values look like identifiers ({column.exponent_code}){convert}"
     if column.respelled.count:
         yield f"because different values would become equal numbers ({column.respelled}){convert}"
+    if column.has_uneven_zeros and _NAMED_AS_VERSION.search(column.name):
+        yield f"because its values look like versions ({column.padded}){convert}"
     if column.beyond_double.count and not _fits_decimal(column.whole, column.fraction):
         yield f"because no numeric type keeps all digits ({column.beyond_double}){convert}"
     if mark is not None and len(shown) == 1 and mark not in shown and column.name.lower() not in given.marks:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import io
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,6 +24,7 @@ _NO_TEXT: Final = {
     b"PAR1": "the file is in Parquet format; convert it to CSV first",
 }
 _TAR_MARK_AT: Final = 257
+_WORD: Final = re.compile(rb"[^\x00-\x2f:;]+")  # no multibyte character contains these separators
 _SHOWN_CHARS: Final = 40
 
 
@@ -88,10 +90,33 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
         return TextFile(path, name, *_by_content(content, name))
 
 
+class _Sample:
+    """The first lines that are not UTF-8, and the later words that have a new byte, which may rule out a character set."""
+
+    def __init__(self) -> None:
+        self.lines: list[bytes] = []
+        self._size = 0
+        self._seen = bytes(range(0x80))
+
+    def add(self, line: bytes) -> None:
+        if self._size + len(line) <= SAMPLE_BYTES:
+            self._keep(line)
+        elif line.translate(None, self._seen):
+            for found in _WORD.finditer(line):
+                if found[0].translate(None, self._seen) or self._size < SAMPLE_BYTES and not found[0].isascii():
+                    self._keep(found[0][:SAMPLE_BYTES] + b"\n")
+
+    def _keep(self, text: bytes) -> None:
+        if self._size < 2 * SAMPLE_BYTES:
+            self.lines.append(text)
+            self._size += len(text)
+        self._seen += bytes(set(text.translate(None, self._seen)))
+
+
 def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[str, ...]]:
     """Choose UTF-8 if all lines are valid in it; otherwise detect the encoding from the non-ASCII lines."""
-    sample: list[bytes] = []
-    size = valid = number = first = first_valid = 0
+    collected = _Sample()
+    invalid = valid = number = first = first_valid = 0
     while line := content.readline(LINE_BYTES_MAX):
         number += 1
         if line.isascii():
@@ -100,20 +125,18 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
             line.decode("utf-8")
             valid, first_valid = valid + 1, first_valid or number
         except UnicodeDecodeError:
-            first = first or number
-            if size < SAMPLE_BYTES:
-                sample.append(line)
-                size += len(line)
+            invalid, first = invalid + 1, first or number
+            collected.add(line)
     if not first:
         return "utf-8", "", ()
-    if valid > len(sample):
+    if valid > invalid:
         raise InterfaceError(
             0,
             f"{name}, line {first}: this line is not UTF-8, but {valid:,} other lines are; correct the line, or "
             "specify the file's encoding with --encoding NAME",
         )
-    joined = b"".join(sample)[:SAMPLE_BYTES]
-    found, certain = readings(joined[: joined.rfind(b"\n") + 1] if len(joined) == SAMPLE_BYTES and b"\n" in joined else joined)
+    sample = collected.lines
+    found, certain = readings(b"".join(sample))
     if not found:
         raise InterfaceError(
             0,
