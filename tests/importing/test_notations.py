@@ -379,3 +379,9 @@ def test_a_last_column_whose_first_value_comes_late(importer: Importer) -> None:
     importer.clear()
     importer.run(importer.file("t.csv", "1,2,\n" * 300 + "3,4,5\n"))
     assert importer.texts()[-1] == ("3", "4", "5")
+
+
+def test_a_scaled_double_is_rounded_once(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (a DOUBLE(10,2), b FLOAT(10,0))")
+    assert "rounded" in importer.run(importer.file("t.csv", "a,b\n97.5952,2.59\n"), "--round").told
+    assert importer.texts() == [("97.60", "3")]

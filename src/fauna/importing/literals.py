@@ -168,9 +168,11 @@ def _fixed(scale: int, literal: str) -> str:
 
 def _scaled_float(scale: int, form: str, literal: str) -> str:
     """Convert for FLOAT(M,D) or DOUBLE(M,D), which show their binary value with D decimal places.  form: that of `struct`."""
-    value = float(_fixed(scale, literal))
+    value = float(literal)
     if math.isinf(value) or form == "f" and abs(value) > FLOAT_MAX:
         raise ValueError(literal)
+    if len(literal.partition(".")[2].rstrip("0")) > scale:
+        raise Inexact(numbers.double_literal(value))
     whole, factor = math.floor(value), float(10**scale)
     value = whole + round((value - whole) * factor) / factor  # the server's rounding, which loses digits of a small negative
     stored = struct.unpack(form, struct.pack(form, value))[0]
