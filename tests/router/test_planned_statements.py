@@ -233,3 +233,30 @@ def test_syntax_that_mariadb_reads_differently_keeps_its_meaning(client: pymysql
         "SELECT ANY_VALUE(id) FROM t ORDER BY id": [1, 2, 3],
     }.items():
         assert [value for (value,) in rows(client, query)] == expected, query
+
+
+@pytest.mark.parametrize(
+    ("column", "key"),
+    [
+        ("VARCHAR(4) COLLATE utf8mb4_unicode_ci", "k(2)"),
+        ("TEXT COLLATE utf8mb4_uca1400_as_cs", "k(2)"),
+        ("CHAR(4) COLLATE utf8mb4_0900_ai_ci", "k"),
+        ("CHAR(4) COLLATE utf8mb4_nopad_bin", "k DESC"),
+    ],
+)
+def test_pages_have_each_row_once_where_the_index_order_is_not_the_collation(client, column, key) -> None:
+    chance = random.Random(column)
+    texts = ["".join(chance.choices("sß \t\u0301\xa0", k=chance.randint(0, 4))) for _ in range(2500)]
+    rows(client, f"CREATE TABLE t (k {column}, n INT, PRIMARY KEY ({key}, n))")
+    client.cursor().executemany("INSERT INTO t (n, k) VALUES (%s, %s)", list(enumerate(texts)))
+    assert sorted(rows(client, "SET plan_all_statements = ON", "SELECT n FROM t")) == [(n,) for n in range(2500)]
+
+
+def test_an_upsert_finds_its_own_row_among_prefixes_that_only_mariadb_tells_apart(client) -> None:
+    rows(client, "CREATE TABLE t (k TEXT COLLATE utf8mb4_0900_ai_ci, v INT, PRIMARY KEY (k(100)))")
+    keys = ["Ꞵ", "ꞵ", "a", "a\0b"]
+    client.cursor().executemany("INSERT INTO t VALUES (%s, 0)", [(key,) for key in keys])
+    rows(client, "SET plan_all_statements = ON")
+    for number, key in enumerate(keys):
+        client.cursor().execute("INSERT INTO t VALUES (%s, %s) ON DUPLICATE KEY UPDATE v = VALUES(v)", (key, number))
+    assert rows(client, "SELECT v, k FROM t ORDER BY v") == tuple(enumerate(keys))

@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.scans import ROWID, Argument, Scan, condition_text, page_text
+from fauna.rowstore.scans import ROWID, Argument, Scan, condition_text, misordered_probe, page_text
 from fauna.rowstore.server import RawRow
 from fauna.rowstore.tables import FetchedRow
 from fauna.sql.runtime.collation import casefold_key
@@ -81,19 +81,28 @@ class Fetcher:
         decoders = [layout.codecs[at].decode for at in scan.fetched]
         wanted = self._first_rows if layout.long.isdisjoint(scan.fetched) else min(self._first_rows, _FIRST_LONG_ROWS)
         last: dict[int, Stored] | None = None
-        fetched = 0
+        fetched, places = 0, [scan.fetched.index(at) for at in layout.key] if layout.padded else []
+        returned: set[FetchedRow] = set()  # the keys of the first page, if the scan has restarted in another order
         while True:
             page = self._ask(layout, page_text(layout, scan, conditions, last, wanted if scan.order else UNPAGED) + lock)
             rows = [
                 tuple([raw if raw is None else decode(raw) for decode, raw in zip(decoders, row, strict=False)]) for row in page
             ]
-            yield from rows
+            yield from [row for row in rows if _at(row, places) not in returned] if returned else rows
             if not scan.order or len(rows) < wanted:
                 return
+            if last is None and self._is_misordered(layout, scan, conditions, lock):
+                scan, returned = scan._replace(by_bytes=True), {_at(row, places) for row in rows}
+                continue
             last, fetched = dict(zip(scan.fetched, rows[-1], strict=True)), fetched + len(rows)
             if wanted > 1 or fetched >= _LOCKED_SINGLY_MAX and not lock.endswith("SKIP LOCKED"):  # others want the next rows
                 row_bytes = sum([len(raw or b"") for row in page[:: len(page) // 16 + 1] for raw in row]) // min(len(page), 16)
                 wanted = max(min(wanted * 4, PAGE_ROWS_MAX, _PAGE_BYTES // (row_bytes + 1)), 2)
+
+    def _is_misordered(self, layout: Layout, scan: Scan, conditions: Sequence[str], lock: str) -> bool:
+        """Tell whether further pages in index order could lose rows. A scan that locks row by row must not look ahead."""
+        probe = "" if scan.by_bytes or self._first_rows == 1 else misordered_probe(layout, scan, conditions)
+        return bool(probe and self._ask(layout, probe + lock))
 
     def _cached_table(self, layout: Layout, scan: Scan) -> _CachedTable | None:
         """Return the whole table if the scan is repeated often enough and the table is small enough."""
@@ -109,10 +118,14 @@ class Fetcher:
         return self._cached.get(name)
 
 
+def _at(row: FetchedRow, places: Sequence[int]) -> FetchedRow:
+    return tuple([row[place] for place in places])
+
+
 def _counted(rows: Iterator[FetchedRow], places: Sequence[int]) -> Iterator[FetchedRow]:
     seen: Counter[FetchedRow] = Counter()
     for row in rows:
-        identity = tuple([row[place] for place in places])
+        identity = _at(row, places)
         seen[identity] += 1
         yield (*row, seen[identity])
 

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from fauna.catalog.mariadb import ROW_KEY
+from fauna.catalog.mariadb import ROW_KEY, server_collation
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.parser.deparse import quote_name
-from fauna.rowstore.values import Codec
+from fauna.rowstore.values import Codec, held_type
 from fauna.sqltypes import BLOBS, TEXTS, Kind, Stored, varbinary
 
 Key = tuple[Stored, ...]
@@ -58,6 +58,11 @@ def _depends_on_zone(table: Table) -> bool:
     )
 
 
+def _is_padded_in_index(column: Column) -> bool:
+    held = held_type(column)
+    return held.kind is Kind.CHAR and "nopad" in server_collation(held.collation)
+
+
 class Layout:
     """The layout of one version of a table. A position is an index into `codecs`, where the hidden row key comes last.
 
@@ -67,6 +72,8 @@ class Layout:
     stores_rowid  the hidden row key holds the rowid, as it does with several shards
     zoned  a generated column or a CHECK may depend on the time zone
     long   the positions of columns whose values may take megabytes
+    prefixes  by position, the length of each part of the primary key that holds only a prefix
+    padded    the positions of CHAR columns with a NO PAD collation, which an index orders with their trailing spaces
     """
 
     def __init__(self, table: Table, *, sharded: bool = False, writes_row_key: bool = False) -> None:
@@ -87,6 +94,9 @@ class Layout:
         self.shard_key = tuple([self.position(column) for column in placement_of(table).columns])
         self.auto = self.position(table.auto_column) if table.auto_column is not None else -1
         self.long = frozenset([at for at, column in enumerate(table.columns) if column.sql_type.kind in _LONG])
+        key_parts = table.primary_key.parts if table.primary_key is not None else ()
+        self.prefixes = {self._positions[part.column.lower()]: part.length for part in key_parts if part.length}
+        self.padded = frozenset([at for at, column in enumerate(table.columns) if _is_padded_in_index(column)])
         self.written = tuple([at for at, column in enumerate(table.columns) if not column.generated])
         self.written += (self.width,) * (self.stores_rowid or writes_row_key)
         self._columns = ", ".join([self.codecs[at].name for at in self.written])

@@ -40,6 +40,7 @@ class Scan(NamedTuple):
     order     a total order; empty if the table has no key or the scan finds at most one row
     is_sorted `order` is also the order that the query asks for
     indexed   an index serves the conditions
+    by_bytes  `Layout.padded` columns are ordered by their bytes, so MariaDB sorts for each page
     """
 
     conditions: tuple[Condition, ...]
@@ -49,6 +50,7 @@ class Scan(NamedTuple):
     indexed: bool
     rows: int
     cost: int
+    by_bytes: bool = False
 
 
 def is_usable(codec: Codec, operator: str, collation: str) -> bool:
@@ -94,7 +96,8 @@ def _sorted(
     layout: Layout, order: tuple[OrderPart, ...], wanted: Sequence[OrderPart], fixed: Collection[int]
 ) -> tuple[OrderPart, ...]:
     """Return the order or its reverse if that begins with the wanted order, not counting `fixed` columns; else nothing."""
-    if not wanted or any(at == ROWID or at in layout.long or not layout.codecs[at].ordered for at, _ in wanted):
+    unordered = {ROWID, *layout.long, *layout.prefixes, *layout.padded}
+    if not wanted or any(at in unordered or not layout.codecs[at].ordered for at, _ in wanted):
         return ()
     # Fixed columns go last, so that the order is right even if MariaDB cannot test their conditions.
     asked = {at for at, _ in wanted}
@@ -124,24 +127,49 @@ def condition_text(codec: Codec, operator: str, argument: Argument) -> str | Non
 def page_text(layout: Layout, scan: Scan, conditions: Sequence[str], last: Mapping[int, Stored] | None, rows: int) -> str:
     """Return the query for the page after the row `last`."""
     if last is not None:
-        conditions = [*conditions, _after(layout, scan.order, last)]
+        conditions = [*conditions, _after(layout, scan, last)]
     where = f" WHERE {' AND '.join(conditions)}" if conditions else ""
-    keys = ", ".join([layout.codecs[at].name + " DESC" * descending for at, descending in scan.order])
+    keys = ", ".join(
+        [_sort_value(layout, scan, at, layout.codecs[at].name) + " DESC" * descending for at, descending in scan.order]
+    )
     return f"SELECT {layout.selected(scan.fetched) or '1'} FROM {layout.name}{where}{keys and ' ORDER BY ' + keys} LIMIT {rows}"
 
 
-def _after(layout: Layout, order: Sequence[OrderPart], last: Mapping[int, Stored]) -> str:
+def _after(layout: Layout, scan: Scan, last: Mapping[int, Stored]) -> str:
     """Return the condition for the rows that follow `last`, in a form that MariaDB turns into index ranges. NULL sorts first."""
     alternatives: list[str] = []
     equal: list[str] = []
-    for at, descending in order:
+    for at, descending in scan.order:
         codec, value = layout.codecs[at], last[at]
+        name, literal = _sort_value(layout, scan, at, codec.name), _sort_value(layout, scan, at, codec.literal(value))
         if value is None:
-            beyond = "FALSE" if descending else f"{codec.name} IS NOT NULL"
-        elif descending:
-            beyond = f"({codec.name} < {codec.literal(value)} OR {codec.name} <=> NULL)"
+            beyond = "FALSE" if descending else f"{name} IS NOT NULL"
         else:
-            beyond = f"{codec.name} > {codec.literal(value)}"
+            beyond = f"({name} < {literal} OR {name} <=> NULL)" if descending else f"{name} > {literal}"
         alternatives.append(" AND ".join([*equal, beyond]))
-        equal.append(f"{codec.name} <=> {codec.literal(value)}")
+        equal.append(f"{name} <=> {literal}")
     return f"({' OR '.join(alternatives)})"
+
+
+def _sort_value(layout: Layout, scan: Scan, position: int, value: str) -> str:
+    """Return the expression that orders pages by a column or its literal.
+
+    A key prefix is ordered by its bytes. Index ranges would lose rows: 'Straße' equals 'Strasse', but their prefixes differ."""
+    if position in layout.prefixes:
+        value = f"LEFT({value}, {layout.prefixes[position]})"
+    elif not (scan.by_bytes and position in layout.padded):
+        return value
+    return _as_utf8(value) if layout.codecs[position].column.sql_type.kind in CHARS else value
+
+
+def _as_utf8(text: str) -> str:
+    return f"CAST(CONVERT({text} USING utf8mb4) AS BINARY)"
+
+
+def misordered_probe(layout: Layout, scan: Scan, conditions: Sequence[str]) -> str:
+    """Return a query that finds a row if the scan must be `by_bytes`, or "" if it never must.
+
+    The index of a `padded` column agrees with comparisons on printable ASCII, but not on tabs, accents or ligatures."""
+    tests = [f"{_as_utf8(layout.codecs[at].name)} REGEXP _binary'[^ -~]'" for at, _ in scan.order if at in layout.padded]
+    where = " AND ".join([*conditions, f"({' OR '.join(tests)})"])
+    return f"SELECT 1 FROM {layout.name} WHERE {where} LIMIT 1" if tests else ""

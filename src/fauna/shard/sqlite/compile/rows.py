@@ -77,13 +77,17 @@ def _selected(table: Table, columns: Sequence[str]) -> str:
 
 
 def read_key(statement: r.ReadKey) -> str:
-    table, tests = statement.table, []
+    """The row with exactly the given text comes first: on a cluster, MariaDB may tell apart prefixes that are equal here."""
+    table, tests, inexact = statement.table, [], []
     for i, part in enumerate(statement.key.parts, 1):
         column = table.by_name[part.column.lower()]
         cut = f"substr({{}}, 1, {part.length})" if part.length is not None else "{}"
         value = looked_for(table, column, cut.format(f"?{i}"))
         tests.append(f"{cut.format(column.physical)} = {value}{column_collation(column)}")
-    return f"SELECT _rowid_ FROM {table.physical} WHERE {' AND '.join(tests)}"
+        if part.length is not None and column.sql_type.kind in CHARS:
+            inexact.append(f"{column.physical} IS NOT ?{i} COLLATE BINARY")
+    order = f" ORDER BY {', '.join(inexact)}" if inexact else ""
+    return f"SELECT _rowid_ FROM {table.physical} WHERE {' AND '.join(tests)}{order}"
 
 
 def read_equal(statement: r.ReadEqual) -> str:
