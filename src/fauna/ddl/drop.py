@@ -36,7 +36,10 @@ def drop_tables(work: DdlWork, statement: ast.DropTable) -> None:
         if relation is None and not statement.temporary:
             base = work.catalog.relation(schema, name.name)
             if isinstance(base, View):
-                raise error("IT_IS_A_VIEW", f"{schema}.{name.name}")
+                if not statement.if_exists:
+                    raise error("IT_IS_A_VIEW", f"{schema}.{name.name}")
+                work.notes.add("IT_IS_A_VIEW", f"{schema}.{name.name}")
+                continue
             if base is None and numbers_of(schema, name.name) is not None:
                 continue  # a built-in number table cannot be dropped
             if base is None:

@@ -22,7 +22,9 @@ def result_column(output: OutputColumn) -> ResultColumn:
     """Return the metadata of one output; columns of base tables carry their origin and key flags."""
     column = _origin(output.expr)
     expr, form = output.expr, plain_form(output_form(output))
-    name = output.name[:NAME_LENGTH_MAX].lstrip(_NOT_SHOWN)
+    name = output.name[:NAME_LENGTH_MAX]
+    if name[:1] in _NOT_SHOWN and not _names_table_column(output):
+        name = name.lstrip(_NOT_SHOWN)
     if column is None:
         of_temporary = isinstance(expr, Op) and expr.name == "UNION"
         return ResultColumn(name, expr.type, expr.nullable, org_name=name if of_temporary else "", form=form)
@@ -46,6 +48,12 @@ def result_column(output: OutputColumn) -> ResultColumn:
         not base.has_default and not base.nullable and not base.auto_increment and not base.default_expr,
         form,
     )
+
+
+def _names_table_column(output: OutputColumn) -> bool:
+    """Tell whether an output has a table column's own name. Only aliases and expressions lose their leading spaces."""
+    column = _origin(output.expr)
+    return column is not None and column.column is not None and column.column.name.lower() == output.name.lower()
 
 
 def _origin(node: Typed) -> ColumnRef | None:
