@@ -1,7 +1,7 @@
 'use strict';
 
 const { batches } = require('./batches.js');
-const { explained, run } = require('./statement.js');
+const { explained, run, toPrepare } = require('./statement.js');
 const { remember, selectRows } = require('./stored_values.js');
 const { describe } = require('./table.js');
 const { forColumn, isInteger, isPlain, keyCondition, keyMark, keyParams } = require('./values.js');
@@ -62,7 +62,7 @@ async function readExact(connection, table, keys, { lock = false } = {}) {
   return { found: keys.map((key) => byKey.get(spelling(key))), count: rows.length };
 }
 
-/** Returns for each key the row that the server finds by it, or undefined.  Only keys in another spelling cost a statement each. */
+/** Returns for each key the row that the server finds by it, or undefined.  If any has another spelling, the unmatched keys cost a statement each. */
 async function readExisting(connection, table, keys, { lock }) {
   const { found, count } = await readExact(connection, table, keys, { lock });
   if (new Set(found.filter(Boolean)).size === count) return found;
@@ -80,27 +80,17 @@ async function readOne(connection, table, key, { lock = false } = {}) {
 /** Streams all rows of a table.  It uses a prepared statement because the text protocol rounds FLOAT to six digits. */
 async function* scan(connection, name) {
   const table = await describe(connection, name);
-  const floats = table.columns.filter((column) => /^float\b/.test(column.type) && !table.primaryKey.includes(column));
-  const stream = connection.connection.execute(selectRows(table)).stream({ highWaterMark: ROWS_AHEAD });
+  const stream = connection.connection.execute(toPrepare(connection, selectRows(table))).stream({ highWaterMark: ROWS_AHEAD });
   // mysql2 reports a fatal error, such as a refused column name or a lost connection, to the connection and not to the stream.
   const fail = (problem) => stream.destroy(problem);
   connection.connection.on('error', fail);
   try {
-    for await (const row of stream) {
-      for (const { name: float } of floats) if (typeof row[float] === 'number') row[float] = shortFloat(row[float]);
-      yield remember(table, row);
-    }
+    for await (const row of stream) yield remember(table, row);
   } catch (problem) {
     throw explained(problem);
   } finally {
     connection.connection.off('error', fail);
   }
-}
-
-/** Rounds a FLOAT to six digits if they denote the same value: 0.1 instead of 0.10000000149011612. */
-function shortFloat(value) {
-  const short = Number(value.toPrecision(6));
-  return Math.fround(short) === value ? short : value;
 }
 
 /** Returns the digits of an integer key.  A value without digits matches no row, although MySQL would treat 'x' as 0. */

@@ -39,6 +39,24 @@ function list(values, flat) {
     .join(', ');
 }
 
+const CHANGES_MEANING = /\bUSE\b(?!\s+(?:INDEX|KEY)\b)|\bSET\b[^]{0,1000}\b(?:sql_mode|NAMES|collation_connection)\b/i;
+const generations = new WeakMap(); // connection -> the number of such statements on it
+
+/**
+ * Returns the text to prepare.  mysql2 caches statements by their text, and a prepared statement keeps the database, SQL mode and
+ * collation that it was prepared with, so the text must change with those.
+ */
+function toPrepare(connection, sql) {
+  const generation = generations.get(connection.connection);
+  return generation ? `/* ${generation} */ ${sql}` : sql;
+}
+
+function noteSessionChange(connection, sql) {
+  if (CHANGES_MEANING.test(sql) && CHANGES_MEANING.test(sql.replace(TOKEN, (token) => (/^\/\*M?!/.test(token) ? token : ' ')))) {
+    generations.set(connection.connection, (generations.get(connection.connection) ?? 0) + 1);
+  }
+}
+
 const RETRYABLE = [1205, 1213];
 
 /** Adds `retryable` to mysql2's error: whether the transaction may succeed if it is run again from the start. */
@@ -59,10 +77,12 @@ async function run(connection, sql, params, { rowsAsArray = false } = {}) {
     else {
       const [text, values] = arrange(sql, params);
       for (const value of values) refuse(value);
-      answer = await (values.length ? connection.execute({ sql: text, rowsAsArray }, values) : connection.query(text));
+      answer = await (values.length ? connection.execute({ sql: toPrepare(connection, text), rowsAsArray }, values) : connection.query(text));
     }
   } catch (problem) {
     throw explained(problem);
+  } finally {
+    noteSessionChange(connection, sql);
   }
   const [result, fields] = answer;
   if (!Array.isArray(result)) return { rows: [], columns: [], header: result };
@@ -81,4 +101,4 @@ function refuse(value) {
   if (value instanceof Date && Number.isNaN(value.getTime())) throw new TypeError('an invalid Date cannot be expressed in SQL');
 }
 
-module.exports = { arrange, explained, run };
+module.exports = { arrange, explained, run, toPrepare };

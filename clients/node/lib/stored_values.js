@@ -18,9 +18,10 @@ function selectRows(table) {
   return `SELECT ${['*', ...keys, ...stored].join(', ')} FROM ${table.name}`;
 }
 
-/** Moves the stored forms out of a row of `selectRows`, and returns the row. */
+/** Moves the stored forms out of a row of `selectRows`, shortens its FLOAT values, and returns the row. */
 function remember(table, row) {
   if (table.origin) origins.set(row, table.origin);
+  for (const { name } of table.floats) if (typeof row[name] === 'number') row[name] = shortFloat(row[name]);
   if (!table.parsed.length) return row;
   const originals = new Map();
   table.parsed.forEach(({ name, format }, at) => {
@@ -34,6 +35,12 @@ function remember(table, row) {
   });
   ofRow.set(row, originals);
   return row;
+}
+
+/** Rounds a FLOAT to six digits if they denote the same value: 0.1 instead of 0.10000000149011612. */
+function shortFloat(value) {
+  const short = Number(value.toPrecision(6));
+  return Math.fround(short) === value ? short : value;
 }
 
 /** Returns the stored form of `value` if it was read, by itself or as this column of `row`, and is unchanged; else undefined. */

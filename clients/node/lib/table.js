@@ -13,7 +13,7 @@ const MAY_BE_PARSED = /json|text|char|blob|binary|geom|point|linestring|polygon/
 /**
  * Describes a table as `{ name, columns, primaryKey, uniqueKeys, parsed }`, the name quoted, `primaryKey` the columns in the key's order, and
  * `uniqueKeys` whether there are others.  `database.table` is a table of another database, or else one with a dot in its name.
- * `parsed` lists the visible columns whose values mysql2 parses; their `format` is 'json' or 'geometry'.
+ * `parsed` lists the visible columns whose values mysql2 parses; their `format` is 'json' or 'geometry'.  `floats` are those of type FLOAT outside the key.
  * `qualifier` and `bareName` are the unquoted parts of the name.  `origin` identifies a table that has no primary key.
  */
 async function describe(connection, name) {
@@ -40,6 +40,7 @@ async function described(connection, bareName, qualifier) {
     invisible: /\bINVISIBLE\b/i.test(field.Extra),
     secret: /\b(ENCRYPTED|HASHED)\b/i.test(field.Extra),
     autoIncrement: /\bauto_increment\b/i.test(field.Extra),
+    nullable: field.Null === 'YES',
   }));
   await addFormats(connection, name, columns.filter((column) => MAY_BE_PARSED.test(column.type)));
   const parts = indexes.filter((each) => each.Key_name === 'PRIMARY').sort((a, b) => a.Seq_in_index - b.Seq_in_index);
@@ -51,6 +52,7 @@ async function described(connection, bareName, qualifier) {
     primaryKey: parts.map((part) => columns.find((column) => column.name === part.Column_name)),
     origin: parts.length ? undefined : await locate(connection, { bareName, qualifier }),
     uniqueKeys: indexes.some((each) => each.Key_name !== 'PRIMARY' && Number(each.Non_unique) === 0),
+    floats: columns.filter((column) => /^float\b/.test(column.type) && !parts.some((part) => part.Column_name === column.name)),
     parsed: columns.filter((column) => column.format && !column.invisible),
   };
 }

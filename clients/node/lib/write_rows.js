@@ -144,9 +144,11 @@ async function unchangedColumns(connection, table, columns, valueOf, where) {
   return given.filter((column) => Number(result?.rows[0]?.[column.name]) === 1);
 }
 
-/** Tells whether INSERT may change a value of an existing row: 0 in an AUTO_INCREMENT column, a kept secret, or an ambiguous ENUM or SET value. */
+const getsNumber = (column, value) => column.autoIncrement && (String(value) === '0' || (value === null && column.nullable));
+
+/** Tells whether INSERT may change a value of an existing row: one that AUTO_INCREMENT replaces, a kept secret, or an ambiguous ENUM or SET value. */
 function needsUpdate(table, row) {
-  return table.columns.some((column, at) => (column.autoIncrement && String(row[at]) === '0') || row[at] === KEPT || isAmbiguousMember(column, row[at]));
+  return table.columns.some((column, at) => getsNumber(column, row[at]) || row[at] === KEPT || isAmbiguousMember(column, row[at]));
 }
 
 async function writeBatch(connection, table, batch, toUpdate) {
@@ -178,13 +180,14 @@ async function insert(connection, table, rows, rest) {
 const isGiven = (value) => value !== DEFAULT && value !== KEPT;
 const mark = (value) => (isGiven(value) ? '?' : 'DEFAULT');
 
-/** Throws if several rows read as this key, which an empty ENUM or SET member allows. */
-async function refuseAmbiguousMembers(connection, table, key) {
-  if (!table.primaryKey.some((column, at) => isAmbiguousMember(column, key[at]))) return;
+/** Builds the condition for the row that reads as this key.  Throws if several do, which an empty ENUM or SET member allows. */
+async function rowCondition(connection, table, key) {
+  if (!table.primaryKey.some((column, at) => isAmbiguousMember(column, key[at]))) return keyCondition(table, key);
   const asText = table.primaryKey.map((column) => (hasMembers(column) ? { ...column, quoted: `CONCAT(${column.quoted})` } : column));
   const where = keyCondition({ primaryKey: asText }, key);
   const result = await ifReadable(run(connection, `SELECT 1 FROM ${table.name} WHERE ${where} LIMIT 2`, keyParams(table, key)));
   if (result?.rows.length > 1) throw new RangeError(`several rows of ${table.name} read as the key ${JSON.stringify(key)}; use UPDATE`);
+  return where; // an index would find only one of the stored values that read so
 }
 
 /** Writes a single row.  The server decides, by its own comparison rules, whether the key exists. */
@@ -192,8 +195,7 @@ async function writeRow(connection, table, replaced, row) {
   const valueOf = (column) => row[table.columns.indexOf(column)];
   const key = keyParams(table, keyOf(table, row));
   if (key.every(isGiven)) {
-    await refuseAmbiguousMembers(connection, table, keyOf(table, row));
-    const found = ` WHERE ${keyCondition(table, keyOf(table, row))}`;
+    const found = ` WHERE ${await rowCondition(connection, table, keyOf(table, row))}`;
     if (!replaced.length) {
       const { rows } = await run(connection, `SELECT 1 FROM ${table.name}${found} FOR UPDATE`, key);
       if (rows.length) return;

@@ -274,3 +274,30 @@ test('an unchanged row is found without the flag FOUND_ROWS', async () => {
     await other.close();
   }
 });
+
+test('statements follow USE', async () => {
+  await db.execute(`CREATE OR REPLACE DATABASE ${NAME}_2`);
+  for (const name of [`${NAME}_2`, NAME]) {
+    await db.execute(`USE \`${name}\``);
+    await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, v TEXT)');
+    const rows = [{ id: 1, v: name }];
+    await db.write.table('t', rows);
+    for (const read of [scanned(db, 't'), db.read.table('t', [1]), db.query(`SELECT * FROM ${name}.t`)]) assert.deepEqual(await read, rows);
+  }
+  await db.execute(`DROP DATABASE ${NAME}_2`);
+});
+
+test('a name with a leading space, a FLOAT and NULL in an AUTO_INCREMENT column are kept', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, f FLOAT, ` f` FLOAT, n INT AUTO_INCREMENT NULL, KEY (n))');
+  await db.execute('INSERT INTO t VALUES (1, 0.1, 2.5, 1)');
+  await db.execute('UPDATE t SET n = NULL');
+  await db.write.table('t', await scanned(db, 't'));
+  assert.deepEqual(await db.read.table('t', [1]), [{ id: 1, f: 0.1, ' f': 2.5, n: null }]);
+});
+
+test('a key that hides an empty member is not duplicated', async () => {
+  await db.execute("CREATE OR REPLACE TABLE t (s SET('', 'a') PRIMARY KEY, n INT)");
+  await db.execute('INSERT INTO t VALUES (3, 0)');
+  await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row, n: 1 })));
+  assert.deepEqual(await selected('SELECT s + 0, n FROM t'), [[3, 1]]);
+});
