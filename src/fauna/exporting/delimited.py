@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.exporting.snapshot import Column
+from fauna.link.exceptions import InterfaceError
 
 NULL: Final = r"\N"  # as SELECT … INTO OUTFILE and mariadb-dump --tab write it
 _UNSEEN: Final = r"[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]"
@@ -44,6 +45,10 @@ def lines(columns: Sequence[Column], rows: Iterable[Sequence[Any]], form: Form) 
     for row in rows:
         cells = ["" if value is None else write(value) for write, value in zip(writers, row, strict=True)]
         if not any(cells):
+            if form.delimiter in NULL:
+                raise InterfaceError(
+                    0, f"a row of NULLs is written as {NULL}, which contains the delimiter; use another --delimiter"
+                )
             cells[0] = NULL  # a blank line would not be read as a row
         yield form.delimiter.join(cells) + "\r\n"
 

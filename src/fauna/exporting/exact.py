@@ -25,6 +25,11 @@ _ESCAPES: Final = str.maketrans({"\\": "\\\\", "'": "''", "\0": r"\0", "\n": r"\
 _UNESCAPED: Final = {"0": "\0", "n": "\n", "r": "\r", "Z": "\x1a"}
 
 
+def unescaped(content: str) -> str:
+    """Return the value of what a server prints between the quotes of a string in a definition."""
+    return re.sub(r"\\(.)|''", lambda escape: _UNESCAPED.get(escape[1], escape[1] or "'"), content, flags=re.DOTALL)
+
+
 def decoded(definition: bytes) -> str:
     """Decode a definition; strings that are not UTF-8 become hexadecimal literals."""
     text = definition.decode("utf-8", "surrogateescape")
@@ -33,7 +38,7 @@ def decoded(definition: bytes) -> str:
         shown = text[found.start() : found.end()]
         if not _NOT_UTF8.search(shown):
             return shown
-        value = re.sub(r"\\(.)|''", lambda escape: _UNESCAPED.get(escape[1], escape[1] or "'"), shown[1:-1], flags=re.DOTALL)
+        value = unescaped(shown[1:-1])
         space = "" if text[found.start() - 1] in " (," else " "  # after an introducer
         return f"{space}X'{value.encode('utf-8', 'surrogateescape').hex()}'"
 

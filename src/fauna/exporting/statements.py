@@ -50,9 +50,9 @@ def statements(
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):
             yield f"\n{with_unique_check_names(source.table_definition(name, left_out), check_names)};\n"
             left_out += source.inexact_values(name)
+            if name in versioned:
+                left_out.append(f"{name}: the history of its rows; the current rows are exported")
             if rows:
-                if name in versioned:
-                    left_out.append(f"{name}: the history of its rows; the current rows are exported")
                 columns = source.columns(name)
                 with source.rows(name, columns) as found:
                     yield from _inserts(name, columns, found, progress)

@@ -27,6 +27,8 @@ _WARNINGS_SHOWN: Final = 5
 _FLOAT: Final = 4
 _BIT: Final = 16
 _SCALE_MAX: Final = 30  # a greater one means that none is declared
+_JSON_TYPES: Final = ("longtext", "json")
+_MAY_BE_JSON: Final = (*_JSON_TYPES, "varchar", "text", "mediumtext")  # the result types of JSON functions
 Told = Callable[[str, int], None]
 # MySQL's type codes, because the columns of a query result have no type names.
 _TYPES: Final = {
@@ -210,11 +212,11 @@ def _counting_inexact_json(
 ) -> Iterator[Sequence[Any]]:
     """Count the values that a JSON file cannot keep, by column and by the message for them."""
     places = [place for place, column in enumerate(columns) if column.is_json]
-    texts = {place: 0 for place, column in enumerate(columns) if column.data_type in ("longtext", "json") and not column.is_json}
+    texts = {place: 0 for place, column in enumerate(columns) if column.data_type in _MAY_BE_JSON and not column.is_json}
     for row in rows:
         for place in [place for place in texts if row[place] is not None]:
             texts[place] += 1
-            if not json_lines.is_standard(row[place]):
+            if not _may_be_json(columns[place], row[place]):
                 del texts[place]
         for place in places:
             if (value := row[place]) is None:
@@ -226,6 +228,11 @@ def _counting_inexact_json(
         yield row
     untyped = "the structure of text that may be JSON ({}), which is written as a string unless a table declares it JSON"
     changed.update({(columns[place].name, untyped): count for place, count in texts.items() if count})
+
+
+def _may_be_json(column: Column, value: str | bytes) -> bool:
+    """Tell whether a string may be a JSON value.  Digits in a short string are far more often a code."""
+    return (column.data_type in _JSON_TYPES or value[:1] in ("{", "[", '"')) and json_lines.is_standard(value)
 
 
 def _counted(rows: Iterable[Sequence[Any]], name: str, told: Told) -> Iterator[Sequence[Any]]:

@@ -20,6 +20,7 @@ WORDS: Final = ("text", "number", "date", "time", "boolean")
 SKIP: Final = "skip"
 """The --type value that leaves a column out."""
 COMPUTED: Final = "the table computes this column; the file's values are not used"
+RESPELLED: Final = "values are stored in another notation"
 NOW: Final = "the current time"
 NEXT_NUMBER: Final = "the next AUTO_INCREMENT value"
 NOT_DEFAULT: Final = "NULL, not the column's default, even if the JSON member is absent"
@@ -56,6 +57,7 @@ class ColumnPlan:
     slips     cells that do not fit the inferred type, each with the reason
     rounds    the user chose the type, so rounded values are reported instead of refused
     for_null  what an empty cell gets, if the user must be told: `NOW`, `NEXT_NUMBER` or `NOT_DEFAULT`
+    change    finds values that are stored with another text; None if there are none, or `notes` explain them
     """
 
     name: str
@@ -67,6 +69,7 @@ class ColumnPlan:
     slips: tuple[tuple[Occurrences, str], ...] = ()
     rounds: bool = False
     for_null: str = ""
+    change: literals.Change | None = None
 
 
 def inferred(column: Column, given: Conventions, *, formulas: bool) -> ColumnPlan:
@@ -111,7 +114,8 @@ def as_created(plan: ColumnPlan, column: Column, created: ExistingColumn, given:
     """Adapt a plan to the column that the server created, which resolves synonyms such as INT8 and implied attributes."""
     if plan.rounds:
         resolved = _of_type(column, created.sql_type, given, formulas, told=True)
-        plan = replace(plan, literal=resolved.literal, notes=tuple(dict.fromkeys((*plan.notes, *resolved.notes))))
+        notes = tuple(dict.fromkeys((*plan.notes, *resolved.notes)))
+        plan = replace(plan, literal=resolved.literal, notes=notes, change=resolved.change)
     return replace(plan, for_null=created.for_null)
 
 
@@ -139,6 +143,8 @@ def into(column: Column, known: ExistingColumn, given: Conventions, *, formulas:
     elif kind == "date" and not told:
         inference.check_zones(column, f"correct them, or read those without a zone as UTC with --type '{column.name}=date'")
     nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
+    if known.required and known.sql_type == "json":
+        nothing = "'null'" if given.point else "NULL"  # only a JSON file can mean JSON null
     found = _of_type(column, known.sql_type, given, formulas, told=told)
     return replace(found, name=known.name, nothing=nothing, for_null=known.for_null)
 
@@ -202,9 +208,11 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
         if column.encoded.count and sql_type.lower() == "json":
             effect = "are decoded" if told else f"stay strings; --type '{column.name}=json' decodes them"
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
+    change = literals.change_for(sql_type)
     if kind in ("number", "date", "time"):
+        change = None if notes else change
         notes += [f"read as NULL: {seen}" for seen in (column.missing, column.empty) if seen.count]
-    return ColumnPlan(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes))
+    return ColumnPlan(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes), change=change)
 
 
 def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: bool) -> Iterator[str]:

@@ -36,6 +36,7 @@ _LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0
 _EXPONENT_CODE: Final = re.compile(r"[0-9]+[Ee][0-9]+")
 # Excel writes a whole number of 12 or more digits to CSV with only the first six.
 _SHORTENED: Final = re.compile(r"[1-9][.,][0-9]{1,5}E\+(?:1[1-9]|2[0-9])")
+_YEAR_VERSION: Final = re.compile(r"[0-9]{4}\.(?:[0-9]\.[0-9]+|[0-9]+\.[0-9])")
 _ISO_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9:.]+(?:Z|[+-][0-9:]+)?)?")
 
 
@@ -146,6 +147,7 @@ class Column:
     short_years: Occurrences = field(default_factory=Occurrences)
     doubtful: Occurrences = field(default_factory=Occurrences)  # 10-11-12 and 10.11.12, which may be part numbers and versions
     versions: Occurrences = field(default_factory=Occurrences)  # 1.2.10
+    year_versions: Occurrences = field(default_factory=Occurrences)  # 2024.1.2
     zoned: Occurrences = field(default_factory=Occurrences)
     unzoned: Occurrences = field(default_factory=Occurrences)
     has_time: bool = False
@@ -168,7 +170,7 @@ class Column:
         else:
             seen = self._kind_of(line, value) if key is value else self._declared(line, value)
         seen.add(line, value)
-        if not self.serial and len(value) >= 5 and value[5:6] in ("", ".") and dates.is_serial(value):
+        if not self.serial and len(value) >= 5 and value[5:6] in ("", ".", ",") and dates.is_serial(value):
             self.serial = value
         if len(self.recent) < RECENT_MAX and len(value) < TEXT_CHARS:
             self.recent[key] = seen
@@ -297,6 +299,8 @@ class Column:
                 self.doubtful.add(line, value)
             if re.fullmatch(r"[0-9]\.[0-9.]+|[0-9]+\.[0-9]\.[0-9]+", value):
                 self.versions.add(line, value)
+        elif _YEAR_VERSION.fullmatch(value):
+            self.year_versions.add(line, value)
         if moment.mark:
             self.year_first = self.year_first or moment.proves_year_first
             notation = self.notations.setdefault(moment.mark, Notation())

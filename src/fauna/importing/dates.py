@@ -181,13 +181,18 @@ def clock(value: str) -> str | None:
         return None
 
 
+def compact(value: str) -> ParsedDate | None:
+    """Parse YYYYMMDD.  No date with a year from 1300 on at its end is valid in this order, so it is not ambiguous."""
+    return moment(f"{value[:4]}-{value[4:6]}-{value[6:]}") if re.fullmatch(r"[1-9][0-9]{7}", value) else None
+
+
 def is_serial(value: str) -> bool:
     """Return whether `value` is a number in the range of `SERIALS`."""
-    return re.fullmatch(r"[0-9]{5}(?:\.[0-9]+)?", value) is not None and int(value[:5]) in SERIALS
+    return re.fullmatch(r"[0-9]{5}(?:[.,][0-9]+)?", value) is not None and int(value[:5]) in SERIALS
 
 
 def of_serial(value: str, day_zero: datetime) -> str:
     """Convert a spreadsheet's serial number to a date, or a date and time."""
-    passed = timedelta(days=float(value))
+    passed = timedelta(days=float(value.replace(",", ".")))
     found = day_zero + timedelta(seconds=round(passed.total_seconds()))
-    return found.isoformat(" ") if "." in value else found.date().isoformat()
+    return found.date().isoformat() if value.isdigit() else found.isoformat(" ")

@@ -129,7 +129,7 @@ def _cell_by_cell(
     at, delimiter = 0, form.delimiter
     while True:
         start = at
-        while line[start : start + 1] == " ":
+        while line[start : start + 1] == " " != delimiter:
             start += 1
         if form.quotes and line[start : start + 1] == '"':
             is_indented = start > at

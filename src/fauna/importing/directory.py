@@ -10,20 +10,23 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import unquote
 
+from fauna.catalog.literals import quote_name
 from fauna.exporting.tables import DELIMITER_COMMENT, FORMULAS_COMMENT, SCHEMA, SIZE_COMMENT
 from fauna.importing import dump
-from fauna.importing.column_plans import COMPUTED
+from fauna.importing.column_plans import COMPUTED, RESPELLED
 from fauna.importing.columns import Conventions
 from fauna.importing.empty_database import Databases
 from fauna.importing.report import Report
 from fauna.importing.session_zone import set_zone, zone_of
 from fauna.importing.table import TableOptions, import_table
-from fauna.link.exceptions import InterfaceError
+from fauna.importing.target import value_of
+from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 _FORMS: Final = {"csv": ",", "tsv": "\t", "json": None, "jsonl": None}
 _CREATED: Final = re.compile(r"^CREATE TABLE `((?:[^`]|``)+)`", re.MULTILINE)
 _SPLIT_WRONGLY: Final = re.compile(r"no column of the file|expected \d+ cells")
+_SKIPS_TABLE: Final = re.compile(r"; --skip-bad leaves out the table[\w ]*")  # true only of a dump
 _SIZE: Final = re.compile(rf"^{SIZE_COMMENT}(\d+) (\S+)$", re.MULTILINE)
 _DELIMITER: Final = re.compile(rf"^{DELIMITER_COMMENT}(\S+)$", re.MULTILINE)
 
@@ -54,17 +57,23 @@ def import_directory(
     )  # fmt: skip
 
     def define(*, triggers: bool) -> None:
-        chosen = dump.Options(into, add=True, triggers=triggers)
-        schema = dump.import_dump(link, directory / SCHEMA, f"{name}/{SCHEMA}", chosen, lambda done, what: None)
+        chosen = dump.Options(into, add=True, skip_bad=skip_bad, triggers=triggers)
+        try:
+            schema = dump.import_dump(link, directory / SCHEMA, f"{name}/{SCHEMA}", chosen, lambda done, what: None)
+        except InterfaceError as problem:
+            raise InterfaceError(problem.errno, _SKIPS_TABLE.sub("", problem.message)) from None
         if missing := next((what for what in schema.left_out if "cannot be created" in what), None):
             raise InterfaceError(0, f"{name}/{SCHEMA}, {missing}; change its definition")
         report.left_out += schema.left_out
         report.notes += schema.notes
 
+    if add:
+        _require_new_tables(link, into, script)
     try:
         databases.enter(into)
         define(triggers=False)
-        report.notes += _unmatched(directory, script, files)
+        edits = list(_unmatched(directory, script, files))
+        report.notes += edits
         link.run("SET foreign_key_checks = 0")
         set_zone(link, zone)
         for number, path in enumerate(files):
@@ -77,19 +86,58 @@ def import_directory(
                 hint = "; if the export had --delimiter, give it again" * bool(_SPLIT_WRONGLY.search(problem.message))
                 raise InterfaceError(problem.errno, problem.message + hint) from None
             report.tables += done.tables
-            report.notes += [f"{path.name}: {note}" for note in done.notes if not note.endswith(COMPUTED)]
+            report.notes += [
+                f"{path.name}: {note}" for note in done.notes if not (note.endswith(COMPUTED) or RESPELLED in note and not edits)
+            ]
             report.left_out += [f"{path.name}: {what}" for what in done.left_out]
+        if edits or rounds or report.left_out:
+            report.notes += _orphans(link, into, _tables_of(script))
         define(triggers=True)  # last, because the rows already show their effects
-    except BaseException:
+    except BaseException as failure:
         if link.open and not add:
             databases.take_back()
+        if add and isinstance(failure, InterfaceError):
+            kept = "the tables that were created and filled so far stay, because of --add"
+            raise InterfaceError(failure.errno, failure.message.replace("nothing is imported", kept)) from None
         raise
     return report
 
 
+def _tables_of(schema: str) -> set[str]:
+    return {table.replace("``", "`") for table in _CREATED.findall(schema)}
+
+
+def _require_new_tables(link: Link, database: str, schema: str) -> None:
+    rows = link.run("SELECT table_name FROM information_schema.tables WHERE table_schema = ?", (database,)).rows
+    if existing := _tables_of(schema) & {str(row[0]) for row in rows}:
+        table = f"{database}.{min(existing)}"
+        hint = f"drop it, or append the rows of its file with `faunadb import FILE --into {table} --add`"
+        raise InterfaceError(0, f"the table {table} already exists; nothing is imported; {hint}")
+
+
+def _orphans(link: Link, database: str, tables: set[str]) -> Iterator[str]:
+    """Report the rows that violate a foreign key, which is not checked while the files are loaded."""
+    keys: dict[tuple[str, ...], list[tuple[str, str]]] = {}
+    for *key, column, target in link.run(
+        "SELECT table_name, constraint_name, referenced_table_schema, referenced_table_name, column_name, referenced_column_name "
+        "FROM information_schema.key_column_usage WHERE table_schema = ? AND referenced_table_name IS NOT NULL", (database,),
+    ).rows:  # fmt: skip
+        if key[0] in tables:
+            keys.setdefault(tuple(key), []).append((quote_name(column), quote_name(target)))
+    for (table, name, parent_database, parent), pairs in keys.items():
+        present = " AND ".join(f"c.{column} IS NOT NULL" for column, _ in pairs)
+        equal = " AND ".join(f"p.{target} = c.{column}" for column, target in pairs)
+        joined = f"{quote_name(database, table)} AS c LEFT JOIN {quote_name(parent_database, parent)} AS p ON {equal}"
+        try:
+            if count := int(value_of(link, f"SELECT COUNT(*) FROM {joined} WHERE {present} AND p.{pairs[0][1]} IS NULL") or 0):
+                yield f"{table}: {parent} has no parent row for {count:,} of its rows, which violates the foreign key {name}"
+        except Error as problem:
+            yield f"{table}: the foreign key {name} could not be checked: {problem.message}"
+
+
 def _unmatched(directory: Path, schema: str, files: list[Path]) -> Iterator[str]:
     """Report the tables without a data file, the files without a table, and the files that have changed their size."""
-    tables, stems = {table.replace("``", "`") for table in _CREATED.findall(schema)}, {unquote(path.stem) for path in files}
+    tables, stems = _tables_of(schema), {unquote(path.stem) for path in files}
     sizes = {unquote(table): int(size) for size, table in _SIZE.findall(schema)}
     for path in files:
         if (size := sizes.get(unquote(path.stem))) not in (None, path.stat().st_size):

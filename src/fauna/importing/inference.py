@@ -57,9 +57,11 @@ def _reasons_for_text(column: Column, kind: str, given: Conventions) -> Iterator
             yield f"though some values are {what} ({column.kinds[minority]})"
     if kind == "number":
         yield from _doubts_about_numbers(column, given, convert)
-    elif kind == "date" and column.doubtful.count and not _NAMED_AS_DATE.search(column.name):
+    elif kind == "date" and not _NAMED_AS_DATE.search(column.name):
+        if column.year_versions.count and given.order_for(column) != "ymd":
+            yield f"because its values may be versions ({column.year_versions}){convert}"
         mixed = column.kinds["date"].count < column.count
-        if column.name.lower() not in given.orders and (column.versions.count or mixed):
+        if column.doubtful.count and column.name.lower() not in given.orders and (column.versions.count or mixed):
             yield f"because its values may be versions or part numbers ({column.doubtful}){convert}"
 
 
@@ -217,6 +219,5 @@ def _which_order(column: Column, line: int, value: str, possible: Container[str]
     orders = [order for order in found.orders if order in possible] or list(found.orders)
     readings = " or ".join(found.literal(order) for order in orders)
     options = " or ".join(f"--dates {order}" for order in orders)
-    return AmbiguousInput(
-        f"{column.name}, line {line}: {value} can be {readings}: choose the order with {options}; {as_text(column)}"
-    )
+    choice = ": choose the order" if len(orders) > 1 else " or a code, such as a part number: confirm the date"
+    return AmbiguousInput(f"{column.name}, line {line}: {value} can be {readings}{choice} with {options}; {as_text(column)}")

@@ -17,12 +17,15 @@ from typing import Final
 
 from fauna.catalog.literals import quote_plain
 from fauna.exporting.delimited import single_precision, text_of
+from fauna.exporting.exact import unescaped
 from fauna.importing import dates, numbers
 from fauna.importing.cells import Code, JsonString, Number, Text
 from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
 from fauna.sqltypes import FLOAT_MAX
 
 Literal = Callable[[str], str]
+Change = Callable[[str, str], str | None]
+"""Takes a cell and its literal; returns the stored value if its text differs from the cell's, otherwise None."""
 
 _FAMILIES: Final = {
     "number": "tinyint smallint mediumint int integer bigint serial decimal dec numeric fixed float double real bit year "
@@ -35,6 +38,7 @@ _TYPE: Final = re.compile(r"\s*(?P<word>\w*)(?:\s+precision)?\s*(?:\(\s*(?P<size
 # As servers write them: with ZEROFILL, and with a year, month or day 0.
 _SERVERS_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
 _SERVERS_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?: [0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?")
+_ZERO_TAIL: Final = re.compile(r"(?: 00:00:00)?\.?0*")
 _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
 _TEXT_BYTES: Final = {"tinytext": (1 << 8) - 1, "text": (1 << 16) - 1, "mediumtext": (1 << 24) - 1}
 _GEOMETRIES: Final = frozenset(
@@ -47,8 +51,6 @@ _EXPONENT: Final = re.compile(r"[0-9][eE][-+]?[0-9]")
 _FLOAT_MAX_PRINTED: Final = 3.4028235e38  # the shortest spelling, which servers refuse as out of range
 _MEMBER: Final = re.compile(r"'((?:[^']|'')*)'")
 _HEX_MEMBER: Final = re.compile(r"[(,](?:x'|0x)")
-_ESCAPE: Final = re.compile(r"\\([nr0Z\\])")
-_ESCAPED: Final = {"n": "\n", "r": "\r", "0": "\0", "Z": "\x1a", "\\": "\\"}
 _FOUR_BYTES: Final = re.compile("[\U00010000-\U0010ffff]")  # MySQL and MariaDB list these as question marks
 
 
@@ -111,9 +113,14 @@ def for_texts(sql_type: str, *, formulas: bool, decodes: bool) -> Literal:
     return partial(_json, text, decodes) if word == "json" else text
 
 
+def members_of(sql_type: str) -> list[str]:
+    """Return the members of an ENUM or SET type."""
+    return [unescaped(each) for each in _MEMBER.findall(sql_type)]
+
+
 def _for_members(text: Literal, sql_type: str, *, is_set: bool) -> Literal:
     listed = [each.replace("''", "'") for each in _MEMBER.findall(sql_type)]
-    members = [_ESCAPE.sub(lambda found: _ESCAPED[found[1]], each) for each in listed]
+    members = members_of(sql_type)
     by_name = partial(_member, text, frozenset(map(str.lower, listed + members)), is_set)
     if _HEX_MEMBER.search(sql_type):
         return by_name
@@ -128,6 +135,38 @@ def _member_number(by_name: Literal, numbered: dict[str, int], is_set: bool, val
     is_exact = literal == quote_plain(value) and parts <= numbered.keys()
     number = sum(numbered[part] for part in parts) if is_exact else 0
     return str(number) if 0 < number < 1 << 63 else literal  # the number of a SET is signed
+
+
+def change_for(sql_type: str) -> Change | None:
+    """Return the comparison of cells with their stored values; None for a type that stores text as it is."""
+    word = _parts(sql_type)[0]
+    if word in ("enum", "set"):
+        return partial(_changed_member, {each: at for at, each in enumerate(members_of(sql_type))}, word == "set")
+    changes: dict[str, Change] = {"number": _changed_number, "date": changed_time, "time": changed_time, "binary": _changed_bytes}
+    return changes.get(family(sql_type))
+
+
+def _changed_number(cell: str, literal: str) -> str | None:
+    """Ignore what SQL reads as the same number: trailing zeros, an exponent, true and false."""
+    is_same = float(cell) == float(literal) if _SERVERS_NUMBER.fullmatch(cell) else cell.lower() in TRUTH
+    return None if is_same else literal.removesuffix("e0")
+
+
+def changed_time(cell: str, literal: str) -> str | None:
+    """Compare a date or time, ignoring the T of ISO 8601 and zeros at the end of a full time of day."""
+    stored = literal.strip("'")
+    return None if cell == stored or _ZERO_TAIL.fullmatch(cell.replace("T", " ").removeprefix(stored)) else stored
+
+
+def _changed_bytes(cell: str, literal: str) -> str | None:
+    return "the bytes with these hexadecimal codes" if literal[0] == "X" else None
+
+
+def _changed_member(places: dict[str, int], is_set: bool, cell: str, literal: str) -> str | None:
+    if not cell or cell in places:
+        return None
+    found = [places.get(part, -1) for part in cell.split(",")] if is_set else [-1]
+    return None if -1 not in found and found == sorted(set(found)) else "the column's definition spells it"
 
 
 def is_rounded(value: str, sql_type: str) -> bool:
@@ -231,7 +270,7 @@ def _float(literal: str) -> str:
 
 def _date(order: str, first_year: int, day_zero: datetime, digits: int | None, value: str) -> str:
     """Convert a date.  `digits` is the fractional-second precision, or None for a column without a time of day."""
-    found = dates.moment(value)
+    found = dates.moment(value) or dates.compact(value)
     if found is not None:
         text = found.literal(order, first_year)
     elif _SERVERS_DATE.fullmatch(value) and ("-00" in value or value.startswith("0000")):

@@ -16,6 +16,10 @@ UNCALCULATED: Final = "f"
 _COLUMNS_MAX: Final = 16_384
 
 
+class InvalidSheet(ValueError):
+    """A fault in a worksheet, with a message for the user."""
+
+
 class LongNumber(float):
     """A number that the file has `written` with digits that a double does not keep."""
 
@@ -55,20 +59,23 @@ def stored_book(file: BinaryIO) -> Any:
 def stored_rows(sheet: Any) -> Iterator[tuple[int, list[Any], dict[int, str]]]:
     """Yield each row of a read-only sheet: its number, its cells, and its formulas by their cells' places.
 
-    Raise ValueError if rows or cells overlap."""
+    Raise InvalidSheet if rows or cells overlap, or a cell is invalid."""
     from openpyxl.cell.read_only import EMPTY_CELL, ReadOnlyCell  # type: ignore[import-untyped]
 
-    last = 0
+    last, styles = 0, len(sheet.parent._cell_styles)
     with sheet._get_source() as source:
         for number, cells in _parser(source, sheet._shared_strings).parse():
             if not cells:
                 continue
             if number <= last:
-                raise ValueError(f"row {number} is stored after row {last}")
+                raise InvalidSheet(f"row {number} is stored after row {last}")
             formulas = {cell["column"] - 1: cell.pop("formula") for cell in cells if "formula" in cell}
             by_column = {cell["column"]: ReadOnlyCell(sheet, **cell) for cell in cells}
             if len(by_column) < len(cells) or max(by_column) > _COLUMNS_MAX:
-                raise ValueError(f"row {number} has a repeated or invalid cell address")
+                raise InvalidSheet(f"row {number} has a repeated or invalid cell address")
+            for cell in by_column.values():
+                if cell.value is not None and cell.data_type == "n" and not 0 <= (cell._style_id or 0) < styles:
+                    raise InvalidSheet(f"the cell {cell.coordinate} has a style that the workbook does not define")
             yield number, [by_column.get(column, EMPTY_CELL) for column in range(1, max(by_column) + 1)], formulas
             last = number
 
@@ -86,8 +93,10 @@ def _parser(source: Any, strings: Any) -> Any:
                 if element.get("t") == "s" and element.findtext(VALUE_TAG, "").lstrip().startswith("-"):
                     raise IndexError  # Python would count from the last shared string
                 cell = super().parse_cell(element)
-            except (ValueError, IndexError):
-                raise ValueError(f"the cell {element.get('r', 'without an address')} has an invalid value") from None
+            except (ValueError, IndexError, OverflowError):
+                raise InvalidSheet(
+                    f"the cell {element.get('r', 'without an address')} has an invalid value, style or address"
+                ) from None
             if (formula := element.findtext(FORMULA_TAG)) is not None:
                 cell["formula"] = f"{{{formula}}}" if element.find(FORMULA_TAG).get("t") == "array" else formula
             if cell["data_type"] == "d" and (text := element.findtext(VALUE_TAG, ""))[:1].isdigit():

@@ -115,22 +115,6 @@ def generation(definition: str, place: int) -> str | None:
     return None
 
 
-def operands(expression: str) -> list[str]:
-    """Return the names, in lower case, and the numbers in an arithmetic expression."""
-    return [token[0].strip('"`[]').lower() for token, _ in _tokens(expression) if token[0] not in "-+*()"]
-
-
-def upper_bound(expression: str, magnitudes: Mapping[str, int]) -> str:
-    """Return an expression whose value no part of an arithmetic expression exceeds in magnitude.
-
-    magnitudes  of the columns, by their names in lower case"""
-    parts = []
-    for token, _ in _tokens(expression):
-        operand = token[0].strip('"`[]').lower()
-        parts.append(token[0].replace("-", "+") if token[0] in "-+*()" else f"MAX(1.0, {magnitudes.get(operand, operand)})")
-    return " ".join(parts)
-
-
 def means_the_same(expression: str, families: Mapping[str, str], family: str) -> bool:
     """Check that an expression only adds, subtracts and multiplies numbers, or only joins texts.
 

@@ -11,8 +11,9 @@ import apsw
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.importing import dates, numbers, sqlite_expressions, sqlite_schema, sqlite_views
+from fauna.importing.column_plans import RESPELLED
 from fauna.importing.empty_database import Databases
-from fauna.importing.literals import family
+from fauna.importing.literals import changed_time, family
 from fauna.importing.report import Report, Table
 from fauna.importing.sqlite_reader import SqliteFile, quoted
 from fauna.importing.sqlite_schema import Column, Schema, run_in_dialect
@@ -30,16 +31,20 @@ def import_sqlite(link: Link, path: Path, name: str, into: str, *, add: bool, pr
     file = SqliteFile(path, name)
     databases = Databases(link, add=add)
     report = Report(name, "SQLite database", into)
+    schema = Schema(link, file, report)
     try:
         databases.enter(into)
         set_modes(link)
         link.run(f"CREATE DATABASE IF NOT EXISTS {quote_name(into)}")
         link.run(f"USE {quote_name(into)}")
         link.run("SET foreign_key_checks = 0")
-        _bring(link, file, report, progress)
+        _bring(link, file, schema, report, progress)
     except BaseException as problem:
         if link.open and not add:
             databases.take_back()
+        elif link.open:
+            for table in schema.created:
+                link.run(f"DROP TABLE IF EXISTS {quote_name(into, table)}")
         if isinstance(problem, apsw.Error | UnicodeDecodeError):
             raise InterfaceError(0, f"{name}: cannot read the SQLite file: {problem}; nothing is imported") from None
         raise
@@ -48,14 +53,15 @@ def import_sqlite(link: Link, path: Path, name: str, into: str, *, add: bool, pr
     return report
 
 
-def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[float, str], None]) -> None:
+def _bring(link: Link, file: SqliteFile, schema: Schema, report: Report, progress: Callable[[float, str], None]) -> None:
     kinds = {name: kind for _, name, kind, *_ in file.run("PRAGMA table_list")}
     names = [name for kind, name, _, _ in file.objects if kind == "table" and not name.startswith("sqlite_")]
     report.left_out += [f"{name}: a virtual table" for name in names if kinds.get(name) == "virtual"]
-    schema = Schema(link, file, report)
     # SQLite takes a table for a part of a virtual one by its name alone, although the application may have created it.
     own = [name for name in names if kinds.get(name) == "shadow" and not _MADE_BY_MODULE.match(file.definition(name))]
-    tables = [schema.create(name) for name in names if kinds.get(name) == "table" or name in own]
+    names = [name for name in names if kinds.get(name) == "table" or name in own]
+    report.notes += file.rename_invalid_columns(names)
+    tables = [schema.create(name) for name in names]
     for table in tables:
         schema.add_foreign_keys(table, tables)
     counts = [table.columns[0].facts.count + table.columns[0].facts.nulls for table in tables]
@@ -66,6 +72,10 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
             progress((done + rows) / total, f"{name}: {rows:,} rows")
 
         rows = _write(link, file, table, told)
+        report.notes += _respelled_times(file, table)
+        for column in table.columns:
+            if column.generated:
+                schema.generate(table, column)
         report.tables.append(Table(table.name, rows, [(column.name, column.sql_type) for column in table.columns]))
         families = {column.name.lower(): family(column.sql_type) for column in table.columns}
         _add_checks(link, file, table.name, families, report)
@@ -74,6 +84,16 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
     report.left_out += [f"{name}: a trigger" for kind, name, _, _ in file.objects if kind == "trigger"]
     for pragma in ("user_version", "application_id"):
         report.left_out += [f"PRAGMA {pragma} = {value}" for (value,) in file.run(f"PRAGMA {pragma}") if value]
+
+
+def _respelled_times(file: SqliteFile, table: sqlite_schema.Table) -> Iterator[str]:
+    """Report the first date or time of each column that is stored with another text.  Time zones have their own note."""
+    for column in table.columns:
+        if (kind := family(column.sql_type)) in ("date", "time") and not column.facts.zoned:
+            for (value,) in file.rows(table.name, [column.name]):
+                if value is not None and (stored := changed_time(value, _literal(value, kind))):
+                    yield f"{table.name}.{column.name}: {RESPELLED} ({value!r} as {stored})"
+                    break
 
 
 def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, str], report: Report) -> None:
@@ -88,7 +108,7 @@ def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, st
 
 
 def _write(link: Link, file: SqliteFile, table: sqlite_schema.Table, progress: Callable[[int], None]) -> int:
-    columns = [column for column in table.columns if not column.computed]
+    columns = table.columns
     head = f"INSERT INTO {quote_name(table.name)} ({', '.join(quote_name(column.name) for column in columns)}) VALUES"
     count = 0
     try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+import string
 import unicodedata
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
@@ -13,7 +14,7 @@ from typing import Any, Final, Literal
 
 import apsw
 
-from fauna.importing import dates
+from fauna.importing import dates, layout
 from fauna.importing.inference import SECOND_DIGITS
 from fauna.importing.sqlite_types import SCALES, ColumnStatistics, is_temporal
 from fauna.link.exceptions import InterfaceError
@@ -70,21 +71,53 @@ def _add_binary_collation(connection: apsw.Connection, name: str) -> None:
     connection.create_collation(name, lambda one, other: (one > other) - (one < other))
 
 
+def _new_names(names: Sequence[str]) -> list[tuple[str, str]]:
+    """Return each column name that MySQL refuses, with its replacement."""
+    valid: dict[str, str] = {}
+    for name in names:
+        if 0 < len(name) <= layout.NAME_CHARS_MAX and name[-1] not in string.whitespace:
+            valid.setdefault(name.lower(), name)
+    invalid = [name for name in names if valid.get(name.lower()) != name]
+    return list(zip(invalid, layout.named([*valid.values(), *invalid]).names[len(valid) :], strict=True))
+
+
 class SqliteFile:
     """An SQLite file opened read-only.  `objects` holds the type, name, table and SQL text of each schema entry."""
 
     def __init__(self, path: Path, name: str) -> None:
         try:
-            self._connection = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
-            self._connection.create_scalar_function("fauna_folded", lambda *values: _folded(values[0]), 1)
-            self._connection.create_scalar_function("fauna_temporal", lambda *values: _temporal(values[0]), 1)
-            self._connection.collation_needed(_add_binary_collation)
-            self.run("BEGIN")
-            self.objects = self.run("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY rowid")
+            self._use(apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY))
         except UnicodeDecodeError:
             raise InterfaceError(0, f"{name}: a definition in the SQLite file is not UTF-8; create that object again") from None
         except apsw.Error as problem:
             raise InterfaceError(0, f"{name}: cannot open the SQLite file: {problem}") from None
+
+    def _use(self, connection: apsw.Connection, changes: Sequence[str] = ()) -> None:
+        self._connection = connection
+        connection.create_scalar_function("fauna_folded", lambda *values: _folded(values[0]), 1)
+        connection.create_scalar_function("fauna_temporal", lambda *values: _temporal(values[0]), 1)
+        connection.collation_needed(_add_binary_collation)
+        for sql in (*changes, "BEGIN"):
+            self.run(sql)
+        self.objects: list[tuple[Any, ...]] = self.run("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY rowid")
+
+    def rename_invalid_columns(self, tables: Sequence[str]) -> list[str]:
+        """Rename the columns whose names MySQL refuses, and return a note for each.
+
+        This happens in a temporary copy of the file, where SQLite also rewrites the keys, checks and views that use them."""
+        changes, notes = [], []
+        for table in tables:
+            for old, new in _new_names([row[1] for row in self.run(f"PRAGMA table_xinfo({quoted(table)})")]):
+                changes.append(f"ALTER TABLE {quoted(table)} RENAME COLUMN {quoted(old)} TO {quoted(new)}")
+                rule = f"be unique, have 1 to {layout.NAME_CHARS_MAX} characters and not end with a space"
+                notes.append(f"{table}: the column {old!r} is renamed to {new}, because a name must {rule}")
+        if changes:
+            copy = apsw.Connection("")
+            with copy.backup("main", self._connection, "main") as backup:
+                backup.step()
+            self.close()
+            self._use(copy, ["PRAGMA writable_schema = ON", *changes])  # so that an invalid view does not stop ALTER TABLE
+        return notes
 
     def run(self, sql: str, values: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
         return list(self._connection.execute(sql, values))

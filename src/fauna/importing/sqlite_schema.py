@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
@@ -36,7 +38,6 @@ class Column:
     key_place  the position in the primary key, from 1
     collation  the SQLite collation
     generated  the column is generated in SQLite
-    computed   the column is generated on the target too
     """
 
     name: str
@@ -49,7 +50,6 @@ class Column:
     key_place: int
     collation: str
     generated: bool
-    computed: bool = False
 
     @property
     def is_text(self) -> bool:
@@ -74,14 +74,21 @@ class Table:
 
 def run_in_dialect(link: Link, sql: str) -> str:
     """Run a statement that SQLite had; return why it failed, or ""."""
+    with _dialect(link):
+        try:
+            link.run(sqlite_expressions.respelled(sql))
+        except Error as problem:
+            return problem.message
+    return ""
+
+
+@contextmanager
+def _dialect(link: Link) -> Iterator[None]:
     mode = value_of(link, "SELECT @@sql_mode") or ""
     collation = value_of(link, "SELECT @@collation_connection")
     link.run(f"SET sql_mode = '{sqlite_expressions.DIALECT}', collation_connection = '{COLLATION}'")
     try:
-        link.run(sqlite_expressions.respelled(sql))
-        return ""
-    except Error as problem:
-        return problem.message
+        yield
     finally:
         link.run(f"SET sql_mode = '{mode}', collation_connection = '{collation}'")
 
@@ -91,9 +98,10 @@ class Schema:
         self._link = link
         self._file = file
         self._report = report
+        self.created: set[str] = set()
 
     def create(self, name: str) -> Table:
-        """Create the table with its generated columns and indexes."""
+        """Create the table with its indexes.  Its generated columns are ordinary ones until `generate`."""
         table = self._read(name)
         self._keep_colliding_dates_as_text(table)
         self._choose_key(table)
@@ -103,9 +111,6 @@ class Schema:
             self._create(table)
         except Error as problem:
             raise InterfaceError(0, f"the table {name} cannot be created: {problem.message}; nothing is imported") from None
-        for column in table.columns:
-            if column.generated:
-                self._generate(table, column)
         for index in table.indexes:
             self._add_index(table, index, case_sensitive)
         for clause in sqlite_expressions.conflict_clauses(self._file.definition(name)):
@@ -214,6 +219,7 @@ class Schema:
 
     def _make(self, table: Table, definition: str) -> None:
         self._report.notes += [f"{table.name}: {what}" for what in make(self._link.run, definition)]
+        self.created.add(table.name)
 
     def _alter(self, table: Table, change: str) -> Error | None:
         try:
@@ -257,7 +263,8 @@ class Schema:
         self._report.left_out.append(f"{table.name}.{column.name}: its default {default}")
         return None
 
-    def _generate(self, table: Table, column: Column) -> None:
+    def generate(self, table: Table, column: Column) -> None:
+        """Make a column that holds SQLite's values a generated one, if the target computes the same values."""
         expression = sqlite_expressions.generation(self._file.definition(table.name), column.place) or ""
         families = {each.name.lower(): family(each.sql_type) for each in table.columns}
         why = "the target may compute different values"
@@ -265,31 +272,31 @@ class Schema:
             expression
             and not _may_round(table, column, expression)
             and sqlite_expressions.means_the_same(expression, families, family(column.sql_type))
-            and (column.is_text or not self._may_overflow(table, expression))
         ):
-            check = f" CHECK ({quoted(column.name)} IS NOT NULL)" if column.required else ""  # MariaDB has no NOT NULL here
-            why = run_in_dialect(
-                self._link, f"ALTER TABLE {quoted(table.name)} MODIFY {_name_and_type(column)} AS {expression} STORED{check}"
-            )
-        column.computed = not why
+            why = self._compute(table, column, expression)
         if why:
             effect = "the column keeps its current values and is no longer computed"
             self._report.left_out.append(f"{table.name}.{column.name}: AS {expression[:60]}: {why}; {effect}")
-        elif column.sql_type == "DOUBLE" and _has_decimal_arithmetic(table, expression):
-            effect = "it is computed in decimal arithmetic here, so the last digits may differ from SQLite's"
-            self._report.notes.append(f"{table.name}.{column.name}: {effect}")
 
-    def _may_overflow(self, table: Table, expression: str) -> bool:
-        """Check whether integer arithmetic may leave its range on the present rows, where SQLite goes on with a REAL."""
-        columns = [column for name in sqlite_expressions.operands(expression) if (column := table.column(name))]
-        negative = "-" in expression or any(column.facts.least < 0 for column in columns)
-        if negative and any("UNSIGNED" in column.sql_type for column in columns):
-            return True
-        magnitudes = {
-            column.name.lower(): max(-column.facts.least, column.facts.greatest) if "INT" in column.sql_type else 1
-            for column in columns
-        }
-        return bool(self._file.run(f"SELECT {sqlite_expressions.upper_bound(expression, magnitudes)}")[0][0] >= 1 << 63)
+    def _compute(self, table: Table, column: Column, expression: str) -> str:
+        """Compare the expression with the stored values and attach it; return why it is left out, or ""."""
+        name = quoted(column.name)
+        same = f"HEX({name}) <=> HEX({expression})" if column.is_text else f"{name} <=> {expression}"
+        query = f"SELECT COUNT(*) FROM {quoted(table.name)} WHERE NOT ({same})"
+        with _dialect(self._link):
+            try:
+                differing = int(value_of(self._link, sqlite_expressions.respelled(query)) or 0)
+            except Error as problem:  # such as an integer overflow, where SQLite goes on with a REAL
+                return problem.message
+        if differing and column.sql_type != "DOUBLE":
+            return f"{differing:,} of its values would differ"
+        check = f" CHECK ({name} IS NOT NULL)" if column.required else ""  # MariaDB has no NOT NULL here
+        change = f"MODIFY {_name_and_type(column)} AS {expression} STORED{check}"
+        why = run_in_dialect(self._link, f"ALTER TABLE {quoted(table.name)} {change}")
+        if differing and not why:
+            effect = f"the last digits of {differing:,} of its values differ from SQLite's"
+            self._report.notes.append(f"{table.name}.{column.name}: it is computed with decimal arithmetic here, so {effect}")
+        return why
 
     def _add_index(self, table: Table, index: Index, case_sensitive: set[str]) -> None:
         columns = [column for name in index.columns if (column := table.column(name))]
@@ -359,14 +366,6 @@ def _may_round(table: Table, column: Column, expression: str) -> bool:
     operands = [each for each in table.columns if re.search(rf"\b{re.escape(each.name)}\b", expression, re.IGNORECASE)]
     exact = family(column.sql_type) == "number" and column.sql_type != "DOUBLE"
     return exact and ("." in expression or any("INT" not in each.sql_type for each in operands))
-
-
-def _has_decimal_arithmetic(table: Table, expression: str) -> bool:
-    """Check whether the target computes fractions exactly where SQLite uses floating point."""
-    operands = sqlite_expressions.operands(expression)
-    types = [column.sql_type for name in operands if (column := table.column(name))]
-    fractions = any(re.fullmatch(r"[0-9]+\.[0-9]+", each) for each in operands)
-    return any(each.startswith("DECIMAL") or fractions and "INT" in each for each in types)
 
 
 def _name_and_type(column: Column) -> str:

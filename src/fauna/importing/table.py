@@ -83,6 +83,11 @@ class TableOptions:
     key: tuple[str, ...] = ()
     backslashes: str | None = None
 
+    @property
+    def skipped_columns(self) -> set[str]:
+        """Return the names, in lower case, of the columns that --type leaves out."""
+        return {name.lower() for name, sql_type in self.types.items() if sql_type == column_plans.SKIP}
+
     def source(self) -> SourceOptions:
         return SourceOptions(
             self.encoding, self.delimiter, self.header, self.skipped, self.sheet, self.rows, self.quotes, self.backslashes
@@ -94,6 +99,7 @@ class _Bad:
 
     def __init__(self) -> None:
         self.count = 0
+        self.is_complete = True  # False if further rows are known only by an example
         self.shown: list[str] = []
 
     def __call__(self, line: int, why: str) -> None:
@@ -108,7 +114,8 @@ class _Bad:
     def stop(self, name: str, hint: str) -> None:
         more = f"\n  … {self.count - BAD_SHOWN:,} more" if self.count > BAD_SHOWN else ""
         lines = "".join(f"\n  {each}" for each in self.shown[:BAD_SHOWN])
-        raise InterfaceError(0, f"{name}: {self.count:,} of its rows cannot be read:{lines}{more}\nnothing is imported; {hint}")
+        count = f"{self.count:,}" if self.is_complete else f"at least {self.count:,}"
+        raise InterfaceError(0, f"{name}: {count} of its rows cannot be read:{lines}{more}\nnothing is imported; {hint}")
 
 
 def import_table(
@@ -123,7 +130,7 @@ def import_table(
             raise
         _require_empty(link, database, table, options)
         return Report(name, "a table", database, {"form": "JSON"}, [Table(table)])
-    ignored = {column.lower() for column, sql_type in options.types.items() if sql_type == column_plans.SKIP}
+    ignored = options.skipped_columns
     source = replace(source, ignored=frozenset(at for at, each in enumerate(source.layout.names) if each.lower() in ignored))
     bad, notices = _Bad(), Notices(source.layout.header + 1 if source.layout.header else source.layout.first)
     seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
@@ -157,6 +164,7 @@ def import_table(
         *notes,
         *(note for each in decisions for note in each.notes),
         *notices.notes(),
+        *rows.respelled,
     ]
     margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_margin]
     notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
@@ -320,7 +328,7 @@ def _no_row(source: TableSource, line: int, why: str) -> InterfaceError:
 
 def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[ColumnPlan]:
     told = {name.lower(): sql_type for name, sql_type in options.types.items()}
-    if all(told.get(column.name.lower()) == column_plans.SKIP for column in columns):
+    if options.skipped_columns.issuperset(column.name.lower() for column in columns):
         raise AmbiguousInput("no columns to import: every column is skipped")
     found = []
     for column in columns:
@@ -355,8 +363,7 @@ def _known_columns(
 ) -> tuple[list[ColumnPlan], list[str]]:
     """Match the file's columns to an existing table; also return notes on columns that only one side has."""
     told = {name.lower() for name in options.types}
-    skipped = {name.lower() for name, sql_type in options.types.items() if sql_type == column_plans.SKIP}
-    skipped |= {column.name for column in columns if column.is_margin}
+    skipped = options.skipped_columns | {column.name for column in columns if column.is_margin}
     places = column_plans.places([column.name for column in columns if column.name.lower() not in skipped], known)
     taken = [each.name for each in places.values()]
     absent = [each.name for each in known if each.name not in taken and not each.computed and not each.counted]
@@ -408,11 +415,15 @@ def _columns_of(link: Link, database: str, table: str) -> list[column_plans.Exis
     ]  # fmt: skip
 
 
-def _report_slips(decisions: list[ColumnPlan], bad: Told) -> None:
+def _report_slips(decisions: list[ColumnPlan], bad: _Bad) -> None:
+    reasons: dict[int, list[str]] = {}
     for column in decisions:
         for slip, why in column.slips:
             more = f" ({slip.count - 1:,} more)" if slip.count > 1 else ""
-            bad(slip.line, f"{column.name} is {slip.value[:40]!r}, {why}{more}")
+            reasons.setdefault(slip.line, []).append(f"{column.name} is {slip.value[:40]!r}, {why}{more}")
+            bad.is_complete &= not more
+    for line, found in sorted(reasons.items()):
+        bad(line, "; ".join(found))
 
 
 class _Rows:
@@ -425,8 +436,10 @@ class _Rows:
         self.options = options
         self.columns = [(place, each) for place, each in enumerate(decisions) if each.written]
         self.bad = _Bad()
+        self.respelled: list[str] = []
         self._notices = notices
         self._zone = zone
+        self._watched = [(at, place, each.change) for at, (place, each) in enumerate(self.columns) if each.change]
 
     def __iter__(self) -> Iterator[tuple[str, Row]]:
         """Yield each row with the time zone in which it must be inserted."""
@@ -444,12 +457,12 @@ class _Rows:
     def _converted(self) -> Iterator[tuple[int, list[str]]]:
         plans = [(place, each.literal, each.nothing) for place, each in self.columns]
         filled = [(at, each) for at, (_, each) in enumerate(self.columns) if each.for_null]
-        emptied = [(place, each.name) for place, each in self.columns if each.nothing != "NULL"]
+        emptied = [(place, each.name, each.nothing) for place, each in self.columns if each.nothing != "NULL"]
         for line, cells in self.source.rows(self.bad, Notices()):
-            for place, name in emptied:
+            for place, name, stored in emptied:
                 if cells[place] is None:
                     self._notices.add(
-                        f"{name}: NULL and missing values are stored as '', because the column is NOT NULL", line, ""
+                        f"{name}: NULL and missing values are stored as {stored}, because the column is NOT NULL", line, ""
                     )
             try:
                 values = [nothing if (cell := cells[place]) is None else literal(cell) for place, literal, nothing in plans]
@@ -459,7 +472,20 @@ class _Rows:
                     continue
                 values = converted
             if not filled or all(values[at] != "NULL" or self._takes_null(line, column) for at, column in filled):
+                self._note_changes(line, cells, values)
                 yield line, values
+
+    def _note_changes(self, line: int, cells: Cells, values: list[str]) -> None:
+        """Note the first value of each column that is stored with another text, unless another note explains it."""
+        for at, place, change in self._watched:
+            cell, literal = cells[place], values[at]
+            if cell is not None and cell != literal != "NULL" and (stored := change(cell, literal)) is not None:
+                name = self.columns[at][1].name
+                self.respelled.append(f"{name}: {column_plans.RESPELLED} (line {line}: {cell[:40]!r} as {stored[:40]})")
+                self._stop_watching(place)
+
+    def _stop_watching(self, place: int) -> None:
+        self._watched = [each for each in self._watched if each[1] != place]
 
     def _takes_null(self, line: int, column: ColumnPlan) -> bool:
         """Refuse or report a NULL that the server would replace with a value of its own."""
@@ -481,6 +507,7 @@ class _Rows:
                     self._refuse(line, column, cell, "would round or cut it", "--round stores such values as the column does, ")
                     return None
                 self._notices.add(f"{column.name}: rounded or cut to fit {column.sql_type}", line, cell or "")
+                self._stop_watching(place)
                 values.append(inexact.literal)
             except ValueError:
                 self._refuse(line, column, cell, "has no such value", "")

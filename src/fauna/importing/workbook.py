@@ -19,7 +19,7 @@ from fauna.importing import dates, number_formats
 from fauna.importing.cells import Cells, Code, Malformed, Notices, Number, Text
 from fauna.importing.delimited import EMPTY_ROWS
 from fauna.importing.number_formats import Unit
-from fauna.importing.sheet_cells import UNCALCULATED, LongNumber, stored_book, stored_rows
+from fauna.importing.sheet_cells import UNCALCULATED, InvalidSheet, LongNumber, stored_book, stored_rows
 from fauna.link.exceptions import InterfaceError
 
 UNPACKED_BYTES_MAX: Final = 4 << 30
@@ -44,7 +44,9 @@ _NOISE_MILLISECONDS: Final = 0.02  # a day's number of 15 digits is exact to abo
 _TIME_NOISE: Final = 0.01  # a time of day has more digits for its fraction
 _ESCAPE: Final = re.compile(r"_x([Dd][89ABab][0-9A-Fa-f]{2})__x([Dd][C-Fc-f][0-9A-Fa-f]{2})_|_x([0-9A-Fa-f]{4})_")
 # openpyxl raises whatever its parsers do; xml.etree's ParseError and lxml's are SyntaxErrors.
-_DAMAGED: Final = (LookupError, ValueError, TypeError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error)
+_DAMAGED: Final = (
+    LookupError, ValueError, TypeError, ArithmeticError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error,
+)  # fmt: skip
 
 
 def is_workbook(path: Path) -> bool:
@@ -109,7 +111,10 @@ class Sheet:
                     sheet.reset_dimensions()  # some programs declare a smaller range than they write
                 yield book
         except _DAMAGED as problem:
-            raise InterfaceError(0, f"{self._file}: cannot read the workbook: {problem}; save the table as CSV") from None
+            why = str(problem) if isinstance(problem, InvalidSheet) else "its sheets or styles are damaged or incomplete"
+            if isinstance(problem, OSError) and problem.strerror:
+                why = problem.strerror
+            raise InterfaceError(0, f"{self._file}: cannot read the workbook: {why}; save the table as CSV") from None
 
     @cached_property
     def _asks_for_calculation(self) -> bool:
@@ -191,8 +196,12 @@ def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices)
 
 
 def _has_rows(sheet: Any, rows: int, cells: int) -> bool:
-    full = (row for row in sheet.iter_rows(values_only=True) if sum(value is not None for value in row) >= cells)
-    return all(next(full, None) is not None for _ in range(rows))
+    """Tell whether so many rows have so many values.  An invalid sheet counts, and is refused only if it is imported."""
+    full = (row for _, row, _ in stored_rows(sheet) if sum(cell.value is not None for cell in row) >= cells)
+    try:
+        return all(next(full, None) is not None for _ in range(rows))
+    except InvalidSheet:
+        return True
 
 
 def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
@@ -275,7 +284,7 @@ def _unescaped(found: re.Match[str]) -> str:
 
 
 def _number(value: float, number_format: str, line: int, notices: Notices) -> str:
-    if not math.isfinite(value):
+    if isinstance(value, float) and not math.isfinite(value):
         return repr(value)
     number = _exact_number(value, line, notices)
     shown = number_formats.code_text(Decimal(number), number_format)

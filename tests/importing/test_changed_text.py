@@ -1,0 +1,127 @@
+"""A value or name that is stored with another text is reported, and a refusal says what remains."""
+
+from __future__ import annotations
+
+import zipfile
+from pathlib import Path
+
+import pytest
+from openpyxl import Workbook
+
+from fauna.cli import main
+from tests.importing.importer import Importer
+from tests.importing.test_notations import sqlite_file
+
+
+def export(importer: Importer, *options: str) -> int:
+    return main(["export", "--path", str(importer.directory / "data"), "-D", "x", *options])
+
+
+@pytest.mark.parametrize(
+    ("sql_type", "cell", "stored", "told"),
+    [
+        ("", "2024.1.2", "2024.1.2", "may be versions"),
+        ("", "2024.01.02", "2024-01-02", "'2024.01.02' as 2024-01-02"),
+        ("", "1,234,567", "1234567", "another notation"),
+        ("DATE", "20240131", "2024-01-31", "another notation"),
+        ("DATETIME", "45292,125", "2024-01-01 03:00:00", "date serials"),
+        ("DATETIME", "2024-01-31T10:00:00.000", "2024-01-31 10:00:00", ""),
+        ("DOUBLE", "1.50", "1.5", ""),
+        ("ENUM('red')", "RED", "red", "another notation"),
+        ("SET('a','b')", "b,a,a", "a,b", "another notation"),
+        ("SET('a','b')", "a,b", "a,b", ""),
+    ],
+)
+def test_cells(importer: Importer, sql_type: str, cell: str, stored: str, told: str) -> None:
+    importer.clear(*[f"CREATE TABLE t (k TEXT, v {sql_type})"] * bool(sql_type))
+    outcome = importer.run(importer.file("t.csv", f"k;v\nx;{cell}\n"))
+    assert told in outcome.told if told else not outcome.told
+    assert importer.texts() == [("x", stored)]
+
+
+@pytest.mark.parametrize(
+    ("text", "told"), [("a,b\n1,2\na,b\n3,4\n", ": 1 of its rows"), ("a,d\nx,31.01.24\ny,29.02.00\n", "2024-01-31 or a code")]
+)
+def test_refusals(importer: Importer, text: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(importer.file("t.csv", text)).told
+
+
+def test_json_values(importer: Importer, capfd: pytest.CaptureFixture[str]) -> None:
+    importer.clear("CREATE TABLE t (j JSON NOT NULL)")
+    assert "stored as 'null'" in importer.run(importer.file("t.json", '[{"j": null}]')).told
+    assert importer.texts() == [("null",)]
+    export(importer, "--query", "SELECT JSON_OBJECT('a', 1) j", "--format", "json")
+    assert "may be JSON" in capfd.readouterr().err
+
+
+def test_unusual_delimiters(importer: Importer) -> None:
+    importer.clear()
+    assert [export(importer, "--query", "SELECT NULL a, NULL b", "--delimiter", each) for each in "\\N;"] == [1, 1, 0]
+    importer.run(importer.file("t.csv", 'a b c\nx  ""\n'), "--delimiter", " ")
+    assert importer.texts() == [("x", None, "")]
+
+
+def test_sqlite_values(importer: Importer) -> None:
+    importer.clear()
+    script = "CREATE TABLE t (g REAL, m REAL AS (g*(1+0.14)), n REAL AS (g*0.5), c TIME); INSERT INTO t VALUES (100, '3:45')"
+    told = importer.run(sqlite_file(importer, script)).told
+    assert "t.m: it is computed" in told and "t.n" not in told and "'3:45' as 03:45:00" in told
+
+
+def test_sqlite_column_names(importer: Importer) -> None:
+    importer.clear()
+    script = f"""CREATE TABLE t ("x " INT UNIQUE CHECK ("x " > 0), x INT, {"y" * 70} INT, "" INT, "a  b" INT AS ("x " + 4));
+        INSERT INTO t VALUES (1, 2, 3, 4); CREATE VIEW v AS SELECT "x " FROM t; CREATE VIEW broken AS SELECT * FROM gone"""
+    outcome = importer.run(sqlite_file(importer, script))
+    assert outcome.names == ["x_2", "x", "y" * 64, "column_5", "a  b"], outcome.told
+    assert outcome.told.count("renamed") == 3 and "CHECK" not in outcome.told
+    assert importer.texts("SELECT * FROM x.t, x.v") == [("1", "2", "3", "4", "5", "1")]
+
+
+def test_a_failed_sqlite_import_removes_only_its_tables(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (a INT)")
+    assert importer.run(sqlite_file(importer, "CREATE TABLE s (a); CREATE TABLE t (a)"), "--add").refused
+    assert importer.texts("SHOW TABLES FROM x") == [("t",)]
+
+
+def test_auto_increment_survives_sqlite(importer: Importer, tmp_path: Path) -> None:
+    importer.clear("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY)", "INSERT INTO t VALUES (41)", "DELETE FROM t")
+    export(importer, "-o", str(tmp_path / "t.db"))
+    importer.clear()
+    importer.run(tmp_path / "t.db")
+    importer.db.execute("INSERT INTO x.t VALUES (NULL)")
+    assert importer.texts() == [("42",)]
+
+
+def test_a_directory_with_skipped_rows(importer: Importer, tmp_path: Path) -> None:
+    importer.clear(
+        "CREATE TABLE p (id INT PRIMARY KEY)", "CREATE TABLE c (p INT, FOREIGN KEY (p) REFERENCES p (id))",
+        "INSERT INTO p VALUES (1), (2)", "INSERT INTO c VALUES (1), (2), (NULL)",
+    )  # fmt: skip
+    export(importer, "-o", f"{tmp_path}/")
+    told = importer.run(tmp_path, "--add", "--skip-bad").told
+    assert "x.c already exists" in told and "--skip-bad" not in told
+    (tmp_path / "p.csv").write_bytes(b"id\r\n1\r\nx\r\n")
+    importer.clear()
+    assert "c: p has no parent row for 1 of" in importer.run(tmp_path, "--skip-bad").told
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "told"),
+    [
+        (b"<v>7<", b"<v>x<", "the cell A2 has an invalid value"),
+        (b'r="A2"', b'r="A2" s="99"', "the cell A2 has a style"),
+        (b'"gray125"', b'"x"', "styles are damaged"),
+    ],
+)
+def test_a_damaged_workbook(importer: Importer, tmp_path: Path, old: bytes, new: bytes, told: str) -> None:
+    book = Workbook()
+    for row in (["a", "b"], [7, 8]):
+        book.active.append(row)
+    book.save(tmp_path / "good.xlsx")
+    with zipfile.ZipFile(tmp_path / "good.xlsx") as good, zipfile.ZipFile(tmp_path / "t.xlsx", "w") as bad:
+        for name in good.namelist():
+            bad.writestr(name, good.read(name).replace(old, new))
+    importer.clear()
+    assert told in importer.run(tmp_path / "t.xlsx").told
