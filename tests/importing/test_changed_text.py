@@ -26,6 +26,7 @@ def export(importer: Importer, *options: str) -> int:
         ("DATE", "20240131", "2024-01-31", "another notation"),
         ("DATETIME", "45292,125", "2024-01-01 03:00:00", "date serials"),
         ("DATETIME", "2024-01-31T10:00:00.000", "2024-01-31 10:00:00", ""),
+        ("INET6", "0:0::1", "::1", "another notation"),
         ("DOUBLE", "1.50", "1.5", ""),
         ("ENUM('red')", "RED", "red", "another notation"),
         ("SET('a','b')", "b,a,a", "a,b", "another notation"),

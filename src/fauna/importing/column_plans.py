@@ -205,6 +205,8 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
             notes.append(f"{sql_type} pads shorter values with zero bytes")
         elif sql_type.lower().startswith(("enum", "set")) and "?" in sql_type:
             notes.append("a ? in a member may stand for an emoji; the column's collation decides which emoji match it")
+        elif sql_type.lower() in ("uuid", "inet4", "inet6"):
+            notes.append(f"{RESPELLED} unless they have the standard form of {sql_type}")
         if column.encoded.count and sql_type.lower() == "json":
             effect = "are decoded" if told else f"stay strings; --type '{column.name}=json' decodes them"
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
@@ -257,9 +259,8 @@ def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]
         years = f"{given.first_year} to {given.first_year + 99}"
         yield f"two-digit years are read as {years} ({column.short_years}); --first-year YEAR moves this range"
     if column.serial:
-        yield (
-            f"numbers are read as spreadsheet date serials ({column.serial} is {dates.of_serial(column.serial, given.day_zero)})"
-        )
+        example = f"{column.serial} is {dates.of_serial(column.serial, given.day_zero)}"
+        yield f"numbers are read as spreadsheet date serials ({example}), rounded to the second"
 
 
 def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
