@@ -303,3 +303,17 @@ def test_a_counter_beyond_bigint(copy: Copy) -> None:
 def test_a_package_is_reported(copy: Copy) -> None:
     copy.prepare("SET sql_mode = ORACLE", "CREATE PACKAGE billing AS PROCEDURE pay; END")
     assert "the package billing" in copy.run("live")
+
+
+def test_a_nullable_counter(copy: Copy) -> None:
+    copy.prepare("CREATE TABLE t (n INT AUTO_INCREMENT NULL, KEY (n))", "INSERT INTO t VALUES (1)")
+    assert not copy.run("live") and copy.rows("SHOW COLUMNS FROM t")[0][2] == "YES"
+
+
+def test_a_failure_with_add_says_what_remains(copy: Copy) -> None:
+    copy.prepare("CREATE TABLE a (n INT)", "CREATE TABLE t (n INT AUTO_INCREMENT NULL, KEY (n))")
+    copy.prepare("INSERT INTO t VALUES (1)", "UPDATE t SET n = NULL")
+    for cause, outcome in (("`n` holds NULL", "already copied remain"), ("a already exists", "nothing is imported")):
+        assert main(["import", copy.uri, "--path", str(copy.data), "--add"]) == 1
+        message = copy.capsys.readouterr().err
+        assert cause in message and outcome in message

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from fauna.cli import main
+from fauna.importing.dump import Options, import_dump
 from fauna.link.exceptions import Error
-from tests.importing.importer import Importer
+from tests.importing.importer import Importer, Outcome
 
 TABLE, ROW = "CREATE TABLE t (f FLOAT, g FLOAT(9, 2));\n", "INSERT INTO t VALUES (1, 2);\n"
 
@@ -165,3 +166,91 @@ def test_the_export_of_a_named_sequence(importer: Importer, output: str) -> None
 def test_binary_members_beyond_latin1(importer: Importer, kind: str) -> None:
     told(importer, f"CREATE TABLE t (e {kind}('a', '€', '中') CHARSET binary); INSERT INTO t VALUES (2), ('中');")
     assert importer.texts("SELECT HEX(e) FROM x.t") == [("E282AC",), ("E4B8AD",)]
+
+
+def added(importer: Importer, columns: str, script: str) -> Outcome:
+    importer.clear(f"CREATE TABLE t ({columns})")
+    return importer.run(importer.file("t.sql", script), "--add")
+
+
+@pytest.mark.parametrize("setting", ["SQL_NOTES=0", "NOTE_VERBOSITY=0", "max_error_count=0"])
+@pytest.mark.parametrize(("column", "value"), [("DECIMAL(8, 2)", "1.234"), ("DATE", "'2020-01-01 12:34:56'")])
+def test_a_dump_cannot_hide_a_changed_value(importer: Importer, setting: str, column: str, value: str) -> None:
+    assert added(importer, f"c {column}", f"/*!40111 SET @a=1, {setting} */; INSERT INTO t VALUES ({value});").refused
+
+
+@pytest.mark.parametrize(("value", "refused"), [("a", False), ("ab", True)])
+def test_more_warnings_than_are_listed(importer: Importer, monkeypatch: pytest.MonkeyPatch, value: str, refused: bool) -> None:
+    monkeypatch.setattr("fauna.importing.dump._list_all_warnings", lambda link: link.run("SET max_error_count = 2"))
+    script = "INSERT IGNORE INTO t VALUES " + "(1, ''), " * 5 + f"(2, '{value}');"
+    outcome = added(importer, "id INT PRIMARY KEY, s CHAR(1)", script)
+    assert outcome.refused == ("--net-buffer-length" in outcome.told) == refused
+
+
+@pytest.mark.parametrize(
+    ("script", "note"),
+    [
+        ("INSERT INTO t VALUES (1, '10:00:00.000');", ""),
+        ("INSERT INTO t VALUES (1, '10:00:00.5');", "columns a, b drop any extra decimals"),
+        ("SET sql_mode = ''; INSERT INTO t (b) VALUES (NULL);", "'a' doesn't have a default"),
+        ("CREATE TABLE IF NOT EXISTS t (a INT); INSERT INTO t (a) VALUES (1);", "keeps its definition"),
+        ("INSERT INTO t (a) VALUES (1); DROP TABLE IF EXISTS u, t;", "has removed 1 rows"),
+    ],
+)
+def test_losses_in_an_existing_table(importer: Importer, script: str, note: str) -> None:
+    outcome = added(importer, "a INT NOT NULL, b TIME", script)
+    assert not outcome.refused and note in outcome.told and bool(note) == bool(outcome.told)
+
+
+@pytest.mark.parametrize("rest", [f"{ROW} ALTER IGNORE TABLE t ADD UNIQUE (f);", f"BEGIN; {ROW} ROLLBACK;"])
+def test_the_summary_counts_the_rows_that_remain(importer: Importer, rest: str) -> None:
+    importer.clear()
+    report = import_dump(importer.db._link, importer.file("t.sql", TABLE + ROW + rest), "t", Options("x"), lambda *_: None)
+    assert [table.rows for table in report.tables] == [1] and len(report.notes + report.left_out) == 1
+
+
+def shown_table(columns: str) -> str:
+    return f"-- Server version 8.4.2\nCREATE TABLE t (\n  `c` {columns}\n); INSERT INTO t VALUES ();\n"
+
+
+@pytest.mark.parametrize(
+    ("columns", "note", "value"),
+    [
+        ("int", "`c` has no default in the source", None), ("text", "", None), ("int DEFAULT NULL", "", None),
+        ("int NOT NULL INVISIBLE AUTO_INCREMENT,\n  `d` text,\n  KEY (c)", "", "1"),
+        ("text CHARACTER SET ascii,\n  `d` text CHARACTER SET cp1250", "cp1250 codes", None),
+        ("char(2) CHARACTER SET gb18030 DEFAULT 0x9439FC36", "gb18030", "😀"),
+        ("char(2) CHARACTER SET cp1250 DEFAULT 0xE981", "unassigned cp1250 codes", "é?"),
+        ("char(30) COLLATE utf8mb4_sv_0900_ai_ci DEFAULT 'utf8mb4_sv_0900_ai_ci'", "is replaced", "utf8mb4_sv_0900_ai_ci"),
+    ],
+)  # fmt: skip
+def test_defaults_as_mysql_shows_them(importer: Importer, columns: str, note: str, value: str | None) -> None:
+    notes = told(importer, shown_table(columns))
+    assert note in notes and bool(note) == bool(notes) and importer.texts("SELECT c FROM x.t") == [(value,)]
+
+
+def test_a_counter_still_allows_null(importer: Importer) -> None:
+    told(importer, shown_table("int AUTO_INCREMENT,\n  KEY (c)") + "UPDATE t SET c = NULL;")
+    assert importer.texts() == [(None,)]
+
+
+@pytest.mark.parametrize("comment", ["insufficient privileges to SHOW CREATE PROCEDURE `p`", "failed on view `v`:", "WHERE:  c"])
+def test_comments_on_omissions(importer: Importer, comment: str) -> None:
+    assert "lacks a part of its source" in told(importer, shown_table("text") + f"-- {comment}\n")
+
+
+def test_into_replaces_every_spelling_of_the_database(importer: Importer) -> None:
+    script = """/*!40000 DROP DATABASE IF EXISTS t*/; USE t; SET sql_mode = 'ANSI_QUOTES'; CREATE TABLE t (a INT);
+        CREATE INDEX i ON t.t (a); CREATE TRIGGER t.g BEFORE INSERT ON t.t FOR EACH ROW SET NEW.a = 7;
+        INSERT INTO "t"."t" VALUES (1);"""
+    assert not told(importer, script) and importer.texts() == [("7",)]
+
+
+def test_views_over_stand_ins(importer: Importer) -> None:
+    script = TABLE + ROW + "".join(f"/*!50001 CREATE VIEW `{name}` AS SELECT \n 1 AS `g`*/;\n" for name in "abyz")
+    script += """DROP VIEW a; SET collation_connection = latin1_bin; CREATE VIEW a AS SELECT ST_X(g) g, 'a' = 'A' e FROM z;
+        SET NAMES utf8mb4; DROP VIEW b; CREATE VIEW b AS SELECT * FROM a; DROP VIEW z; CREATE VIEW z AS SELECT POINT(3, 4) g;"""
+    assert told(importer, script) == "the view y: the dump has only its stand-in, which returns constants"
+    assert importer.texts("SELECT * FROM x.b") == [("3", "0")]
+    importer.clear()
+    assert importer.run(importer.file("t.sql", script.replace("POINT(3, 4)", "1"))).refused

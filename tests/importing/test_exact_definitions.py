@@ -63,7 +63,7 @@ def test_from_mysql(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
 def test_notes_of_a_dump(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "old.sql").write_text(
         "-- Server version\t8.4.3\n"
-        "CREATE TABLE `g` (\n  `n` int,\n  `s` text,\n"
+        "CREATE TABLE `g` (\n  `n` int DEFAULT NULL,\n  `s` text,\n"
         "  `g` int AS ((if((`n` = 1),_utf8mb4'a',_utf8mb4'x') = _utf8mb4'A ')),\n"
         "  CHECK ((`s` in (_utf8mb4'a',_utf8mb4'b')))\n);\n"
         "/*!50001 CREATE ALGORITHM=UNDEFINED */\n/*!50013 DEFINER=`root`@`localhost` SQL SECURITY DEFINER */\n"

@@ -6,8 +6,9 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final
 
-from fauna.catalog.literals import quote_for_any_mode
+from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
+from fauna.catalog.number_table import numbers_of
 from fauna.exporting.portable import INVISIBLE_INDEX
 from fauna.exporting.snapshot import is_cluster, is_faunadb
 from fauna.exporting.sql_text import masked, replaced
@@ -15,6 +16,7 @@ from fauna.importing.substitutes import substituted
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
 
+TABLE_EXISTS: Final = 1050
 SYNTAX_ERROR: Final = 1064
 NOT_SUPPORTED: Final = 1235
 UNKNOWN_COLLATION: Final = 1273
@@ -41,6 +43,7 @@ _MYSQL_ONLY: Final = re.compile(
 _UNICODE_COLLATION: Final = re.compile(
     r"(?P<charset>[a-z0-9]+)_(?:\w+_)?(?P<family>0900|uca1400)_(?:\w+?_)??(?P<pad>nopad_)?(?P<level>a[is]_c[is]|bin)(?:_ks)?"
 )
+_BEFORE_QUOTED_COLLATION: Final = re.compile(r"""\b(?:COLLATE|collation_\w+)[\s:=]*['"`]\Z""", re.IGNORECASE)
 _UTF8MB4_TEXT: Final = re.compile(r"\b_utf8mb4 ?'|\b(?:charset|using) utf8mb4\)", re.IGNORECASE)
 _LITERALS: Final = r"_utf8mb4'_*'(?:(?:,| and )_utf8mb4'_*')*"
 # The column's collation decides these comparisons, and JSON paths have none.
@@ -53,6 +56,11 @@ _COMPARISON: Final = re.compile(
     r" (?:[<=>]+|like|between|in) |\b(?:strcmp|locate|instr|field|find_in_set|nullif|least|greatest|regexp_\w+)\("
     r"|\bcase (?!when)|\b(?:distinct|union|group by|order by)\b",
     re.IGNORECASE,
+)
+_NULLABLE_COUNTER: Final = re.compile(r"""(?m)^  (`_*`|"_*"|\w+) [a-z](?:(?!NOT NULL).)*? AUTO_INCREMENT\b(?!=)""")
+# MySQL prints DEFAULT NULL for every other nullable column, except those of the TEXT and BLOB types.
+_WITHOUT_DEFAULT: Final = re.compile(
+    r"(?mi)^  (`_*`) (?!\w*(?:text|blob)\b|.*\b(?:NOT NULL|DEFAULT|AUTO_INCREMENT|AS)\b)(?=.*\n)"
 )
 Run = Callable[[str], object]
 
@@ -89,6 +97,33 @@ def default_collation_notes(definition: str) -> list[str]:
     ]
 
 
+def nullable_counter(definition: str) -> str | None:
+    """Return the AUTO_INCREMENT column that allows NULL, as the output of SHOW CREATE TABLE spells it."""
+    found = _NULLABLE_COUNTER.search(masked(definition))
+    return definition[slice(*found.span(1))] if found else None
+
+
+def with_explicit_null(definition: str) -> str:
+    """Add the NULL that SHOW CREATE TABLE omits after AUTO_INCREMENT, which otherwise implies NOT NULL."""
+    return replaced(definition, _NULLABLE_COUNTER, lambda found: definition[slice(*found.span())] + " NULL")
+
+
+def dropped_default_notes(definition: str) -> list[str]:
+    """Report the nullable columns in MySQL's SHOW CREATE TABLE that DROP DEFAULT has left without a default."""
+    return [
+        f"the column {definition[slice(*found.span(1))]} has no default in the source, but DEFAULT NULL here, "
+        "so an INSERT may omit it"
+        for found in _WITHOUT_DEFAULT.finditer(masked(definition))
+    ]
+
+
+def creation_failure(table: str, problem: Error) -> str:
+    """Explain why the target refuses a table."""
+    is_reserved = problem.errno == TABLE_EXISTS and numbers_of("", table)
+    hint = " (the name is that of a built-in number table; rename it in the source)" if is_reserved else ""
+    return f"the table {table} cannot be created: {problem.message}{hint}"
+
+
 def full_text_notes(definition: str) -> list[str]:
     """Report a FULLTEXT index, whose results depend on server settings that no definition shows."""
     note = "its FULLTEXT index is built with the target's stopwords, word lengths and ranking, so searches may find other rows"
@@ -106,6 +141,20 @@ def collation_notes(link: Link, databases: Collection[str], version: str) -> Ite
         if not name.endswith("_bin") and list(link.run(used).rows):
             server, weights = ("a cluster", substitute) if on_cluster else ("FaunaDB", "MySQL's weights instead of MariaDB's")
             yield f"{server} compares {name} columns by {weights}, so some characters sort and match differently"
+
+
+def pass_through_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
+    """Report the tables, given by database and name, that a cluster's MariaDB servers can use but its query nodes cannot."""
+    for database, table in sorted(tables) if tables and is_cluster(link) else ():
+        try:
+            link.run(f"SELECT @probe FROM {quote_name(database, table)} LIMIT 1")  # a user variable prevents pass-through
+        except Error as problem:
+            if problem.errno == NOT_SUPPORTED:
+                yield (
+                    f"{table}: only MariaDB supports its definition, so statements that a query node must run, such as writes "
+                    "that fire triggers, fail with error 1235; if a character set or collation is the cause, "
+                    "use ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4"
+                )
 
 
 def _masked_lines(definition: str) -> Iterator[str]:
@@ -138,7 +187,13 @@ def _with_known_collation(definition: str, problem: Error) -> tuple[str, str] | 
     known = _nearest_collation(found[1]) if found else None
     if found is None or known is None:
         return None
-    return re.sub(rf"\b{found[1]}\b", known, definition), f"{found[1]} is replaced by {known}"
+    mask = masked(definition)
+
+    def respelled(name: re.Match[str]) -> str:
+        is_text = mask[name.start()] == "_" and not _BEFORE_QUOTED_COLLATION.search(mask, 0, name.start())
+        return name[0] if is_text else known
+
+    return re.sub(rf"\b{found[1]}\b", respelled, definition), f"{found[1]} is replaced by {known}"
 
 
 def _nearest_collation(name: str) -> str | None:

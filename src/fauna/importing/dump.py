@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from fauna.catalog.literals import quote_name
+from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_faunadb, is_mariadb
@@ -20,12 +20,17 @@ from fauna.importing import dump_syntax as syntax
 from fauna.importing import invalid_members, sequence_tables
 from fauna.importing.definitions import (
     NOT_SUPPORTED,
+    TABLE_EXISTS,
     UNKNOWN_COLLATION,
     collation_notes,
+    creation_failure,
     default_collation_notes,
     from_mysql,
     ineffective_program,
     make,
+    pass_through_notes,
+    run_in_dependency_order,
+    with_explicit_null,
 )
 from fauna.importing.dump_losses import DumpOrigin
 from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
@@ -36,6 +41,7 @@ from fauna.importing.mysql_expressions import (
     dialect_notes,
     difference_notes,
     has_expressions,
+    listed,
     with_default_collation,
     with_json_types,
 )
@@ -53,6 +59,14 @@ NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
 # MySQL's warnings that mean that a value was changed.
 _CHANGED_VALUES: Final = frozenset({1048, 1263, 1264, 1265, 1292, 1300, 1366, 1406})
+# The warnings on rows that IGNORE skips, which are counted.
+_SKIPPED_ROWS: Final = frozenset({1062, 1452, 1586, 3819, 4025})
+# The warnings on deprecated syntax, the binary log, DELAYED and values for generated columns.  Any other one is reported.
+_HARMLESS: Final = frozenset({1287, 1592, 1681, 1906, 3005, 3719})
+_HANDLED: Final = _CHANGED_VALUES | _SKIPPED_ROWS | _HARMLESS
+# The column types that lose decimals without a warning.
+_ROUNDING_TYPE: Final = re.compile(r"(?:tiny|small|medium|big)?int|float|double\(|(?:datetime|timestamp|time)\b(?!\(6)")
+_VIEW_SETTINGS: Final = ("sql_mode", "character_set_client", "collation_connection")
 _INVALID_NUMBER_OR_DATE: Final = frozenset({1264, 1292})
 _FOREIGN: Final = {
     b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
@@ -79,6 +93,10 @@ class Options:
     triggers: bool | None = None
 
 
+_Name = tuple[str, str]
+"""The database and the name of a table or view."""
+
+
 @dataclass(slots=True)
 class _Run:
     link: Link
@@ -89,7 +107,12 @@ class _Run:
     origin: DumpOrigin = field(default_factory=DumpOrigin)
     renamed: str | None = None  # the dump's own database, which `options.into` replaces
     database: str = ""
-    rows: dict[str, int] = field(default_factory=dict)
+    rows: Counter[_Name] = field(default_factory=Counter)
+    created: set[_Name] = field(default_factory=set)  # the tables that have the dump's own definition
+    rounding: set[_Name] = field(default_factory=set)  # the other tables that have received values with decimals
+    warned: set[tuple[_Name | None, int]] = field(default_factory=set)  # the reported warnings, by table and number
+    stand_ins: set[_Name] = field(default_factory=set)  # the views whose real definition is still to come
+    postponed: list[tuple[list[str], Piece]] = field(default_factory=list)  # views, each after its USE and SET
     size: int = 0
     not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
     sequences: set[str] = field(default_factory=set)
@@ -143,8 +166,9 @@ class _Run:
             piece = self._with_known_databases(piece)
         if not self.database and not chosen and syntax.ABOUT_TABLES.match(piece.sql):
             self._enter_current(piece)
-        if (emptied := syntax.EMPTIES.match(piece.sql)) and (self.options.add or name_in(emptied) in self.rows):
-            self._report_lost_rows(piece, name_in(emptied))
+        for emptied in map(self._table_in, syntax.emptied_tables(piece.sql)):
+            if self.options.add or emptied in self.rows:
+                self._report_lost_rows(piece, emptied)
         insert = syntax.INSERT.match(piece.sql)
         if insert is not None and not self.link.in_transaction:
             self.link.run("START TRANSACTION")  # avoids one commit per row
@@ -154,7 +178,7 @@ class _Run:
         if insert is None and b"_0900_" in piece.sql:
             self.with_0900.add(self.database)
         if table is not None:
-            self._define(piece, name_in(table), creates=table["verb"].upper() == b"CREATE")
+            self._define(piece, self._table_in(table), creates=table["verb"].upper() == b"CREATE")
         elif sequence := syntax.SEQUENCE.match(piece.sql):
             self._define_sequence(piece, name_in(sequence))
         else:
@@ -173,14 +197,20 @@ class _Run:
             self.report.notes += [f"line {piece.line}: {name_in(defined)}: {note}" for note in notes]
         if syntax.SET.match(piece.sql):
             self.origin.see_settings(piece.sql)
-            if b"max_error_count" in piece.sql.lower():
+            if syntax.WARNING_SETTINGS.search(piece.sql):
                 _list_all_warnings(self.link)
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
+
+    def _table_in(self, found: re.Match[bytes]) -> _Name:
+        return syntax.database_in(found) or self.database, name_in(found)
+
+    def _count(self, table: _Name) -> int:
+        return int(value_of(self.link, f"SELECT COUNT(*) FROM {quote_name(*table)}") or 0)
 
     def _before_transaction_control(self, piece: Piece) -> None:
         """Keep the transactions in which the import batches rows from changing what the script's ROLLBACK undoes."""
         if self.link.in_transaction and syntax.MAY_ROLL_BACK.match(piece.sql):
-            if not self.in_own_transaction():
+            if not self.in_script_transaction():
                 self.link.run("COMMIT")
             elif self.has_split and syntax.ROLLBACK.match(piece.sql):
                 why = f"the import cannot roll back a transaction of over {COMMIT_BYTES >> 20} MiB; use `faunadb sql`"
@@ -189,7 +219,7 @@ class _Run:
             self.has_begun = self.has_written = self.has_split = False
             self.size = 0
 
-    def in_own_transaction(self) -> bool:
+    def in_script_transaction(self) -> bool:
         """Tell whether the open transaction is the script's, rather than a batch of the import."""
         return self.has_begun or value_of(self.link, "SELECT @@autocommit + 0") == "0"
 
@@ -216,10 +246,10 @@ class _Run:
             )  # fmt: skip
         self.renamed = name
 
-    def _report_lost_rows(self, piece: Piece, table: str) -> None:
+    def _report_lost_rows(self, piece: Piece, table: _Name) -> None:
         """Report the rows of a table that the dump drops or empties."""
         with suppress(Error):  # it does not exist
-            if count := int(value_of(self.link, f"SELECT COUNT(*) FROM {quote_name(table)}") or 0):
+            if count := self._count(table):
                 if table in self.rows:
                     self.rows[table] = max(self.rows[table] - count, 0)
                 self.report.notes.append(f"line {piece.line}: {summary(piece)} has removed {count:,} rows of the target")
@@ -288,9 +318,12 @@ class _Run:
             self.database = self.source = name
         return True
 
-    def _define(self, piece: Piece, table: str, *, creates: bool) -> None:
+    def _define(self, piece: Piece, name: _Name, *, creates: bool) -> None:
         """Run CREATE TABLE or ALTER TABLE, and report the clauses that do not take effect."""
         text, lost = piece.sql.decode("utf-8", "surrogateescape"), list[str]()
+        table = name[1]
+        if creates and self.origin.version:
+            text = with_explicit_null(text)
         if "/*!" in text or "geomcollection" in text:
             text, lost = from_mysql(text) if is_mariadb(self.link) else (text, [])
         if self.options.into is not None:
@@ -298,10 +331,10 @@ class _Run:
             text, notes = with_database_renamed(text, self.renamed or self.source, self.options.into)
             self.report.notes += [f"line {piece.line}: {table}: {note}" for note in notes]
         try:
-            lost += make(partial(self._run_definition, table), text) + lost_encryption(text)
+            lost += make(partial(self._run_definition, name, creates=creates), text) + lost_encryption(text)
         except Error as problem:
             if creates:
-                problem = Error(problem.errno, f"the table {table} cannot be created: {problem.message}")
+                problem = Error(problem.errno, creation_failure(table, problem))
                 self.not_created[table] = f"line {piece.line}: {problem.message}"
             self._failed(problem, piece)
             return
@@ -328,32 +361,44 @@ class _Run:
     def _run_text(self, sql: str) -> Answer:
         return self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).raise_pending_error()
 
-    def _run_definition(self, table: str, sql: str) -> None:
+    def _run_definition(self, table: _Name, sql: str, *, creates: bool) -> None:
         """Run CREATE TABLE or ALTER TABLE, either of which may convert rows."""
         answer = self._run_text(sql)
         if answer.warnings and (answer.affected_rows or self.rows.get(table)):
-            self._look_at_warnings(sql.encode("utf-8", "surrogateescape"), answer.warnings)
+            self._look_at_warnings(sql.encode("utf-8", "surrogateescape"), answer)
+        elif creates and answer.warnings and any(number == TABLE_EXISTS for number, _ in _warnings(self.link)):
+            self.report.notes.append(f"{table[1]}: the table already exists, and keeps its definition instead of the dump's")
+        elif creates:
+            self.created.add(table)
         if (duplicates := re.search(r"Duplicates: (\d+)", answer.info)) and int(duplicates[1]):
-            self.skipped[table, "IGNORE has removed because they break a key"] += int(duplicates[1])
+            self.skipped[table[1], "IGNORE has removed because they break a key"] += int(duplicates[1])
+            self.rows[table] = max(self.rows[table] - int(duplicates[1]), 0)
 
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
         sets_mode = syntax.SET.match(piece.sql) and not syntax.WRITES.match(piece.sql) and syntax.SQL_MODE.search(piece.sql)
         if sets_mode:
             self.refused_mode = None
+        program = syntax.PROGRAM.match(piece.sql)
+        view = (self.database, name_in(program)) if program and program["kind"].upper() == b"VIEW" else None
+        self.stand_ins -= {view}
         try:
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
             if answer.warnings and (insert is not None or syntax.WRITES.match(piece.sql)):
-                self._look_at_warnings(piece.sql, answer.warnings)
-            elif answer.warnings and syntax.PROGRAM.match(piece.sql):
+                self._look_at_warnings(piece.sql, answer, self._table_in(insert) if insert else None)
+            elif answer.warnings and program:
                 self.report.left_out += [
                     f"line {piece.line}: {summary(piece)}: {why}" for why in ineffective_program(self.link, answer)
                 ]
         except Error as problem:
-            if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET) or not self._made_without(piece):
+            if view and (self.stand_ins or self.postponed) and self.link.open:
+                self.postponed.append((self._view_context(), piece))
+            elif problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET) or not self._made_without(piece):
                 self._failed(problem, piece)
                 if sets_mode:
                     self.refused_mode = problem
             return
+        if view and syntax.STAND_IN_VIEW.match(piece.sql):
+            self.stand_ins.add(view)
         if syntax.BEGIN.match(piece.sql):
             self.has_begun, self.has_written, self.has_split, self.size = True, False, False, 0
         self.has_written |= answer.affected_rows > 0 and answer.shape is None
@@ -362,13 +407,70 @@ class _Run:
                 f"line {piece.line}: {summary(piece)} has removed {answer.affected_rows:,} rows of the target"
             )
         if insert is not None:
-            table = name_in(insert)
-            self.rows[table] = self.rows.get(table, 0) + self._added_rows(insert, answer)
+            table = self._table_in(insert)
+            self.rows[table] += self._added_rows(insert, answer)
+            if self.options.add and table not in self.created and syntax.FRACTION.search(piece.sql, insert.end()):
+                self.rounding.add(table)
             self.size += len(piece.sql)
             if self.size > COMMIT_BYTES and self.link.in_transaction:
                 self.link.run("COMMIT")
                 self.link.run("START TRANSACTION")  # for the script, its transaction is still open
                 self.has_split, self.size = True, 0
+
+    def _view_context(self) -> list[str]:
+        """Return the statements that restore the session state on which CREATE VIEW depends."""
+        values = [f"{name} = {quote_for_any_mode(value_of(self.link, f'SELECT @@{name}') or '')}" for name in _VIEW_SETTINGS]
+        return ["SET NAMES utf8mb4", f"USE {quote_name(self.database)}", f"SET {', '.join(values)}"]
+
+    def finish_views(self) -> None:
+        """Create the views that failed on the column types of stand-ins, and report the stand-ins that remain."""
+        self.report.left_out += [
+            f"the view {name}: the dump has only its stand-in, which returns constants" for _, name in sorted(self.stand_ins)
+        ]
+        if not self.postponed:
+            return
+        current, problems = self._view_context(), dict[str, Error]()
+        views = {str(place): view for place, view in enumerate(self.postponed)}
+
+        def create(key: str) -> str:
+            context, piece = views[key]
+            for sql in context:
+                self._run_text(sql)
+            try:
+                self._make(piece)
+            except Error as problem:
+                problems[key] = problem
+                return problem.message
+            return ""
+
+        failed = run_in_dependency_order({key: key for key in views}, create)
+        for sql in current:
+            self._run_text(sql)
+        for key in failed:
+            self._failed(problems[key], views[key][1])
+
+    def check_rows(self) -> None:
+        """Report the losses that cause no warning: rows that are gone, and decimals that existing columns cannot hold."""
+        for table in sorted(self.created & self.rows.keys()):
+            with suppress(Error):  # the script has dropped or renamed it
+                if (count := self._count(table)) < self.rows[table]:
+                    self.report.notes.append(f"{table[1]}: it has {count:,} of the {self.rows[table]:,} rows that were written")
+                    self.rows[table] = count
+        for table in sorted(self.rounding):
+            with suppress(Error):
+                columns = self.link.run(f"SHOW COLUMNS FROM {quote_name(*table)}").rows
+                if names := listed(as_text(row[0]) for row in columns if _ROUNDING_TYPE.match(as_text(row[1]))):
+                    self.report.notes.append(
+                        f"{table[1]}: the existing columns {names} drop any extra decimals or fractional seconds without a "
+                        "warning; check that they have the source's types"
+                    )
+
+    def rows_by_name(self) -> Counter[str]:
+        """Return the numbers of rows by table name, over all databases."""
+        rows = Counter[str]()
+        for (_, name), count in self.rows.items():
+            rows[name] += count
+        return rows
 
     def _added_rows(self, insert: re.Match[bytes], answer: Answer) -> int:
         """Return how many rows a statement has added, and count those that REPLACE or IGNORE has lost."""
@@ -383,24 +485,42 @@ class _Run:
 
     def _made_without(self, piece: Piece) -> bool:
         """Retry a statement with another collation, or without an unsupported clause; return whether that worked."""
-        text = piece.sql.decode("utf-8", "surrogateescape")
         try:
-            left_out = make(self._run_text, text)
+            self._make(piece)
         except Error:
             return False
-        self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
         return True
 
-    def _look_at_warnings(self, sql: bytes, count: int) -> None:
-        """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off."""
-        warnings = [(int(number), as_text(message)) for _, number, message in self.link.run("SHOW WARNINGS").rows]
+    def _make(self, piece: Piece) -> None:
+        left_out = make(self._run_text, piece.sql.decode("utf-8", "surrogateescape"))
+        self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
+
+    def _look_at_warnings(self, sql: bytes, answer: Answer, table: _Name | None = None) -> None:
+        """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off.
+
+        table  the target of an INSERT, whose other warnings are reported
+        """
+        warnings = _warnings(self.link)
         changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
-        if len(warnings) == count:  # otherwise a warning that is not listed may be of a changed value
+        if len(warnings) == answer.warnings:  # otherwise a warning that is not listed may be of a changed value
             changed = invalid_members.other_warnings(self.link, sql, changed)
         if changed and self.options.skip_bad:  # the statement has run, and cannot be left out any more
             self.report.notes.append(f"values were changed to fit their columns: {changed[0][1]} ({first_words(sql)})")
         elif changed:
             raise Error(*changed[0])
+        others = [each for each in warnings if table and each[0] not in _HANDLED]
+        if _has_unknown_warnings(answer, warnings):
+            doubt = (
+                "values may have been changed to fit their columns, because the statement has more warnings than the server "
+                "lists; dump with a smaller --net-buffer-length"
+            )
+            if table and table not in self.created and not self.options.skip_bad:
+                raise Error(0, doubt)
+            others.append((0, doubt))
+        for number, message in others:
+            if (table, number) not in self.warned:
+                self.warned.add((table, number))
+                self.report.notes.append(f"{message} ({first_words(sql)})")
 
     def _failed(self, problem: Error, piece: Piece) -> None:
         message = f"line {piece.line}: {problem.message}"
@@ -418,8 +538,23 @@ class _Run:
 
 
 def _list_all_warnings(link: Link) -> None:
-    with suppress(Error):  # MySQL requires a privilege
-        link.run("SET max_error_count = 65535")
+    """Override the settings that hide warnings.  A rounded DECIMAL or a lost time of day is only a note."""
+    for setting in ("max_error_count = 65535", "sql_notes = 1", "note_verbosity = 'basic'"):
+        with suppress(Error):  # MySQL requires a privilege for the first, and lacks the last
+            link.run(f"SET {setting}")
+
+
+def _warnings(link: Link) -> list[tuple[int, str]]:
+    """Return the last statement's warnings.  The LIMIT overrides sql_select_limit."""
+    return [(int(number), as_text(message)) for _, number, message in link.run("SHOW WARNINGS LIMIT 65535").rows]
+
+
+def _has_unknown_warnings(answer: Answer, warnings: list[tuple[int, str]]) -> bool:
+    """Tell whether the server has omitted warnings from the list, other than one for each row that IGNORE has skipped."""
+    counts = re.search(r"(?:Duplicates: (\d+) +)?Warnings: (\d+)", answer.info)  # the protocol's own count has 16 bits
+    duplicates, total = map(int, counts.groups("0")) if counts else (0, answer.warnings)
+    skipped = sum(number in _SKIPPED_ROWS for number, _ in warnings)
+    return total - len(warnings) > (max(duplicates - skipped, 0) if skipped else 0)
 
 
 def import_dump(link: Link, path: Path, name: str, options: Options, progress: Callable[[float, str], None]) -> Report:
@@ -437,12 +572,14 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
                 run.statement(piece, splitter)
                 progress(min(file.tell() / size, 1.0), f"{sum(run.rows.values()):,} rows")
         if link.in_transaction:
-            if run.has_written and run.in_own_transaction():
+            if run.has_written and run.in_script_transaction():
                 run.report.notes.append(
                     "the script ends in an open transaction, which the import has committed although a server would roll it "
                     "back; the file may be truncated"
                 )
             link.run("COMMIT")
+        run.finish_views()
+        run.check_rows()
         for database, table in run.sequence_tables if is_faunadb(link) else ():
             if not sequence_tables.convert(link, database, table):
                 run.report.left_out.append(f"the sequence {table}: the dump lacks its row, so it is an empty table")
@@ -451,14 +588,14 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
             databases.take_back()
         raise
     run.report.database = run.database
-    run.report.tables += [Table(table, rows) for table, rows in run.rows.items()]
+    run.report.tables += [Table(table, rows) for table, rows in run.rows_by_name().items()]
     run.report.left_out += [f"{table}: {count:,} of the rows, which {why}" for (table, why), count in run.skipped.items()]
     run.report.notes += _closing_notes(run)
     return run.report
 
 
 def _closing_notes(run: _Run) -> Iterator[str]:
-    yield from run.origin.closing_notes(run.rows)
+    yield from run.origin.closing_notes(run.rows_by_name())
     if run.origin.version and run.has_programs and not run.has_collation:
         collation = value_of(run.link, "SELECT @@collation_database")
         yield (
@@ -466,6 +603,7 @@ def _closing_notes(run: _Run) -> Iterator[str]:
             "dump with --databases to keep it"
         )
     yield from run.databases.kept_collations()
+    yield from pass_through_notes(run.link, run.created)
     if run.with_0900:
         yield from collation_notes(run.link, run.with_0900, run.origin.version)
     if run.origin.version and is_faunadb(run.link):

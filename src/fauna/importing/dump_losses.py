@@ -10,7 +10,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing import dump_syntax as syntax
-from fauna.importing.definitions import FLAT_GEOMETRY, full_text_notes
+from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter
 from fauna.importing.mysql_expressions import generated_columns, listed
 
 _WITHOUT_OPTIONS: Final = (
@@ -36,6 +36,7 @@ class DumpOrigin:
     generated: list[str] = field(default_factory=list)
     floats: list[tuple[str, str]] = field(default_factory=list)  # the FLOAT columns, by table and name
     with_timestamps: list[str] = field(default_factory=list)
+    omissions: list[str] = field(default_factory=list)  # the comments on what the dump program has left out
 
     def see_line(self, line: bytes) -> None:
         if server := syntax.SERVER.match(line):
@@ -46,6 +47,8 @@ class DumpOrigin:
                 self.sections = self.sections or set()
         elif self.sections is not None and (section := syntax.SECTION.match(line)):
             self.sections.add(section[1].decode())
+        elif self.version and (omission := syntax.OMISSION.match(line)):
+            self.omissions.append(" ".join(omission[1].decode("utf-8", "replace").split())[:120])
 
     def see_settings(self, sql: bytes) -> None:
         if names := syntax.NAMES.match(sql):
@@ -69,6 +72,10 @@ class DumpOrigin:
             notes.append(_WITHOUT_OPTIONS)
         if syntax.SHORT_YEAR.search(mask) and not self.is_export:
             notes.append("the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
+        if creates and self.version and "MariaDB" not in self.version:
+            notes += dropped_default_notes(text)
+        if creates and self.version and nullable_counter(text):
+            notes.append("its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number")
         if creates and self.version and not self.is_export:
             notes += _row_notes(text)
             notes += [] if "FaunaDB" in self.version else _server_notes(text, from_mysql_8=self.from_mysql_8)
@@ -78,6 +85,8 @@ class DumpOrigin:
         """Yield the notes on the whole dump, given the number of `rows` imported into each table."""
         if self.lacks_end:
             yield "the dump lacks its closing comment: it may be truncated, and tables or rows may be missing"
+        for comment in dict.fromkeys(self.omissions):
+            yield f"the dump lacks a part of its source, according to its comment: {comment}"
         if self.sections is not None and (absent := sorted({"routines", "events"} - self.sections)):
             yield f"the dump was made without --{' and --'.join(absent)}, so it lacks any {' and '.join(absent)} of the source"
         if self.version and self.charset not in ("", "utf8mb4"):
@@ -112,8 +121,6 @@ def _with_backticks(definition: str) -> str:
 
 def _row_notes(definition: str) -> Iterator[str]:
     """Yield the notes on values that a dump's INSERT cannot express."""
-    if syntax.NULLABLE_COUNTER.search(masked(definition)):
-        yield "its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number"
     if syntax.BLANK_MEMBER.search(definition):
         yield "an ENUM or SET member is empty or ends in a space; such spaces are removed, and numeric forms may change"
 
@@ -123,8 +130,8 @@ def _server_notes(definition: str, *, from_mysql_8: bool) -> Iterator[str]:
     mask = masked(definition)
     if "?" in definition:
         yield "a ? in its definition may stand for an emoji; an import from the running server reads exact defaults and members"
-    if found := syntax.LEGACY_CHARSET.search(mask):
-        yield f"a dump changes any {found[1]} codes that have no Unicode character; an import from the running server counts them"
+    for charset in dict.fromkeys(syntax.LEGACY_CHARSET.findall(mask)):
+        yield f"a dump changes any {charset} codes that have no Unicode character; an import from the running server counts them"
     yield from full_text_notes(definition)
     if from_mysql_8 and syntax.GEOMETRY.search(mask) and "SRID" not in mask:
         yield f"for any values with a spatial reference system, {FLAT_GEOMETRY}"

@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from typing import Final
 
 from fauna.client.statements import Piece
 
 _BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|/\*M?!\d*+\s*+|(?!))*+"
-_NAME: Final = rb'(?:`(?P<quoted>(?:[^`]|``)+)`|"(?P<ansi>(?:[^"]|"")+)"|(?P<plain>[^\s`;(/]+))'
+_NAME: Final = rb'(?:`(?P<quoted>(?:[^`]|``)+)`|"(?P<ansi>(?:[^"]|"")+)"|(?P<plain>[^\s`;(/*,]+))'
 DATABASE: Final = re.compile(
     _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
     rb"(?:IF\s+(?:NOT\s+)?EXISTS\s*)?(?:\*/\s*)?" + _NAME, re.IGNORECASE,
 )  # fmt: skip
 DROPS_DATABASE: Final = re.compile(rb"DROP|CREATE\s+OR", re.IGNORECASE)
-_TABLE_NAME: Final = rb'(?:(?:`(?:[^`]|``)+`|"[^"]+"|[\w$]+)\.)?' + _NAME
+_TABLE_NAME: Final = rb'(?:(?P<database>`(?:[^`]|``)+`|"[^"]+"|[\w$]+)\.)?' + _NAME
 INSERT: Final = re.compile(
-    _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:DELAYED\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\s+)?" + _TABLE_NAME, re.IGNORECASE
-)
+    _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:(?:DELAYED|LOW_PRIORITY|HIGH_PRIORITY)\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\b\s*)?"
+    + _TABLE_NAME, re.IGNORECASE,
+)  # fmt: skip
 ABOUT_TABLES: Final = re.compile(
     _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
 )
@@ -27,18 +29,23 @@ TABLE: Final = re.compile(
 )
 SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 SETVAL: Final = re.compile(_BEFORE + rb"(?:SELECT|DO) SETVAL\(" + _NAME + rb", (?P<value>-?\d+), 0\)")
-WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
+WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|LOAD|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
 # MariaDB 10.11 and FaunaDB skip the comments for MySQL 5.7 and later, and those for later releases of MariaDB.
 SKIPPED_WRITE: Final = re.compile(
     rb"\s*/\*(?:!(?:50[7-9]\d\d|[6-9]\d{4})|M?!1[1-9]\d{4})\s*(?:INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER)\s", re.IGNORECASE
 )
-EMPTIES: Final = re.compile(
+_EMPTIES: Final = re.compile(
     _BEFORE + rb"(?:(?:DROP|CREATE\s+OR\s+REPLACE)\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _TABLE_NAME,
     re.IGNORECASE,
 )
+_NEXT_TABLE: Final = re.compile(rb"\s*,\s*" + _TABLE_NAME)
+# A dump first creates each view with constants for its columns, so that other views can refer to it.
+STAND_IN_VIEW: Final = re.compile(_BEFORE + rb"(?<=/\*!50001 )CREATE VIEW " + _NAME + rb" AS SELECT\s+(?:1|NULL) AS ")
+WARNING_SETTINGS: Final = re.compile(rb"max_error_count|sql_notes|note_verbosity", re.IGNORECASE)
+FRACTION: Final = re.compile(rb"\.(?<=\d\.)0*[1-9]|e-(?<=\de-)\d")
+OMISSION: Final = re.compile(rb"-- ((?:insufficient privileges to|failed on view|WHERE: |WARNING: old server) [^\r\n]*)")
 LEGACY_CHARSET: Final = re.compile(r"\b(?:CHARSET=|CHARACTER SET )(?!utf|ucs2|latin1|binary)(\w+)")
 NAMES: Final = re.compile(_BEFORE + rb"SET\s+NAMES\s+(\w+)", re.IGNORECASE)
-NULLABLE_COUNTER: Final = re.compile(r"(?<!NOT NULL) AUTO_INCREMENT\b(?!=)")
 BLANK_MEMBER: Final = re.compile(r"(?m)^  `(?:[^`]|``)+` (?:enum|set)\((?:'(?:[^']|'')*',)*?(?:''|'(?:[^']|'')* ')[,)]")
 GEOMETRY: Final = re.compile(r"` (?:multi)?(?:geom|point|linestring|polygon)")
 SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
@@ -87,6 +94,20 @@ def is_trigger_or_event(piece: Piece) -> bool:
 def name_in(found: re.Match[bytes]) -> str:
     name = found["ansi"].replace(b'""', b'"') if found["ansi"] else (found["quoted"] or found["plain"]).replace(b"``", b"`")
     return name.decode("utf-8", "replace")
+
+
+def database_in(found: re.Match[bytes]) -> str:
+    """Return the qualifier of a table's name, or ''."""
+    name = (found["database"] or b"").decode("utf-8", "replace")
+    return name[1:-1].replace("``", "`") if name.startswith(("`", '"')) else name
+
+
+def emptied_tables(sql: bytes) -> Iterator[re.Match[bytes]]:
+    """Yield the name of each table that the statement drops, replaces or truncates."""
+    found = _EMPTIES.match(sql)
+    while found:
+        yield found
+        found = _NEXT_TABLE.match(sql, found.end())
 
 
 def summary(piece: Piece) -> str:

@@ -17,13 +17,19 @@ from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import (
     FLAT_GEOMETRY,
+    TABLE_EXISTS,
     collation_notes,
+    creation_failure,
     default_collation_notes,
+    dropped_default_notes,
     from_mysql,
     full_text_notes,
     ineffective_program,
     make,
+    nullable_counter,
+    pass_through_notes,
     run_in_dependency_order,
+    with_explicit_null,
 )
 from fauna.importing.empty_database import Databases
 from fauna.importing.mysql_expressions import (
@@ -47,6 +53,9 @@ _UNREAD_MEMBERS: Final = (
     " (the source shows emoji and the like as ?, so such a member can be read only from a row that holds it; "
     "store each member in a row, or make the column VARCHAR in the source)"
 )
+_UNDONE: Final = "nothing is imported"
+_KEPT: Final = "with --add, the tables and rows that were already copied remain"
+_INVALID_GEOMETRY: Final = 1416
 _CHANGED: Final = 1412  # a table was altered after the snapshot began
 
 
@@ -61,6 +70,7 @@ def import_server(
     """
     report = Report(f"{name}/{database}", "a server's database", into)
     databases = Databases(link, add=add)
+    has_started = False
     try:
         old = Snapshot(source, database)
         report.left_out += hidden_objects(old)
@@ -72,18 +82,35 @@ def import_server(
         report.left_out += _make_database(link, old, into)
         databases.expect_collation(into, old.collation())
         report.notes += databases.kept_collations()
+        _must_have_free_names(link, old, report)
+        has_started = True
         link.run("SET foreign_key_checks = 0")
         _bring(link, old, report, progress)
         link.run("SET foreign_key_checks = 1")
     except BaseException as problem:
         if link.open and not add:
             databases.take_back()
-        if isinstance(problem, Error) and problem.errno == _CHANGED:
-            raise InterfaceError(
-                0, f"{report.source}: a table was altered during the import; nothing is imported; run the import again"
-            ) from None
-        raise
+        if not isinstance(problem, Error):
+            raise
+        message = problem.message
+        if problem.errno == _CHANGED:
+            message = f"{report.source}: a table was altered during the import; {_UNDONE}; run the import again"
+        if add and has_started:
+            message = message.replace(_UNDONE, _KEPT) if _UNDONE in message else f"{message}; {_KEPT}"
+        if message == problem.message:
+            raise
+        raise InterfaceError(0, message) from None
     return report
+
+
+def _must_have_free_names(link: Link, old: Snapshot, report: Report) -> None:
+    """Refuse a table that the target already has, before anything is copied."""
+    objects = old.objects()
+    for (name,) in list(link.run("SHOW TABLES").rows):
+        if objects.get(name, "VIEW") != "VIEW":
+            raise InterfaceError(
+                TABLE_EXISTS, f"{report.source}: the table {name} already exists in the target; drop or rename it; {_UNDONE}"
+            )
 
 
 def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
@@ -139,6 +166,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     if is_faunadb(link):
         [version] = old.strings("SELECT VERSION()")
         report.notes += collation_notes(link, [report.database], version)
+        report.notes += pass_through_notes(link, [(report.database, name) for name in tables])
         report.notes += dialect_notes(version, [*computing, *views])
 
 
@@ -186,7 +214,14 @@ def _set_collation(link: Link, collation: str) -> list[str]:
 def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> str:
     """Create the table, and return its definition."""
     definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
-    definition = _with_collations(link, old, definition)
+    counter = nullable_counter(definition)
+    if counter and old.strings(f"SELECT 1 FROM {quote_name(name)} WHERE {counter} IS NULL LIMIT 1"):
+        raise InterfaceError(
+            0, f"{report.source}, {name}: the AUTO_INCREMENT column {counter} holds NULL, which an INSERT replaces by a number; "
+            f"number those rows or remove AUTO_INCREMENT in the source; {_UNDONE}"
+        )  # fmt: skip
+    definition = with_explicit_null(_with_collations(link, old, definition))
+    report.notes += [f"{name}: {note}" for note in dropped_default_notes(definition) if not old.is_mariadb]
     report.notes += [f"{name}: {note}" for note in full_text_notes(definition) if not old.is_faunadb]
     if _changes_default_collation(link, old):
         report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
@@ -197,10 +232,8 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     try:
         lost += make(link.run, definition) + lost_encryption(definition)
     except Error as problem:
-        reason = problem.message + _UNREAD_MEMBERS * (problem.errno == _DUPLICATE_MEMBER and "?" in problem.message)
-        raise InterfaceError(
-            problem.errno, f"{report.source}: the table {name} cannot be created: {reason}; nothing is imported"
-        ) from None
+        hint = _UNREAD_MEMBERS * (problem.errno == _DUPLICATE_MEMBER and "?" in problem.message)
+        raise InterfaceError(problem.errno, f"{report.source}: {creation_failure(name, problem)}{hint}; {_UNDONE}") from None
     report.left_out += [f"{name}: {what}" for what in lost]
     return definition
 
@@ -228,7 +261,9 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
     except RefusedRow as row:
         is_deep = any(each.data_type == "json" and f"`{name}.{each.name}` failed" in row.problem.message for each in stored)
         reason = row.problem.message + " (a JSON column allows 31 levels of nesting; make it LONGTEXT in the source)" * is_deep
-        raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {reason}; nothing is imported") from None
+        if row.problem.errno == _INVALID_GEOMETRY:
+            reason += " (ADD COLUMN … NOT NULL leaves values of length 0, which no INSERT accepts; replace them in the source)"
+        raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {reason}; {_UNDONE}") from None
     set_modes(link, backslash_escapes=True)
     count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows
     written = _written(link, name, columns)
@@ -271,7 +306,7 @@ def _verify(written: Checksums, read: Checksums, count: int, table: str, report:
             f"{table}.{column.name}: the values of this generated column differ from those in the source" for column in differing
         ]
         return
-    raise InterfaceError(0, f"{report.source}, {table}: {problem}; nothing is imported")
+    raise InterfaceError(0, f"{report.source}, {table}: {problem}; {_UNDONE}")
 
 
 def literals(rows: Iterator[tuple[Any, ...]], columns: list[Column]) -> Iterator[Row]:

@@ -13,7 +13,9 @@ _WRITE: Final = re.compile(
 )
 # The targets of a statement come before these.
 _AFTER_TARGETS: Final = re.compile(r"\(|\b(?:VALUES?|SET|AS|SELECT|WHERE|ON|LIKE|JOIN|USING|ORDER)\b", re.IGNORECASE)
-_QUALIFIER: Final = re.compile(r"(?<![\w$@.])(`_+`|(?!\d+\b)[\w$]+)\s*\.(?=\s*[`\w$])")
+_QUALIFIER: Final = re.compile(r"""(?<![\w$@.])(`_+`|"_+"|(?!\d+\b)[\w$]+)\s*\.(?=\s*[`"\w$])""")
+_OF_TABLE: Final = re.compile(r"\b(?:TRIGGER|INDEX)\s", re.IGNORECASE)
+_ON_TABLE: Final = re.compile(rf"(?:USING\s+\w+\s+)?ON\s*{_QUALIFIER.pattern}", re.IGNORECASE)
 _DEFINER: Final = re.compile(r"@[\w.%-]+")
 
 
@@ -32,8 +34,11 @@ def qualifiers_of_targets(sql: str) -> list[Qualifier]:
         return []
     after = _AFTER_TARGETS.search(mask, verb.end())
     head = _DEFINER.sub(lambda host: " " * len(host[0]), mask[: after.start() if after else len(mask)])
+    qualifiers = list(_QUALIFIER.finditer(head, verb.end()))
+    if _OF_TABLE.search(head) and (table := _ON_TABLE.match(mask, len(head))):
+        qualifiers.append(table)
     found = []
-    for each in _QUALIFIER.finditer(head, verb.end()):
+    for each in qualifiers:
         name = sql[each.start(1) : each.end(1)]
-        found.append(Qualifier(name[1:-1].replace("``", "`") if name[0] == "`" else name, *each.span(1)))
+        found.append(Qualifier(name[1:-1].replace(name[0] * 2, name[0]) if name[0] in '`"' else name, *each.span(1)))
     return found

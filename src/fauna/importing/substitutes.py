@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Collection
 from typing import Final
 
+from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import masked, replaced
 from fauna.link.exceptions import Error
@@ -21,6 +22,7 @@ _VECTOR_KEY: Final = re.compile(rf",\s*\n\s*VECTOR (?:KEY|INDEX) [^\n]*?{_ITEM_E
 _VECTOR: Final = re.compile(r"(`_*`) vector\((\d+)\)")
 _NEWER_UUID: Final = re.compile(r"\n\s*(`_*`)[^\n]*?\b(uuid_v[47])\(\)")
 _GB18030: Final = re.compile(r"\bgb18030(\w*)")
+_HEX_DEFAULT: Final = re.compile(r"\n\s*(`_*`) (?:varchar|char|enum|set)\([^\n]*? DEFAULT (0x(?:[0-9A-F]{2})+)\b")
 _PERIOD: Final = re.compile(r"PERIOD FOR (`_*`) \((`_*`), (`_*`)\)")
 _KEY_WITHOUT_OVERLAPS: Final = re.compile(rf",\s*\n\s*(?:PRIMARY|UNIQUE) KEY [^\n]* WITHOUT OVERLAPS[^\n]*?{_ITEM_END}")
 _UNVERSIONED: Final = re.compile(r"\n\s*(`_*`)[^\n]*( WITHOUT SYSTEM VERSIONING)")
@@ -150,13 +152,40 @@ def _gb18030(definition: str) -> Substituted | None:
     def unicode_name(found: re.Match[str]) -> str:
         return "utf8mb4" + found[1].replace("_chinese_ci", "_general_ci")
 
+    for found, charset in reversed(_hex_defaults(definition)):
+        if charset == "gb18030":
+            text = bytes.fromhex(found[2][2:]).decode("gb18030", "replace")
+            definition = _spliced(definition, found, f"0x{text.encode().hex()}", 2)
     return replaced(definition, _GB18030, unicode_name), CHARSET_REPLACED
+
+
+def _hex_defaults(definition: str) -> list[tuple[re.Match[str], str]]:
+    """Find the text defaults that MySQL prints as bytes because utf8mb3 lacks a character, each with its character set."""
+    mask = masked(definition)
+    return [
+        (found, charset[1])
+        for found in _HEX_DEFAULT.finditer(mask)
+        if (charset := re.search(r"CHARACTER SET (\w+)", found[0]) or re.search(r"CHARSET=(\w+)", mask))
+    ]
+
+
+def _unassigned_default(definition: str) -> Substituted | None:
+    for found, name in _hex_defaults(definition):
+        charset = find_charset(name)
+        if charset is None or name.startswith("utf"):
+            continue
+        text = bytes.fromhex(found[2][2:]).decode(charset.codec, "replace")
+        if "\ufffd" in text:
+            told = f"in the default {found[2]} of the column {_part(definition, found, 1)}, unassigned {name} codes: they are ?"
+            return _spliced(definition, found, f"0x{text.encode(charset.codec, 'replace').hex()}", 2), told
+    return None
 
 
 # By a pattern in the target's error message.
 _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"data type: '(?:vector|KEY|INDEX)'": _vector,
     r"(?:character set|collation): 'gb18030": _gb18030,
+    r"Invalid default value": _unassigned_default,
     r"uuid_v[47]": _newer_uuid,
     r"'PERIOD FOR'|'WITHOUT OVERLAPS": _period,
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,
