@@ -260,3 +260,8 @@ def test_an_upsert_finds_its_own_row_among_prefixes_that_only_mariadb_tells_apar
     for number, key in enumerate(keys):
         client.cursor().execute("INSERT INTO t VALUES (%s, %s) ON DUPLICATE KEY UPDATE v = VALUES(v)", (key, number))
     assert rows(client, "SELECT v, k FROM t ORDER BY v") == tuple(enumerate(keys))
+
+
+def test_a_query_node_identifies_itself(client) -> None:
+    assert rows(client, "SHOW VARIABLES LIKE 'query_node'") == (("query_node", "ON"),)
+    assert rows(client, "SELECT @@query_node") == ((1,),)

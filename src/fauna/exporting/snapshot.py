@@ -11,7 +11,6 @@ from typing import Any, Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
 from fauna.exporting.exact import STRING, decoded, exact_table
 from fauna.exporting.portable import portable_table
 from fauna.exporting.sql_text import masked
@@ -107,9 +106,8 @@ def is_faunadb(link: Link) -> bool:
 
 
 def is_cluster(link: Link) -> bool:
-    """Tell a FaunaDB cluster from a single server, which has the same version but does not replace MySQL's collations."""
-    probe = "SELECT COLLATION(_utf8mb4'a' COLLATE utf8mb4_0900_ai_ci)"
-    return is_faunadb(link) and next(iter(link.run(probe).rows))[0] == SUBSTITUTE_COLLATIONS["utf8mb4_0900_ai_ci"]
+    """Tell a FaunaDB cluster from a single server, which has the same version."""
+    return is_faunadb(link) and any(row[1] == "ON" for row in link.run("SHOW VARIABLES LIKE 'query_node'").rows)
 
 
 def sequence_position(link: Link, name: str) -> str:

@@ -114,6 +114,7 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
         own = replace(settings, checkpoint_target="", server_audit_logging=False)
         instance = Instance.open(settings.data, own, as_cache=True)
         instance.variables.set("server_audit_logging", int(settings.server_audit_logging))
+        instance.variables.values["query_node"] = True
         try:
             uvloop.run(_serve(instance, settings, ports, coordinator, name, tls))
         finally:

@@ -352,6 +352,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("rand_seed1", 0, "session", _only(0, _integer(0, UINT64_MAX))),
     Variable("rand_seed2", 0, "session", _only(0, _integer(0, UINT64_MAX))),
     Variable("plan_all_statements", False, check=_boolean),  # of a cluster: no statement passes through
+    Variable("query_node", False, "global", read_only=True),  # this server is a cluster's query node
     Variable("read_buffer_size", 131072, check=_integer(8192, UINT64_MAX)),
     Variable("read_from", "primary", check=_one_of("primary", "replica")),  # of a cluster
     Variable("read_only", False, "global", _boolean),
