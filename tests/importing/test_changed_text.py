@@ -126,3 +126,40 @@ def test_a_damaged_workbook(importer: Importer, tmp_path: Path, old: bytes, new:
             bad.writestr(name, good.read(name).replace(old, new))
     importer.clear()
     assert told in importer.run(tmp_path / "t.xlsx").told
+
+
+def test_a_guessed_character_set_is_reported(importer: Importer) -> None:
+    importer.clear()
+    units = importer.run(importer.file("t.csv", "name,unit\nB12,µg\n".encode("cp1252")))
+    assert units.refused and "--encoding cp1252 reads 'B12,µg'" in units.told
+    assert "--encoding" in importer.run(importer.file("t.csv", "id,city\n1,שלום ירושלים חיפה\n".encode("cp1255"))).told
+
+
+def test_a_lone_surrogate_is_refused(importer: Importer) -> None:
+    importer.clear()
+    assert importer.run(importer.file("t.csv", "id,v\n1,+2AA-\n"), "--encoding", "utf-7").refused
+
+
+def test_a_reference_that_only_sqlite_resolves_is_reported(importer: Importer) -> None:
+    importer.clear()
+    script = """CREATE TABLE p (k TEXT COLLATE NOCASE PRIMARY KEY); INSERT INTO p VALUES ('ä'), ('Ä'), ('a');
+        CREATE TABLE c (k TEXT REFERENCES p); INSERT INTO c VALUES ('A')"""
+    assert "no parent row for 1 of its rows" in importer.run(sqlite_file(importer, script)).told
+
+
+def test_compressed_columns_and_transaction_ids_in_a_dump(importer: Importer) -> None:
+    importer.clear()
+    script = """CREATE TABLE `t` (
+  `z` text /*M!100301 COMPRESSED*/ CHARACTER SET latin1 COLLATE latin1_bin DEFAULT NULL,
+  `s` bigint(20) unsigned GENERATED ALWAYS AS ROW START,
+  `e` bigint(20) unsigned GENERATED ALWAYS AS ROW END,
+  PERIOD FOR SYSTEM_TIME (`s`, `e`)
+) ENGINE=InnoDB WITH SYSTEM VERSIONING;
+INSERT INTO t VALUES ('é', 7, 18446744073709551615);"""
+    assert "ordinary columns" in importer.run(importer.file("t.sql", script)).told
+    assert importer.texts("SELECT HEX(z), s, e FROM x.t") == [("E9", "7", "18446744073709551615")]
+
+
+def test_the_sequence_option_of_a_table_warns(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (a INT) SEQUENCE=1")
+    assert [row[:2] for row in importer.texts("SHOW WARNINGS")] == [("Warning", "1235")]

@@ -164,6 +164,9 @@ def with_options(work: DdlWork, table: Table, options: ast.TableOptions) -> Tabl
         changes["time_zone"] = lasting_name(canonical_zone_name(options.time_zone))
         if work.context.on_cluster:
             work.notes.add("NOT_SUPPORTED_YET", "TIME_ZONE on a cluster, where the writer's time zone applies", level="Warning")
+    if any(name.upper() == "SEQUENCE" and value == "1" for name, value in options.other):
+        advice = "SEQUENCE=1, so this is an ordinary table; use CREATE SEQUENCE, or load the dump with faunadb import"
+        work.notes.add("NOT_SUPPORTED_YET", advice, level="Warning")
     return replace(table, **changes) if changes else table  # type: ignore[arg-type]
 
 

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import unquote
 
-from fauna.catalog.literals import quote_name
 from fauna.exporting.tables import DELIMITER_COMMENT, FORMULAS_COMMENT, SCHEMA, SIZE_COMMENT
 from fauna.importing import dump
 from fauna.importing.column_plans import COMPUTED, RESPELLED
@@ -19,8 +18,8 @@ from fauna.importing.empty_database import Databases
 from fauna.importing.report import Report
 from fauna.importing.session_zone import set_zone, zone_of
 from fauna.importing.table import TableOptions, import_table
-from fauna.importing.target import value_of
-from fauna.link.exceptions import Error, InterfaceError
+from fauna.importing.target import orphan_notes
+from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
 
 _FORMS: Final = {"csv": ",", "tsv": "\t", "json": None, "jsonl": None}
@@ -91,7 +90,7 @@ def import_directory(
             ]
             report.left_out += [f"{path.name}: {what}" for what in done.left_out]
         if edits or rounds or report.left_out:
-            report.notes += _orphans(link, into, _tables_of(script))
+            report.notes += orphan_notes(link, into, _tables_of(script))
         define(triggers=True)  # last, because the rows already show their effects
     except BaseException as failure:
         if link.open and not add:
@@ -113,26 +112,6 @@ def _require_new_tables(link: Link, database: str, schema: str) -> None:
         table = f"{database}.{min(existing)}"
         hint = f"drop it, or append the rows of its file with `faunadb import FILE --into {table} --add`"
         raise InterfaceError(0, f"the table {table} already exists; nothing is imported; {hint}")
-
-
-def _orphans(link: Link, database: str, tables: set[str]) -> Iterator[str]:
-    """Report the rows that violate a foreign key, which is not checked while the files are loaded."""
-    keys: dict[tuple[str, ...], list[tuple[str, str]]] = {}
-    for *key, column, target in link.run(
-        "SELECT table_name, constraint_name, referenced_table_schema, referenced_table_name, column_name, referenced_column_name "
-        "FROM information_schema.key_column_usage WHERE table_schema = ? AND referenced_table_name IS NOT NULL", (database,),
-    ).rows:  # fmt: skip
-        if key[0] in tables:
-            keys.setdefault(tuple(key), []).append((quote_name(column), quote_name(target)))
-    for (table, name, parent_database, parent), pairs in keys.items():
-        present = " AND ".join(f"c.{column} IS NOT NULL" for column, _ in pairs)
-        equal = " AND ".join(f"p.{target} = c.{column}" for column, target in pairs)
-        joined = f"{quote_name(database, table)} AS c LEFT JOIN {quote_name(parent_database, parent)} AS p ON {equal}"
-        try:
-            if count := int(value_of(link, f"SELECT COUNT(*) FROM {joined} WHERE {present} AND p.{pairs[0][1]} IS NULL") or 0):
-                yield f"{table}: {parent} has no parent row for {count:,} of its rows, which violates the foreign key {name}"
-        except Error as problem:
-            yield f"{table}: the foreign key {name} could not be checked: {problem.message}"
 
 
 def _unmatched(directory: Path, schema: str, files: list[Path]) -> Iterator[str]:

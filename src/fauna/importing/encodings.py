@@ -46,6 +46,7 @@ _LATIN: Final = ("cp1252", "cp1250", "cp1254", "cp1257")
 _ENOUGH_WORDS: Final = 12
 _LATIN_9: Final = "iso8859_15"
 _CURRENCY_SIGN: Final = b"\xa4"  # the euro sign in Latin-9; Windows-1252 has ¤ there, which few texts use
+_UNIT: Final = re.compile(rb"[\xb0\xb5][A-Za-z]")  # °C and µg in Windows-1252, and common characters in Big5
 _WINDOWS_ONLY: Final = re.compile(rb"[\x80-\x9f]")
 
 
@@ -53,7 +54,7 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
     """Return the sets in which the sample is plausible, the likeliest first, and whether the evidence suffices to take it."""
     found, certain = _common_readings(sample)
     if found and found[0] in _WIDE:
-        return found, certain
+        return (["cp1252", *found], False) if _UNIT.sub(b"", sample).isascii() else (found, certain)
     texts = {sample.decode(codec): codec for codec in reversed((*_NARROW, *_RARE)) if _looks_right(sample, codec)}
     counts = {codec: misfits(text) for text, codec in reversed(texts.items())}
     own = misfits(sample.decode(found[0])) if found else 1

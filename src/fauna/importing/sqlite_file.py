@@ -17,7 +17,7 @@ from fauna.importing.literals import changed_time, family
 from fauna.importing.report import Report, Table
 from fauna.importing.sqlite_reader import SqliteFile, quoted
 from fauna.importing.sqlite_schema import Column, Schema, run_in_dialect
-from fauna.importing.target import RefusedRow, Row, insert, set_modes
+from fauna.importing.target import RefusedRow, Row, insert, orphan_notes, set_modes
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
 
@@ -80,6 +80,7 @@ def _bring(link: Link, file: SqliteFile, schema: Schema, report: Report, progres
         families = {column.name.lower(): family(column.sql_type) for column in table.columns}
         _add_checks(link, file, table.name, families, report)
         done += count
+    report.notes += orphan_notes(link, report.database, schema.created)  # the target compares keys by other rules
     sqlite_views.create(link, file, report)
     report.left_out += [f"{name}: a trigger" for kind, name, _, _ in file.objects if kind == "trigger"]
     for pragma in ("user_version", "application_id"):

@@ -26,10 +26,11 @@ _HEX_DEFAULT: Final = re.compile(r"\n\s*(`_*`) (?:varchar|char|enum|set)\([^\n]*
 _PERIOD: Final = re.compile(r"PERIOD FOR (`_*`) \((`_*`), (`_*`)\)")
 _KEY_WITHOUT_OVERLAPS: Final = re.compile(rf",\s*\n\s*(?:PRIMARY|UNIQUE) KEY [^\n]* WITHOUT OVERLAPS[^\n]*?{_ITEM_END}")
 _UNVERSIONED: Final = re.compile(r"\n\s*(`_*`)[^\n]*( WITHOUT SYSTEM VERSIONING)")
-_ROW_TIME: Final = re.compile(r"(`_*`) timestamp\(6\) GENERATED ALWAYS AS ROW (START|END)")
+_ROW_TIME: Final = re.compile(r"(`_*`) (?:timestamp\(6\)|(bigint)\(20\) unsigned) GENERATED ALWAYS AS ROW (START|END)")
 _ROW_TIME_TYPES: Final = {
     "START": "timestamp(6) NOT NULL DEFAULT current_timestamp(6) ON UPDATE current_timestamp(6)",
     "END": "datetime(6) NOT NULL DEFAULT '9999-12-31 23:59:59.999999'",  # MariaDB 11 ends current rows in 2106
+    "bigint": "bigint(20) unsigned NOT NULL DEFAULT 0",  # transaction ids
 }
 _SYSTEM_PERIOD: Final = re.compile(r",\s*\n\s*PERIOD FOR SYSTEM_TIME \(`_*`, (`_*`)\)")
 _LAST_KEY_PART: Final = re.compile(r"(?m)(^\s*(?:PRIMARY|UNIQUE) KEY [^\n]*),(`_*`)\)")
@@ -124,7 +125,7 @@ def _row_times(definition: str) -> Substituted | None:
     keyed = replaced(
         bare, _LAST_KEY_PART, lambda key: f"{_part(bare, key, 1)})" if _part(bare, key, 2) == end else _part(bare, key)
     )
-    plain = replaced(keyed, _ROW_TIME, lambda column: f"{_part(keyed, column, 1)} {_ROW_TIME_TYPES[column[2]]}")
+    plain = replaced(keyed, _ROW_TIME, lambda column: f"{_part(keyed, column, 1)} {_ROW_TIME_TYPES[column[2] or column[3]]}")
     return plain, _part(definition, period).lstrip(", \n") + ": these are ordinary columns here"
 
 

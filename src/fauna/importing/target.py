@@ -157,3 +157,23 @@ def _insert(link: Link, sql: str, attempts: int) -> None:
         except Error as problem:
             if not problem.retryable or attempt == attempts:
                 raise
+
+
+def orphan_notes(link: Link, database: str, tables: set[str]) -> Iterator[str]:
+    """Report the rows that violate a foreign key, which is not checked while the tables are loaded."""
+    keys: dict[tuple[str, ...], list[tuple[str, str]]] = {}
+    for *key, column, target in link.run(
+        "SELECT table_name, constraint_name, referenced_table_schema, referenced_table_name, column_name, referenced_column_name "
+        "FROM information_schema.key_column_usage WHERE table_schema = ? AND referenced_table_name IS NOT NULL", (database,),
+    ).rows:  # fmt: skip
+        if key[0] in tables:
+            keys.setdefault(tuple(key), []).append((quote_name(column), quote_name(target)))
+    for (table, name, parent_database, parent), pairs in keys.items():
+        present = " AND ".join(f"c.{column} IS NOT NULL" for column, _ in pairs)
+        equal = " AND ".join(f"p.{target} = c.{column}" for column, target in pairs)
+        joined = f"{quote_name(database, table)} AS c LEFT JOIN {quote_name(parent_database, parent)} AS p ON {equal}"
+        try:
+            if count := int(value_of(link, f"SELECT COUNT(*) FROM {joined} WHERE {present} AND p.{pairs[0][1]} IS NULL") or 0):
+                yield f"{table}: {parent} has no parent row for {count:,} of its rows, which violates the foreign key {name}"
+        except Error as problem:
+            yield f"{table}: the foreign key {name} could not be checked: {problem.message}"

@@ -52,6 +52,8 @@ class TextFile:
             try:
                 for line in text:
                     number += 1
+                    if not line.isascii():
+                        line.encode()  # fails on a lone surrogate, which UTF-7 and escape codecs let through
                     yield line.removeprefix("\ufeff") if number == 1 else line  # most codecs keep a byte order mark
             except UnicodeError as problem:
                 raise InterfaceError(
@@ -145,7 +147,10 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
         )
     if not certain:
         raise InterfaceError(0, f"{name}, line {first}: the character set is ambiguous: {_options(sample, found)}")
-    doubts = [f"read as {found[0]}, but another character set is possible: {_options(sample, found)}"] if found[1:] else []
+    if found[1:]:
+        doubts = [f"read as {found[0]}, but another character set is possible: {_options(sample, found)}"]
+    else:  # the detection is a heuristic, so only the reader can confirm it
+        doubts = [f"the character set {found[0]} is a guess; if {_shown(sample[0], found[0])!r} is garbled, use --encoding"]
     if valid:
         doubts.append(
             f"read as {found[0]}, but {valid:,} of the lines, first line {first_valid}, may be UTF-8 and are garbled if so"

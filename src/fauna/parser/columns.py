@@ -11,7 +11,7 @@ from fauna.parser.ast import Call, CheckClause, ColumnDef, Expr, ForeignKeyDef, 
 from fauna.parser.core import OR, UNARY, Stream
 from fauna.parser.expressions import operation
 from fauna.parser.names import any_word, at_identifier, identifier, table_name
-from fauna.parser.types import type_name
+from fauna.parser.types import accept_compressed, type_name
 
 _KEY_WORDS: Final = frozenset({"PRIMARY", "UNIQUE", "INDEX", "KEY", "FULLTEXT", "SPATIAL", "FOREIGN", "CONSTRAINT", "CHECK"})
 
@@ -230,10 +230,7 @@ def system_versioning(p: Stream) -> None:
 
 
 def _compressed(p: Stream, fields: dict[str, Any]) -> bool:
-    p.advance()
-    if p.accept("="):
-        any_word(p)
-    return True
+    return accept_compressed(p)
 
 
 def _serial(p: Stream, fields: dict[str, Any]) -> bool:

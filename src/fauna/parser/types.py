@@ -172,8 +172,16 @@ def accept_charset_keyword(p: Stream) -> bool:
     return p.accept("CHARSET") or p.accept_words("CHARACTER", "SET") or p.accept_words("CHAR", "SET")
 
 
+def accept_compressed(p: Stream) -> bool:
+    """Skip MariaDB's COMPRESSED[=method], which does not affect a column's values."""
+    found = p.accept("COMPRESSED")
+    if found and p.accept("="):
+        any_word(p)
+    return found
+
+
 def _charset_attributes(p: Stream, type_: TypeName) -> TypeName:
-    """Parse CHARACTER SET x, BINARY, ASCII, UNICODE, BYTE, COLLATE y, in any order."""
+    """Parse CHARACTER SET x, BINARY, ASCII, UNICODE, BYTE, COLLATE y and COMPRESSED, in any order."""
     while True:
         if accept_charset_keyword(p):
             type_ = replace(type_, charset=charset_name(p))
@@ -187,7 +195,7 @@ def _charset_attributes(p: Stream, type_: TypeName) -> TypeName:
             type_ = replace(type_, charset="ucs2")
         elif p.accept("BYTE"):
             type_ = replace(type_, charset="binary")
-        else:
+        elif not accept_compressed(p):
             return type_
 
 
