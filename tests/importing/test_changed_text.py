@@ -130,8 +130,9 @@ def test_a_damaged_workbook(importer: Importer, tmp_path: Path, old: bytes, new:
 
 def test_a_guessed_character_set_is_reported(importer: Importer) -> None:
     importer.clear()
-    units = importer.run(importer.file("t.csv", "name,unit\nB12,µg\n".encode("cp1252")))
-    assert units.refused and "--encoding cp1252 reads 'B12,µg'" in units.told
+    for cell in ("µg", "20°C", "Åsa", "£5"):
+        outcome = importer.run(importer.file("t.csv", f"k,v\n1,{cell}\n".encode("cp1252")))
+        assert outcome.refused and f"--encoding cp1252 reads '1,{cell}'" in outcome.told
     assert "--encoding" in importer.run(importer.file("t.csv", "id,city\n1,שלום ירושלים חיפה\n".encode("cp1255"))).told
 
 
@@ -163,3 +164,36 @@ INSERT INTO t VALUES ('é', 7, 18446744073709551615);"""
 def test_the_sequence_option_of_a_table_warns(importer: Importer) -> None:
     importer.clear("CREATE TABLE t (a INT) SEQUENCE=1")
     assert [row[:2] for row in importer.texts("SHOW WARNINGS")] == [("Warning", "1235")]
+
+
+def test_a_sqlite_file_that_ends_inside_a_page_is_refused(importer: Importer) -> None:
+    importer.clear()
+    path = sqlite_file(importer, "CREATE TABLE t (n INT); INSERT INTO t VALUES (123456)")
+    path.write_bytes(path.read_bytes()[:-1])
+    outcome = importer.run(path)
+    assert outcome.refused and "truncated" in outcome.told
+
+
+@pytest.mark.parametrize(("value", "number_format"), [(301234567, r"\+49\ 0"), ("x", '"Mr "@')])
+def test_text_that_a_cell_format_adds_is_reported(importer: Importer, value, number_format: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], [1, value]):
+        book.active.append(row)
+    book.active["B2"].number_format = number_format
+    book.save(path := importer.file("t.xlsx"))
+    assert "column B adds text" in importer.run(path).told
+
+
+@pytest.mark.parametrize(
+    ("settings", "element", "told"),
+    [
+        ("foreign_key_checks = 0", "FOREIGN KEY (n) REFERENCES elsewhere.p (id)", "foreign key to elsewhere.p"),
+        ("sql_mode = ''", "g INT UNSIGNED AS (n - 5) VIRTUAL", "t.g: this generated column cannot be read"),
+        ("@OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_FIELD_OPTIONS'", "KEY (n)", "ON UPDATE may be missing"),
+    ],
+)
+def test_a_dumped_table_that_will_behave_differently_is_reported(importer: Importer, settings, element, told) -> None:
+    importer.clear()
+    script = f"SET {settings}; CREATE TABLE t (n INT, {element}); INSERT INTO t (n) VALUES (1); SET sql_mode = DEFAULT;"
+    assert told in importer.run(importer.file("t.sql", script)).told

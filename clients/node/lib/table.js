@@ -31,6 +31,7 @@ async function describe(connection, name) {
 async function described(connection, bareName, qualifier) {
   const name = qualifier ? `${quoted(qualifier)}.${quoted(bareName)}` : quoted(bareName);
   const { rows: fields } = await run(connection, `SHOW COLUMNS FROM ${name}`);
+  if (Buffer.isBuffer(fields[0]?.Field)) throw new TypeError("read.table and write.table need a text charset, not 'binary'");
   const { rows: indexes } = await run(connection, `SHOW INDEX FROM ${name}`);
   const columns = fields.map((field) => ({
     name: field.Field,

@@ -180,7 +180,7 @@ def unused_types(matched: dict[str, ExistingColumn], types: dict[str, str]) -> I
 
 
 def _without_spaces(name: str) -> str:
-    return re.sub(r"[\s_]+|(?<=[^\W\d])-(?=[^\W\d])", "", unicodedata.normalize("NFC", name)).lower()
+    return re.sub(r"\s+|(?<=[^\W_])_+(?=[^\W_])|(?<=[^\W\d])-(?=[^\W\d])", "", unicodedata.normalize("NFC", name)).lower()
 
 
 def _key(name: str) -> str:

@@ -143,6 +143,35 @@ def collation_notes(link: Link, databases: Collection[str], version: str) -> Ite
             yield f"{server} compares {name} columns by {weights}, so some characters sort and match differently"
 
 
+def missing_parent_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
+    """Report the foreign keys of these tables, given by database and name, whose parent table the target lacks."""
+    for database in sorted({database for database, _ in tables}):
+        query = (
+            "SELECT DISTINCT table_name, referenced_table_schema, referenced_table_name FROM information_schema.key_column_usage "
+            f"WHERE table_schema = {quote_for_any_mode(database)} AND referenced_table_name IS NOT NULL"
+        )
+        for table, *parent in list(link.run(query).rows):
+            if (database, table) in tables and tuple(parent) not in tables:
+                try:
+                    link.run(f"SELECT 1 FROM {quote_name(*parent)} LIMIT 0")
+                except Error as problem:
+                    yield f"{table}: its foreign key to {'.'.join(parent)} may refuse new rows: {problem.message}"
+
+
+def unreadable_column_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
+    """Report the virtual columns of these tables whose expressions fail on a row, which an INSERT does not find out."""
+    for database in sorted({database for database, _ in tables}):
+        query = (
+            "SELECT table_name, column_name FROM information_schema.columns "
+            f"WHERE table_schema = {quote_for_any_mode(database)} AND extra LIKE 'VIRTUAL%'"
+        )
+        for table, column in [row for row in link.run(query).rows if (database, row[0]) in tables]:
+            try:
+                link.run(f"SELECT COUNT({quote_name(column)}) FROM {quote_name(database, table)}")
+            except Error as problem:
+                yield f"{table}.{column}: this generated column cannot be read: {problem.message}; change its type or expression"
+
+
 def pass_through_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
     """Report the tables, given by database and name, that a cluster's MariaDB servers can use but its query nodes cannot."""
     for database, table in sorted(tables) if tables and is_cluster(link) else ():

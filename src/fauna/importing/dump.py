@@ -28,8 +28,10 @@ from fauna.importing.definitions import (
     from_mysql,
     ineffective_program,
     make,
+    missing_parent_notes,
     pass_through_notes,
     run_in_dependency_order,
+    unreadable_column_notes,
     with_explicit_null,
 )
 from fauna.importing.dump_losses import DumpOrigin
@@ -604,6 +606,8 @@ def _closing_notes(run: _Run) -> Iterator[str]:
         )
     yield from run.databases.kept_collations()
     yield from pass_through_notes(run.link, run.created)
+    yield from missing_parent_notes(run.link, run.created)
+    yield from unreadable_column_notes(run.link, run.created)
     if run.with_0900:
         yield from collation_notes(run.link, run.with_0900, run.origin.version)
     if run.origin.version and is_faunadb(run.link):

@@ -14,9 +14,10 @@ from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, fu
 from fauna.importing.mysql_expressions import generated_columns, listed
 
 _WITHOUT_OPTIONS: Final = (
-    "the dump has no table options, so character sets, collations, AUTO_INCREMENT and ON UPDATE may be missing; "
-    "dump without --compatible, --skip-opt and --skip-create-options"
+    "the dump has no table options, or no column or key options, so character sets, collations, comments, AUTO_INCREMENT, "
+    "INVISIBLE and ON UPDATE may be missing; dump without --compatible, --skip-opt and --skip-create-options"
 )
+_OMITS_OPTIONS: Final = re.compile(rb"@OLD_SQL_MODE=.*\bNO_(?:FIELD|KEY|TABLE)_OPTIONS\b")
 _COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?:"_*"|\w+)(?= [a-z])')
 
 
@@ -32,6 +33,7 @@ class DumpOrigin:
     sections: set[str] | None = None  # of routines and events; None unless mysqldump or mariadb-dump wrote the file
     has_zone: bool = False  # the dump sets its time zone
     has_history: bool = False
+    omits_options: bool = False  # its sql_mode makes SHOW CREATE TABLE omit attributes
     versioned: list[str] = field(default_factory=list)
     generated: list[str] = field(default_factory=list)
     floats: list[tuple[str, str]] = field(default_factory=list)  # the FLOAT columns, by table and name
@@ -53,6 +55,7 @@ class DumpOrigin:
     def see_settings(self, sql: bytes) -> None:
         if names := syntax.NAMES.match(sql):
             self.charset = names[1].decode().lower()
+        self.omits_options |= _OMITS_OPTIONS.search(sql) is not None
         self.has_zone |= b"time_zone" in sql.lower()
         self.has_history |= b"system_versioning_insert_history" in sql
 
@@ -68,7 +71,7 @@ class DumpOrigin:
         self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(mask)]
         if creates and syntax.VERSIONED.search(mask):
             self.versioned.append(table)
-        if creates and self.sections is not None and "ENGINE=" not in mask:
+        if creates and (self.omits_options or self.sections is not None and "ENGINE=" not in mask):
             notes.append(_WITHOUT_OPTIONS)
         if syntax.SHORT_YEAR.search(mask) and not self.is_export:
             notes.append("the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")

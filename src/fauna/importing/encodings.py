@@ -46,15 +46,17 @@ _LATIN: Final = ("cp1252", "cp1250", "cp1254", "cp1257")
 _ENOUGH_WORDS: Final = 12
 _LATIN_9: Final = "iso8859_15"
 _CURRENCY_SIGN: Final = b"\xa4"  # the euro sign in Latin-9; Windows-1252 has ¤ there, which few texts use
-_UNIT: Final = re.compile(rb"[\xb0\xb5][A-Za-z]")  # °C and µg in Windows-1252, and common characters in Big5
+_ADJACENT_BYTES: Final = re.compile(rb"[\x80-\xff]{2}")
 _WINDOWS_ONLY: Final = re.compile(rb"[\x80-\x9f]")
 
 
 def readings(sample: bytes) -> tuple[list[str], bool]:
     """Return the sets in which the sample is plausible, the likeliest first, and whether the evidence suffices to take it."""
     found, certain = _common_readings(sample)
+    if found and found[0] not in (*_LATIN, _LATIN_9) and _may_be_western(sample):
+        return [*dict.fromkeys(["cp1252", *found])], False
     if found and found[0] in _WIDE:
-        return (["cp1252", *found], False) if _UNIT.sub(b"", sample).isascii() else (found, certain)
+        return found, certain
     texts = {sample.decode(codec): codec for codec in reversed((*_NARROW, *_RARE)) if _looks_right(sample, codec)}
     counts = {codec: misfits(text) for text, codec in reversed(texts.items())}
     own = misfits(sample.decode(found[0])) if found else 1
@@ -69,6 +71,12 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
         return [*dict.fromkeys(found + [each for each in rivals if sample.decode(each) != sample.decode(found[0])])], certain
     is_clear = len(better) == 1 and own >= _ENOUGH_WORDS and "cp1252" not in found  # which often holds several languages
     return [*dict.fromkeys(better + found)], is_clear
+
+
+def _may_be_western(sample: bytes) -> bool:
+    """Tell whether the bytes beyond ASCII stand alone and fit Windows-1252. °C and Ås are also common characters in Big5."""
+    text = _decoded(sample, "cp1252")
+    return text is not None and not _ADJACENT_BYTES.search(sample) and not misfits(text)
 
 
 def _common_readings(sample: bytes) -> tuple[list[str], bool]:

@@ -26,6 +26,7 @@ from fauna.importing.definitions import (
     full_text_notes,
     ineffective_program,
     make,
+    missing_parent_notes,
     nullable_counter,
     pass_through_notes,
     run_in_dependency_order,
@@ -163,10 +164,12 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     if views:
         progress(1.0, "comparing the views")
         report.notes += view_notes(link, old, views)
+    created = {(report.database, name) for name in tables}
+    report.notes += missing_parent_notes(link, created)
     if is_faunadb(link):
         [version] = old.strings("SELECT VERSION()")
         report.notes += collation_notes(link, [report.database], version)
-        report.notes += pass_through_notes(link, [(report.database, name) for name in tables])
+        report.notes += pass_through_notes(link, created)
         report.notes += dialect_notes(version, [*computing, *views])
 
 

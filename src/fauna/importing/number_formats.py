@@ -89,6 +89,15 @@ def text_beside_time(number_format: str) -> str:
     return " ".join(word for word in "".join(literals).split() if _ZONE_OR_WORD.search(word))
 
 
+@lru_cache(maxsize=256)
+def added_text(number_format: str, *, of_text: bool) -> str:
+    """Return what a format adds to a string, or the digits that it adds to a number, such as a country code."""
+    sections = _sections(number_format)
+    if of_text:
+        return "".join(_literal(token) for token in sections[-1] if token != "@").strip() if "@" in sections[-1] else ""
+    return "" if _pads(sections[0]) or "/" in sections[0] else re.sub("[^1-9]", "", "".join(map(_literal, sections[0])))
+
+
 def has_digits(number_format: str) -> bool:
     """Tell whether a format shows a number, although an unquoted unit such as USD has the letters of a date."""
     shown = "".join(token for token in _sections(number_format)[0] if len(token) == 1)

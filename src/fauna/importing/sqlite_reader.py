@@ -87,6 +87,9 @@ class SqliteFile:
     def __init__(self, path: Path, name: str) -> None:
         try:
             self._use(apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY))
+            if path.stat().st_size % self.run("PRAGMA page_size")[0][0]:  # SQLite would read zeros for the missing bytes
+                self.close()
+                raise InterfaceError(0, f"{name}: the SQLite file ends inside a page, so it is truncated; copy it again")
         except UnicodeDecodeError:
             raise InterfaceError(0, f"{name}: a definition in the SQLite file is not UTF-8; create that object again") from None
         except apsw.Error as problem:

@@ -162,6 +162,8 @@ def _json(file: TextFile, options: SourceOptions) -> TableSource:
     told = {"form": "JSON"} | ({"rows": records.path} if records.path else {})
     if records.arrays:
         source = _laid_out(file.name, partial(records.rows, None), told, options, titles=False)
+        if options.header is None and source.layout.header:
+            notes += ("the first array is read as the column names; --no-header imports it as a row",)
     else:
         if options.header not in (None, True):
             notes += ("--no-header and --header-line do not apply to JSON objects",)

@@ -183,7 +183,11 @@ def _attachments(path: Path, sheet: Any) -> list[str]:
 def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:
     """Report columns that show or mix units.  `units` holds each column's unit so far, and is updated."""
     for cell in row:
-        if cell.data_type != "n" or cell.value is None:
+        if cell.value is None:
+            continue
+        if cell._style_id and number_formats.added_text(_format_of(cell), of_text=cell.data_type != "n"):
+            notices.add(f"the format of column {cell.column_letter} adds text, which is not stored", line, cell.number_format)
+        if cell.data_type != "n":
             continue
         if not (unit := number_formats.unit_of(number_formats.section_of(cell.value, cell.number_format or ""))).symbol:
             continue
@@ -193,6 +197,13 @@ def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices)
             notices.add(what, line, f"{unit} after {units[cell.column]}")
         elif unit.locale:
             units[cell.column] = unit
+
+
+def _format_of(cell: Any) -> str:
+    try:
+        return str(cell.number_format or "")
+    except IndexError:  # an undefined style, which does not affect a string
+        return ""
 
 
 def _has_rows(sheet: Any, rows: int, cells: int) -> bool:
