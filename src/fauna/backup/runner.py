@@ -17,7 +17,7 @@ from fauna.backup.create import OpenDatabase, take
 from fauna.backup.errors import BackupError, Stopped
 from fauna.backup.manifest import BLOCKS, Taken, shown_utc
 from fauna.backup.progress import Step, stopping
-from fauna.backup.secrets import Secret, passphrase, read_key, read_passphrase
+from fauna.backup.secrets import Secret
 from fauna.errors import FaunaError
 
 _LOG = logging.getLogger(__name__)
@@ -51,17 +51,6 @@ class Progress:
     bytes: int = 0
     seconds: float = 0.0
     problem: str = ""
-
-
-def secret_of(passphrase_file: str, key_file: str, default_passphrase: str = "", default_key_file: str = "") -> Secret | None:
-    """Return the secret to encrypt with: the named one, else the default, else None."""
-    if passphrase_file and key_file:
-        raise BackupError("a passphrase and a key file are mutually exclusive: give only one of them")
-    if passphrase_file:
-        return read_passphrase(Path(passphrase_file))
-    if key_file or default_key_file:
-        return read_key(Path(key_file or default_key_file))
-    return passphrase(default_passphrase, "FAUNADB_BACKUP_PASSPHRASE") if default_passphrase else None
 
 
 class _Told:

@@ -166,3 +166,14 @@ def _master(encryption: Encryption, secret: Secret) -> bytes:
     if secret.from_file:
         return HKDF(hashes.SHA256(), _KEY_BYTES, encryption.salt, b"fauna backup 1 master").derive(secret.value)
     return Scrypt(encryption.salt, _KEY_BYTES, encryption.n, encryption.r, encryption.p).derive(secret.value)
+
+
+def secret_of(passphrase_file: str, key_file: str, default_passphrase: str = "", default_key_file: str = "") -> Secret | None:
+    """Return the secret to encrypt with: the named one, else the default, else None."""
+    if passphrase_file and key_file:
+        raise BackupError("a passphrase and a key file are mutually exclusive: give only one of them")
+    if passphrase_file:
+        return read_passphrase(Path(passphrase_file))
+    if key_file or default_key_file:
+        return read_key(Path(key_file or default_key_file))
+    return passphrase(default_passphrase, "FAUNADB_BACKUP_PASSPHRASE") if default_passphrase else None

@@ -13,10 +13,9 @@ import sys
 from collections.abc import Callable
 from decimal import Decimal
 from enum import Enum
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 from uuid import UUID
 
-from fauna.catalog.schema import Column
 from fauna.errors import error
 from fauna.sqltypes import (
     BIGINT_TYPE,
@@ -50,6 +49,9 @@ from fauna.sqltypes import (
     varbinary,
     varchar,
 )
+
+if TYPE_CHECKING:  # the schema imports the parser, which clients of a server do not need
+    from fauna.catalog.schema import Column
 
 SCALE_NOT_FIXED: Final = 31
 DOUBLE_POINT_MAX: Final = 15  # an integer of more digits than this: exponent form

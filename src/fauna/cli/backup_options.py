@@ -11,8 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.backup.progress import Step, Watcher
-from fauna.backup.runner import secret_of
-from fauna.backup.secrets import Secret
+from fauna.backup.secrets import Secret, secret_of
 from fauna.cli.serve import add_key
 from fauna.errors import StartError
 from fauna.printable import printable

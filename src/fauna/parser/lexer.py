@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import math
 import re
+from string import ascii_letters
 from typing import Final
 
 from fauna.errors import error
@@ -79,8 +80,13 @@ class Token:
         return f"Token({self.kind}, {self.key or self.value!r}, {self.start}:{self.end})"
 
 
-# Characters of an unquoted name: ASCII letters, digits, $, _ and everything beyond ASCII.
-NAME_CHAR: Final = r"0-9A-Za-z_$\x80-\U0010ffff"
+def name_class(also: str = "", *, digits: bool = True) -> str:
+    """Return a regex class of `also` and the characters of an unquoted name: letters, digits, $, _ and all beyond ASCII.
+
+    The class is negated because `re` takes milliseconds to compile each range that spans Unicode."""
+    allowed = ascii_letters + "0123456789" * digits + "$_" + also
+    return "[^" + "".join([rf"\x{code:02x}" for code in range(0x80) if chr(code) not in allowed]) + "]"
+
 
 AROUND: Final = "; \t\r\n\v\f\0"
 """The characters that may surround a statement without being part of it."""
@@ -140,11 +146,11 @@ def _token_pattern(flags: int) -> re.Pattern[str]:
         string, variable = single, single
     else:
         string, variable = f"{single}|{double}", f"{single}|{double}"
-    name = f"[{NAME_CHAR}]"
+    name, first, dotted = name_class(), name_class(digits=False), name_class(".")
     # `a.5` is a column named 5, not a number; `x '41'` is not a hex literal; 1e5 is a number and 1e a name.
     return re.compile(
         rf"""[ \t\r\n\v\f]*(?:
-        (?P<word>(?![xXbBnN]')[A-Za-z_$\x80-\U0010ffff]{name}*|(?<={name}\.){name}+|(?<=`\.){name}+)
+        (?P<word>(?![xXbBnN]'){first}{name}*|(?<={name}\.){name}+|(?<=`\.){name}+)
         |(?P<op>[(),=;?\[\]{{}}+%^~]|\*(?!/)|->>|->|-(?!-(?:[\x00-\x20]|\Z))|<=>|<<|>>|<=|>=|<>|!=|:=|&&|\|\||[<>!&|:]|\\N
             |\.(?![0-9])|(?<={name})\.|(?<=`)\.|/(?!\*)|@@)
         |(?P<hex>0x[0-9A-Fa-f]+(?!{name})|[xX]'(?:[0-9A-Fa-f]{{2}}|(?!))*+')
@@ -154,7 +160,7 @@ def _token_pattern(flags: int) -> re.Pattern[str]:
         |(?P<integer>[0-9]+(?!{name}))
         |(?P<string>{string})
         |(?P<quoted>{quoted})
-        |(?P<variable>@(?:[{NAME_CHAR}.]+|{quoted}|{variable}))
+        |(?P<variable>@(?:{dotted}+|{quoted}|{variable}))
         |(?P<nstring>[nN]'(?:{single[1:]}))
         |(?P<digits>[0-9]{name}*)
         |(?P<comment>(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*|/\*(?!M?!).*?\*/)

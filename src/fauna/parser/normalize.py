@@ -29,11 +29,11 @@ from fauna.long_strings import PIECE, split_in_steps
 from fauna.parser.lexer import (
     ANSI_QUOTES,
     GAP,
-    NAME_CHAR,
     NO_BACKSLASH_ESCAPES,
     bits_to_bytes,
     decode_string,
     hex_to_bytes,
+    name_class,
     read_float,
     read_integer,
     string_pattern,
@@ -42,7 +42,7 @@ from fauna.parser.long_lists import LISTED_MIN, shorten
 from fauna.parser.long_literals import LongText
 
 LiteralValue = int | float | str | bytes
-_NAME: Final = NAME_CHAR
+_NAME: Final = name_class()
 
 # Placeholders: control characters, which no valid text has outside of quotes.
 INT32: Final = "\x01"
@@ -108,10 +108,10 @@ class Spelling:
 
 _CONTROL: Final = r"\x01-\x08\x0e-\x1f"
 _NUMBER: Final = (
-    rf"(?<=[0-9])(?<![{_NAME}@][0-9])(?<![{_NAME}`]\.[0-9])"
-    rf"(?:(?<=0)x[0-9A-Fa-f]+(?![{_NAME}])|(?<=0)b[01]+(?![{_NAME}])"
-    rf"|[0-9]*(?:\.[0-9]*(?:[eE][-+]?[0-9]+)?|[eE][-+]?[0-9]+|(?![{_NAME}])))"
-    rf"|(?<=\.)(?<![{_NAME}`]\.)[0-9]+(?:[eE][-+]?[0-9]+)?"
+    rf"(?<=[0-9])(?<!{name_class('@')}[0-9])(?<!{name_class('`')}\.[0-9])"
+    rf"(?:(?<=0)x[0-9A-Fa-f]+(?!{_NAME})|(?<=0)b[01]+(?!{_NAME})"
+    rf"|[0-9]*(?:\.[0-9]*(?:[eE][-+]?[0-9]+)?|[eE][-+]?[0-9]+|(?!{_NAME})))"
+    rf"|(?<=\.)(?<!{name_class('`')}\.)[0-9]+(?:[eE][-+]?[0-9]+)?"
 )
 # What makes a text not liftable.  A quote or comment that never closes takes all the rest, lest the search for its end
 # be repeated from each quote after it.
@@ -138,7 +138,7 @@ def _literal_pattern(flags: int, quiet: bool) -> re.Pattern[str]:
 
 
 _Splitter = Callable[[str], list[str]]
-_QUOTED_BYTES: Final = re.compile(rf"(?<![{_NAME}@.])(?:[xX]'(?:[0-9A-Fa-f]{{2}}|(?!))*+'|[bB]'[01]*+')")
+_QUOTED_BYTES: Final = re.compile(rf"(?<!{name_class('@.')})(?:[xX]'(?:[0-9A-Fa-f]{{2}}|(?!))*+'|[bB]'[01]*+')")
 _BYTES_SPLITTERS: Final[dict[int, _Splitter]] = {}
 
 
@@ -366,7 +366,7 @@ def _grammar(flags: int) -> _Grammar:
 
 
 def _build_grammar(flags: int) -> _Grammar:
-    name = rf"(?:[{_NAME}]+|`[^`]*`)"
+    name = rf"(?:{_NAME}+|`[^`]*`)"
     head = re.compile(
         rf"(?:INSERT|REPLACE)(?:\s+(?:LOW_PRIORITY|DELAYED|HIGH_PRIORITY|IGNORE))*(?:\s+INTO)?\s*{name}(?:\s*\.\s*{name})?"
         rf"\s*(?:\((?:\s*{name}\s*,?|(?!))*+\)\s*)?VALUES?\s*(?=\()",

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from fauna.backup.runner import secret_of
+from fauna.backup.secrets import secret_of
 from fauna.encryption.private_keys import password_of
 from fauna.errors import FaunaError, StartError
 from fauna.settings import BY_NAME, Settings

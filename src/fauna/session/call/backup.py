@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Final
 from fauna.backup import manifest
 from fauna.backup.errors import BackupError
 from fauna.backup.risks import backup_warnings
-from fauna.backup.runner import Progress, secret_of
+from fauna.backup.runner import Progress
+from fauna.backup.secrets import secret_of
 from fauna.clock import shown
 from fauna.errors import error
 from fauna.result import Result

@@ -24,7 +24,8 @@ from fauna.access.server_keys import sealing_key
 from fauna.backup.create import OpenDatabase
 from fauna.backup.errors import BackupError
 from fauna.backup.risks import backup_warnings
-from fauna.backup.runner import Backups, secret_of
+from fauna.backup.runner import Backups
+from fauna.backup.secrets import secret_of
 from fauna.catalog.schema import Table
 from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
