@@ -80,6 +80,7 @@ EFFECTS = {
 }
 # Those that need other clients, files or waiting are tested in these files, or below.
 TESTED_IN = {
+    "unit/session/test_statistics.py": "innodb_stats_auto_recalc",
     "unit/session/shards/test_distributed_queries.py": "gather_rows_max",
     "drivers/test_accounts.py": "max_password_errors",
     "drivers/test_character_sets.py": "session_track_schema session_track_system_variables",

@@ -88,6 +88,7 @@ class StatisticsGatherer:
     def __init__(self, shards: Callable[[], Sequence[ChainedShard]], catalog: Callable[[], Catalog]) -> None:
         self._shards = shards
         self._catalog = catalog
+        self.is_enabled: Callable[[], bool] = lambda: True  # the thread asks before each round
         self._states: dict[int, _ShardState] = {}
         self._stopping = threading.Event()
         self._runner: threading.Thread | None = None
@@ -109,7 +110,8 @@ class StatisticsGatherer:
         while not self._stopping.wait(rest_s):
             started_s = time.thread_time()
             try:
-                self.refresh()
+                if self.is_enabled():
+                    self.refresh()
             except Exception:  # noqa: BLE001 (the thread must outlive any failure)
                 _LOG.exception("Could not gather table statistics; trying again later.")
                 self._stopping.wait(60)

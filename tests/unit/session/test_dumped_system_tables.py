@@ -77,3 +77,18 @@ def test_routines_keep_their_character_set_collation_and_comment(session: Sessio
     assert "later.broken" in caplog.text and "later.invalid" in caplog.text
     assert rows(session, "SELECT later.latin(), later.exact(), 'a' = 'A'") == [("Käse", "0", 1)]
     assert rows(session, "SELECT comment FROM mysql.proc WHERE db = 'later'") == [("it's",)] * 2
+
+
+def test_restrictions_of_a_mysql_account_are_kept_or_narrow_its_access(session: Session) -> None:
+    run_on(session, "USE mysql")
+    run_on(session, MYSQL_8)
+    attributes = """{"Restrictions": [{"Database": "hr", "Privileges": ["SELECT"]}], "multi_factor_authentication": [{}],
+        "Password_locking": {"failed_login_attempts": 2, "password_lock_time_days": 1}}"""
+    columns = "Host, User, Select_priv, Insert_priv, Drop_priv, password_last_changed, Password_reuse_time, User_attributes"
+    run_on(session, f"INSERT INTO user ({columns}) VALUES ('%', 'ann', 'Y', 'Y', 'N', '2020-01-01 00:00:00', 9, '{attributes}')")
+    assert [row[1] for row in rows(session, "SHOW WARNINGS")] == [1235, 1235]
+    assert grants(session, "ann") == ["GRANT INSERT ON *.* TO `ann`@`%`"]
+    assert session.instance.accounts.find("ann", "10.0.0.1").document.options == {
+        "account_locked": True, "failed_login_attempts": 2, "password_lock_time_days": 1, "password_reuse_days": 9,
+        "password_last_changed": 1577836800,
+    }  # fmt: skip

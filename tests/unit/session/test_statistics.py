@@ -99,13 +99,20 @@ def test_a_flag_is_searched_for_its_rare_value_only(session: Session) -> None:
 
 
 @pytest.mark.parametrize("is_on", [True, False])
-def test_a_setting_turns_the_background_thread_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_on: bool) -> None:
-    started = []
-    monkeypatch.setattr(StatisticsGatherer, "start", lambda self: started.append(self))
+def test_a_setting_turns_the_background_rounds_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_on: bool) -> None:
+    def rounds_after_one_wait() -> int:
+        rounds, stops = [], [True, False]
+        monkeypatch.setattr(node.statistics, "refresh", lambda: rounds.append(1))
+        monkeypatch.setattr(node.statistics._stopping, "wait", lambda seconds: stops.pop())
+        node.statistics._run()
+        return len(rounds)
+
     with contextlib.closing(Instance.open(tmp_path, Settings(data=tmp_path, innodb_stats_auto_recalc=is_on))) as node:
         session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
         assert rows(session, "SELECT @@innodb_stats_auto_recalc") == [(int(is_on),)]
-    assert bool(started) == is_on
+        assert rounds_after_one_wait() == is_on
+        run_on(session, f"SET GLOBAL innodb_stats_auto_recalc = {int(not is_on)}")
+        assert rounds_after_one_wait() != is_on
 
 
 def test_the_background_thread_gathers_them(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, start_statistics_thread) -> None:

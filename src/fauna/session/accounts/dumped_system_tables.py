@@ -17,20 +17,13 @@ from fauna.session.audit import hooks
 from fauna.session.evaluation import evaluate
 from fauna.sql.bind.target_table import SystemTableWritten
 from fauna.sql.information_schema import mysql_tables
-from fauna.sql.information_schema.dumped_accounts import TAKERS
+from fauna.sql.information_schema.dumped_accounts import TAKERS, lost_access
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 _LOGS: Final = frozenset({"general_log", "slow_log"})
-_MYSQL_S: Final = frozenset({
-    "component", "default_roles", "engine_cost", "global_grants", "gtid_executed", "ndb_binlog_index", "password_history",
-    "server_cost", "role_edges", "slave_master_info", "slave_relay_log_info", "slave_worker_info", "host",
-    "replication_asynchronous_connection_failover", "replication_asynchronous_connection_failover_managed",
-    "replication_group_configuration_version", "replication_group_member_actions",
-})  # fmt: skip
-"""System tables of MySQL or of older MariaDB versions."""
 
 
 # ── definitions ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -51,7 +44,7 @@ def defines(session: State, statement: ast.Statement) -> bool:
 
 def _is_known(session: State, table: ast.TableName) -> bool:
     name = table.name.lower()
-    known = name in mysql_tables.COLUMNS or name in _LOGS or name in _MYSQL_S
+    known = name in mysql_tables.COLUMNS or name in _LOGS or name in mysql_tables.ONLY_IN_DUMPS
     return known and (table.schema or session.database) == mysql_tables.SCHEMA
 
 
@@ -117,6 +110,9 @@ def _insert(session: State, table: str, statement: ast.Insert) -> Result:
         return acl
 
     change(session, changed)
+    for row in rows:
+        for lost in lost_access(row):
+            context.warn("NOT_SUPPORTED_YET", lost)
     for _ in unnamed:
         context.warn("UNNAMED_NOT_TAKEN", table)
     return session.done(affected=len(rows) - len(unnamed))

@@ -224,8 +224,8 @@ class Instance:
 
     def start_background(self) -> None:
         """Start the background tasks that add no blocks.  If the settings are invalid, close and raise StartError."""
-        if self.settings.innodb_stats_auto_recalc:
-            self.statistics.start()
+        self.statistics.is_enabled = lambda: bool(self.variables.values["innodb_stats_auto_recalc"])
+        self.statistics.start()
         if self.chain is not None:
             self.chain.index()
         try:

@@ -105,7 +105,8 @@ def _named_tables(session: State, statement: ast.LockTables) -> dict[TableKey, b
         if (schema, named.alias or name) in aliases:
             raise error("NONUNIQ_TABLE", named.alias or name)
         aliases.add((schema, named.alias or name))
-        relation = None if (schema.lower(), name.lower()) in SYSTEM_TABLES else find_relation(session.catalog, schema, name)
+        is_system = (schema.lower(), name.lower()) in SYSTEM_TABLES or schema == "mysql" and name in session.dump.columns
+        relation = None if is_system else find_relation(session.catalog, schema, name)
         if isinstance(relation, Table) and relation.temporary:
             continue
         for key in _with_base_tables(session, (schema, name), relation, checked=True):

@@ -9,6 +9,7 @@ from fauna.ir.expressions import JoinSource, Source, TableSource
 from fauna.parser import ast
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.query import find_relation
+from fauna.sql.information_schema import mysql_tables
 
 
 class SystemTableWritten(SqlError):
@@ -40,6 +41,8 @@ def target_relation(context: BindContext, name: ast.TableName, verb: str, *privi
     if (schema.lower(), name.name.lower()) in context.info_tables:
         refused = error("DBACCESS_DENIED", "root", "localhost", schema)
         raise SystemTableWritten(refused, schema.lower(), name.name.lower())
+    if schema == mysql_tables.SCHEMA and name.name in mysql_tables.ONLY_IN_DUMPS and "INSERT" in privileges and found is None:
+        raise SystemTableWritten(error("NO_SUCH_TABLE", schema, name.name), schema, name.name)
     reject_virtual_table(context, name)
     relation = find_relation(context.catalog, schema, name.name)
     if not isinstance(relation, (Table, View)):

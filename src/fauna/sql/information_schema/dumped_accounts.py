@@ -7,8 +7,9 @@ rows may be from MariaDB's tables or from MySQL's, whose accounts are in `user`.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import Any, Final
 
 from fauna.access.acl import AclSnapshot, Document, Name, Option, StoredAccount
@@ -33,6 +34,13 @@ _OPTIONS: Final = (
     "ssl_type", "ssl_cipher", "x509_issuer", "x509_subject", *_LIMITS, "max_statement_time", "account_locked",
     "password_lifetime", "password_last_changed",
 )  # fmt: skip
+_PASSWORD_RULES: Final = {
+    "password_lifetime": "password_lifetime", "password_reuse_history": "password_history",
+    "password_reuse_time": "password_reuse_days", "failed_login_attempts": "failed_login_attempts",
+    "password_lock_time_days": "password_lock_time_days",
+}  # fmt: skip
+"""Account options by MySQL's names for them."""
+_FACTORS: Final = "multi_factor_authentication"
 
 
 def holder(row: Values) -> Name:
@@ -85,6 +93,9 @@ def _user(acl: AclSnapshot, row: Values) -> AclSnapshot:
     privileges = [each for each, is_held in flags.items() if is_held]
     if all(is_held or each == GRANT_OPTION for each, is_held in flags.items()):
         privileges += SERVER.all
+    attributes = _attributes(row)
+    withheld = _partly_revoked(attributes)
+    privileges = [each for each in privileges if each not in withheld]
     if row.get("is_role") == "Y":
         return _granted(acl, Name(name.user), SERVER, privileges)
     way = {
@@ -95,13 +106,47 @@ def _user(acl: AclSnapshot, row: Values) -> AclSnapshot:
     if row.get("ssl_type"):
         options["ssl_type"] = SSL_TYPES.index(str(row["ssl_type"]))
         options |= {key: _text(row.get(key)) for key in ("ssl_cipher", "x509_issuer", "x509_subject")}
-    if row.get("account_locked") == "Y":
+    if row.get("account_locked") == "Y" or attributes.get(_FACTORS):
         options["account_locked"] = True
+    if "metadata" in attributes:
+        options["attribute"] = json.dumps(attributes["metadata"], ensure_ascii=False)
+    return _account(acl, name, privileges, [way], options | _password_options(row), _text(row.get("default_role")))
+
+
+def _password_options(row: Values) -> dict[str, Option]:
+    given = {**row, **_attributes(row).get("Password_locking", {})}
+    options: dict[str, Option] = {
+        option: int(given[key]) for key, option in _PASSWORD_RULES.items() if given.get(key) is not None
+    }
+    if row.get("password_require_current") == "Y":
+        options["password_require_current"] = True
     if row.get("password_expired") == "Y":
         options["password_last_changed"] = 0
-    if row.get("password_lifetime") is not None:
-        options["password_lifetime"] = int(row["password_lifetime"])
-    return _account(acl, name, privileges, [way], options, _text(row.get("default_role")))
+    elif (changed := _text(row.get("password_last_changed"))) > "1970":  # dumps are in UTC
+        options["password_last_changed"] = int(datetime.fromisoformat(changed).replace(tzinfo=UTC).timestamp())
+    return options
+
+
+def _attributes(row: Values) -> Mapping[str, Any]:
+    """Return MySQL's User_attributes."""
+    return dict(json.loads(row.get("user_attributes") or "{}"))
+
+
+def _partly_revoked(attributes: Mapping[str, Any]) -> set[str]:
+    """Return the global privileges that MySQL withholds for some database, which a grant here cannot express."""
+    named = {privilege for each in attributes.get("Restrictions", ()) for privilege in each["Privileges"]}
+    return {GRANT_OPTION if each == "GRANT" else each for each in named}
+
+
+def lost_access(row: Values) -> Iterator[str]:
+    """Describe the access that an account loses because it uses a feature of MySQL that FaunaDB lacks."""
+    attributes, name = _attributes(row), holder(row)
+    if withheld := _partly_revoked(attributes):
+        yield f"partial revokes, so {name} loses {', '.join(sorted(withheld))} ON *.*; grant that for each database"
+    if attributes.get(_FACTORS):
+        yield f"multifactor authentication, so {name} is locked"
+    if attributes.get("additional_password"):
+        yield f"loading a secondary password, so {name} has only its primary one"
 
 
 def _account(

@@ -17,6 +17,13 @@ from fauna.sql.information_schema import definitions
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sqltypes import BIGINT_TYPE, BYTES_MAX, Kind, ResultColumn, Row, SqlType, Stored, decimal_type, varchar
 
+ONLY_IN_DUMPS: Final = frozenset({
+    "component", "default_roles", "engine_cost", "global_grants", "gtid_executed", "ndb_binlog_index", "password_history",
+    "server_cost", "role_edges", "slave_master_info", "slave_relay_log_info", "slave_worker_info", "host",
+    "replication_asynchronous_connection_failover", "replication_asynchronous_connection_failover_managed",
+    "replication_group_configuration_version", "replication_group_member_actions",
+})  # fmt: skip
+"""System tables of MySQL or of older MariaDB versions."""
 SCHEMA: Final = "mysql"
 NEVER: Final = "0000-00-00 00:00:00"
 """The placeholder for a grant's time, which is recorded in the chain instead."""
