@@ -197,3 +197,37 @@ def test_a_dumped_table_that_will_behave_differently_is_reported(importer: Impor
     importer.clear()
     script = f"SET {settings}; CREATE TABLE t (n INT, {element}); INSERT INTO t (n) VALUES (1); SET sql_mode = DEFAULT;"
     assert told in importer.run(importer.file("t.sql", script)).told
+
+
+@pytest.mark.parametrize("number_format", ["Standaard", "Estándar", "Padrão", "Yleinen", "Allmänt", "Currency", "Comma"])
+def test_a_word_is_no_date_format_and_an_empty_chart_sheet_is_skipped(importer: Importer, number_format: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], [1, 1234.56]):
+        book.active.append(row)
+    book.active["B2"].number_format = number_format
+    book.create_chartsheet("plot")
+    book.save(path := importer.file("t.xlsx"))
+    assert "'plot'" in importer.run(path).told
+    assert importer.texts() == [("1", "1234.56")]
+
+
+def test_a_float_default_and_a_missing_definer_in_a_dump_are_reported(importer: Importer) -> None:
+    importer.clear()
+    script = """-- Server version 8.4.0
+CREATE TABLE `e` (`f` float DEFAULT '1.23457'); CREATE TABLE t (n INT); INSERT INTO t VALUES (1);
+CREATE DEFINER=`gone`@`%` VIEW v AS SELECT 1; CREATE DEFINER=`root`@`localhost` VIEW w AS SELECT 1;"""
+    told = importer.run(importer.file("t.sql", script)).told
+    assert "FLOAT default" in told and "`gone`@`%` does not exist" in told and "`root`" not in told
+
+
+def test_a_dump_of_all_databases_from_mysql(importer: Importer, capsys) -> None:
+    importer.clear()
+    script = """/*!50606 SET GLOBAL INNODB_STATS_AUTO_RECALC=OFF */;
+USE x; CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (2);
+USE mysql; DROP TABLE IF EXISTS role_edges; CREATE TABLE role_edges (n INT);
+LOCK TABLES role_edges WRITE; ALTER TABLE role_edges DISABLE KEYS; INSERT INTO role_edges VALUES (1); UNLOCK TABLES;"""
+    assert main(["import", str(importer.file("t.sql", script)), "--path", str(importer.directory / "data")]) == 0
+    printed = capsys.readouterr()
+    assert "x.t: 2 rows" in printed.out and "mysql.role_edges were skipped" in printed.err
+    assert importer.texts("SELECT @@innodb_stats_auto_recalc + 0") == [("1",)]

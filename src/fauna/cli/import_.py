@@ -327,7 +327,8 @@ def _tell(report: Report) -> None:
     recognised = ", ".join(f"{what} {found}" for what, found in report.recognised.items())
     print(printable(f"{report.source}: {recognised or report.form}"))
     for table in report.tables:
-        print(printable(f"{report.database}.{table.name}: {table.rows:,} {'row' if table.rows == 1 else 'rows'}"))
+        database = table.database or report.database
+        print(printable(f"{database}.{table.name}: {table.rows:,} {'row' if table.rows == 1 else 'rows'}"))
         if table.columns:
             print("  " + printable(", ".join(f"{name} {sql_type}" for name, sql_type in table.columns)))
     if any(table.verified for table in report.tables):

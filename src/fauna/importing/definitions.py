@@ -18,6 +18,7 @@ from fauna.link.interface import Answer, Link
 
 TABLE_EXISTS: Final = 1050
 SYNTAX_ERROR: Final = 1064
+_NO_SUCH_GRANT: Final = 1141
 NOT_SUPPORTED: Final = 1235
 UNKNOWN_COLLATION: Final = 1273
 INVISIBLE_WITHOUT_DEFAULT: Final = 4108
@@ -141,6 +142,16 @@ def collation_notes(link: Link, databases: Collection[str], version: str) -> Ite
         if not name.endswith("_bin") and list(link.run(used).rows):
             server, weights = ("a cluster", substitute) if on_cluster else ("FaunaDB", "MySQL's weights instead of MariaDB's")
             yield f"{server} compares {name} columns by {weights}, so some characters sort and match differently"
+
+
+def missing_definer_notes(link: Link, definers: Collection[str]) -> Iterator[str]:
+    """Report those of these quoted accounts that the target lacks."""
+    for definer in sorted(set(definers) - {"`root`@`localhost`"}):  # that name also stands for FaunaDB's first account
+        try:
+            link.run(f"SHOW GRANTS FOR {definer}")
+        except Error as problem:
+            if problem.errno == _NO_SUCH_GRANT:
+                yield f"the definer {definer} does not exist; views and programs that run as it fail until you create it"
 
 
 def missing_parent_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:

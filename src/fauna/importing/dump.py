@@ -28,6 +28,7 @@ from fauna.importing.definitions import (
     from_mysql,
     ineffective_program,
     make,
+    missing_definer_notes,
     missing_parent_notes,
     pass_through_notes,
     run_in_dependency_order,
@@ -36,7 +37,7 @@ from fauna.importing.definitions import (
 )
 from fauna.importing.dump_losses import DumpOrigin
 from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
-from fauna.importing.empty_database import Databases
+from fauna.importing.empty_database import SYSTEM_DATABASE, Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.mysql_expressions import (
     default_collation,
@@ -121,6 +122,7 @@ class _Run:
     sequence_tables: list[tuple[str, str]] = field(default_factory=list)  # by database and name
     has_collation: bool = False  # the dump records its database's
     has_programs: bool = False
+    definers: set[str] = field(default_factory=set)  # of views and programs, quoted
     skipped: Counter[tuple[str, str]] = field(default_factory=Counter)  # by table and reason
     computing: list[str] = field(default_factory=list)  # the objects that have expressions
     source: str = ""  # the dump's own database, according to its comments or its last USE
@@ -151,6 +153,8 @@ class _Run:
             and is_trigger_or_event(piece) != self.options.triggers
         ):
             return
+        if syntax.PAUSES_STATISTICS.match(piece.sql):
+            return
         if syntax.REPLICATION.match(piece.sql):
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, a replication statement")
             return
@@ -169,7 +173,7 @@ class _Run:
         if not self.database and not chosen and syntax.ABOUT_TABLES.match(piece.sql):
             self._enter_current(piece)
         for emptied in map(self._table_in, syntax.emptied_tables(piece.sql)):
-            if self.options.add or emptied in self.rows:
+            if (self.options.add or emptied in self.rows) and not (emptied[0] == SYSTEM_DATABASE and is_faunadb(self.link)):
                 self._report_lost_rows(piece, emptied)
         insert = syntax.INSERT.match(piece.sql)
         if insert is not None and not self.link.in_transaction:
@@ -273,6 +277,7 @@ class _Run:
         elif program := syntax.PROGRAM.match(sql):
             text = sql.decode("utf-8", "surrogateescape")
             self.computing.append(name_in(program))
+            self.definers.update(syntax.DEFINER.findall(program[0].decode("utf-8", "replace")))
             self.has_programs |= program["kind"].upper() != b"VIEW"
             if self.database:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
@@ -339,6 +344,8 @@ class _Run:
                 problem = Error(problem.errno, creation_failure(table, problem))
                 self.not_created[table] = f"line {piece.line}: {problem.message}"
             self._failed(problem, piece)
+            return
+        if name[0] == SYSTEM_DATABASE and is_faunadb(self.link):  # no table was created
             return
         if self.origin.charset == "binary" and CHARSET_REPLACED in lost:
             raise InterfaceError(0, f"{self.name}: {table} has gb18030 text; dump with --default-character-set=utf8mb4")
@@ -467,6 +474,9 @@ class _Run:
                         "warning; check that they have the source's types"
                     )
 
+    def has_loaded_accounts(self) -> bool:
+        return any(database == SYSTEM_DATABASE and count for (database, _), count in self.rows.items())
+
     def rows_by_name(self) -> Counter[str]:
         """Return the numbers of rows by table name, over all databases."""
         rows = Counter[str]()
@@ -520,7 +530,7 @@ class _Run:
                 raise Error(0, doubt)
             others.append((0, doubt))
         for number, message in others:
-            if (table, number) not in self.warned:
+            if (table, number) not in self.warned or table == (SYSTEM_DATABASE, "user"):  # each names another account
                 self.warned.add((table, number))
                 self.report.notes.append(f"{message} ({first_words(sql)})")
 
@@ -536,6 +546,7 @@ class _Run:
         if message in self.not_created.values():
             hint = _other_encoding(piece, problem) or "change its definition; --skip-bad leaves out the table with all its rows"
         hint = f"; the earlier statements are not undone ({hint})" if self.options.add else f"; nothing is imported ({hint})"
+        hint += "; the accounts that the dump has loaded remain" * self.has_loaded_accounts()
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
 
 
@@ -590,7 +601,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
             databases.take_back()
         raise
     run.report.database = run.database
-    run.report.tables += [Table(table, rows) for table, rows in run.rows_by_name().items()]
+    run.report.tables += [Table(table, rows, database=database) for (database, table), rows in run.rows.items()]
     run.report.left_out += [f"{table}: {count:,} of the rows, which {why}" for (table, why), count in run.skipped.items()]
     run.report.notes += _closing_notes(run)
     return run.report
@@ -604,6 +615,12 @@ def _closing_notes(run: _Run) -> Iterator[str]:
             f"the dump lacks its database's collation, so the variables of stored programs use {collation}; "
             "dump with --databases to keep it"
         )
+    if run.has_loaded_accounts():
+        yield (
+            "the dump's accounts are loaded; check them with SHOW GRANTS, because _ and % in a grant's database name are "
+            "wildcards here, and an account with an unsupported authentication plugin cannot log in"
+        )
+    yield from missing_definer_notes(run.link, run.definers)
     yield from run.databases.kept_collations()
     yield from pass_through_notes(run.link, run.created)
     yield from missing_parent_notes(run.link, run.created)

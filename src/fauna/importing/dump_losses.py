@@ -18,6 +18,7 @@ _WITHOUT_OPTIONS: Final = (
     "INVISIBLE and ON UPDATE may be missing; dump without --compatible, --skip-opt and --skip-create-options"
 )
 _OMITS_OPTIONS: Final = re.compile(rb"@OLD_SQL_MODE=.*\bNO_(?:FIELD|KEY|TABLE)_OPTIONS\b")
+_FLOAT_DEFAULT: Final = re.compile(r"` float\b(?!\()[^\n]* DEFAULT (?!NULL)")
 _COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?:"_*"|\w+)(?= [a-z])')
 
 
@@ -131,6 +132,8 @@ def _row_notes(definition: str) -> Iterator[str]:
 def _server_notes(definition: str, *, from_mysql_8: bool) -> Iterator[str]:
     """Yield the notes for a CREATE TABLE from MySQL or MariaDB."""
     mask = masked(definition)
+    if _FLOAT_DEFAULT.search(mask):
+        yield "dump programs print six digits of a FLOAT default; an import from the running server is exact"
     if "?" in definition:
         yield "a ? in its definition may stand for an emoji; an import from the running server reads exact defaults and members"
     for charset in dict.fromkeys(syntax.LEGACY_CHARSET.findall(mask)):

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
+from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
+from fauna.exporting.snapshot import is_faunadb
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
+SYSTEM_DATABASE: Final = "mysql"
 log = logging.getLogger("fauna")
 
 
@@ -34,7 +37,7 @@ class Databases:
 
     def enter(self, name: str) -> None:
         """Record the database's state so that later changes can be undone; raise InterfaceError if it is not empty."""
-        if name in self._made:
+        if name in self._made or name == SYSTEM_DATABASE and is_faunadb(self._link):  # its rows become accounts
             return
         literal = quote_for_any_mode(name)
         if value_of(self._link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {literal}") is None:

@@ -24,7 +24,8 @@ _SYMBOL: Final = re.compile(r"[$'<>~]|[^\x00-\x7f\s]")
 _ZONE_OR_WORD: Final = re.compile(r"[0-9]|[A-Za-z]{2}")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
 _ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
-_DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0(?: *[A-Za-z]|\Z)|\AStandard\Z")
+_DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0(?: *[A-Za-z]|\Z)")
+_WORDS: Final = re.compile(r"(?i)(?!.*(?:yy|dd|hh|mmm))(?=.*[cfiklnoruvwx])(?:[^\W\d_]| )+")  # such as Standard or Padrão
 _LOCALE_DIGITS: Final = 4  # the digits before these choose a calendar and numerals
 
 
@@ -101,7 +102,7 @@ def added_text(number_format: str, *, of_text: bool) -> str:
 def has_digits(number_format: str) -> bool:
     """Tell whether a format shows a number, although an unquoted unit such as USD has the letters of a date."""
     shown = "".join(token for token in _sections(number_format)[0] if len(token) == 1)
-    return _DIGITS.search(shown) is not None
+    return bool(_DIGITS.search(shown) or _WORDS.fullmatch(number_format))
 
 
 @lru_cache(maxsize=256)

@@ -12,12 +12,14 @@ class Table:
 
     columns   the name and type of each column
     verified  the row count and the column checksums were compared with the source's
+    database  its database, if the source may have several
     """
 
     name: str
     rows: int = 0
     columns: list[tuple[str, str]] = field(default_factory=list)
     verified: bool = False
+    database: str = ""
 
 
 @dataclass(slots=True)
@@ -41,5 +43,7 @@ class Report:
     def as_json(self) -> dict[str, Any]:
         found = asdict(self)
         for table in found["tables"]:
+            if table["database"] in ("", self.database):
+                del table["database"]
             table["columns"] = [{"name": name, "type": sql_type} for name, sql_type in table["columns"]]
         return found

@@ -37,6 +37,7 @@ def _exact(value: float, text: str) -> float:
 def stored_book(file: BinaryIO) -> Any:
     """Open a workbook read-only.  Its shared strings keep their escapes, of which openpyxl would remove a part."""
     from openpyxl.cell.text import Text  # type: ignore[import-untyped]
+    from openpyxl.chartsheet import Chartsheet  # type: ignore[import-untyped]
     from openpyxl.reader.excel import ExcelReader  # type: ignore[import-untyped]
     from openpyxl.xml.constants import SHARED_STRINGS, SHEET_MAIN_NS  # type: ignore[import-untyped]
     from openpyxl.xml.functions import iterparse  # type: ignore[import-untyped]
@@ -50,6 +51,9 @@ def stored_book(file: BinaryIO) -> Any:
                     if node.tag == f"{{{SHEET_MAIN_NS}}}si":
                         self.shared_strings.append(Text.from_tree(node).content)
                         node.clear()
+
+        def read_chartsheet(self, sheet: Any, rel: Any) -> None:
+            self.wb._sheets.append(Chartsheet(parent=self.wb, title=sheet.name))  # only its name is reported
 
     reader = Reader(file, read_only=True, data_only=True)
     reader.read()
@@ -85,7 +89,7 @@ def _parser(source: Any, strings: Any) -> Any:
 
     class Parser(WorkSheetParser):  # type: ignore[misc]
         def parse_cell(self, element: Any) -> Any:
-            if element.get("t", "n") == "n" and element.find(INLINE_STRING) is not None:
+            if element.find(INLINE_STRING) is not None and (element.get("t", "n") == "n" or not element.findtext(VALUE_TAG)):
                 element.set("t", "inlineStr")
             elif element.get("t") == "inlineStr" and element.find(INLINE_STRING) is None and element.findtext(VALUE_TAG):
                 element.set("t", "str")

@@ -128,6 +128,8 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
     elif declared and not _is_equivalent(declared, sql_type):
         notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if facts.count else ""))
+    elif sql_type.startswith("VAR") and not _sizes(declared)[0]:
+        notes.append(f"{sql_type} because it is indexed, so longer values are refused from now on")
     return "; ".join(notes) or None
 
 

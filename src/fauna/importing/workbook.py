@@ -46,6 +46,7 @@ _ESCAPE: Final = re.compile(r"_x([Dd][89ABab][0-9A-Fa-f]{2})__x([Dd][C-Fc-f][0-9
 # openpyxl raises whatever its parsers do; xml.etree's ParseError and lxml's are SyntaxErrors.
 _DAMAGED: Final = (
     LookupError, ValueError, TypeError, ArithmeticError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error,
+    AttributeError,
 )  # fmt: skip
 
 
