@@ -85,12 +85,25 @@ class _Run:
 
     def find(self, text: str, start: int, end: int) -> int:
         """Return where it first stands within text[start:end], or -1."""
+        if len(self.words) > 1 and self.size <= _EXPRESSION_MAX:
+            return self._find_in_windows(text, start, end)
         offset, word = max(self.words, key=lambda each: len(each[1]), default=(0, ""))
         while start + self.size <= end and (found := text.find(word, start + offset, end)) >= 0:
             start = found - offset
             if start + self.size <= end and self.is_at(text, start):
                 return start
             start += 1
+        return -1
+
+    def _find_in_windows(self, text: str, start: int, end: int) -> int:
+        """Search with a regular expression, in windows that are short enough for the search to be stopped between them."""
+        expression, length = "", 0
+        for offset, word in self.words:
+            expression, length = expression + "." * (offset - length) + re.escape(word), offset + len(word)
+        search, step = re.compile(expression + "." * (self.size - length), re.DOTALL).search, max(_STEPS_MAX // self.size, 1)
+        for at in range(start, end, step):
+            if found := search(text, at, min(at + step + self.size - 1, end)):
+                return found.start()
         return -1
 
 
