@@ -231,3 +231,9 @@ LOCK TABLES role_edges WRITE; ALTER TABLE role_edges DISABLE KEYS; INSERT INTO r
     printed = capsys.readouterr()
     assert "x.t: 2 rows" in printed.out and "mysql.role_edges were skipped" in printed.err
     assert importer.texts("SELECT @@innodb_stats_auto_recalc + 0") == [("1",)]
+
+
+def test_a_decimal_has_room_for_a_real_just_below_a_power_of_ten(importer: Importer) -> None:
+    importer.clear()
+    importer.run(sqlite_file(importer, "CREATE TABLE t (d DECIMAL); INSERT INTO t VALUES (1e23)"))
+    assert importer.texts() == [(f"{10**23}.00",)]

@@ -166,7 +166,8 @@ def _integer(word: str, size: int, facts: ColumnStatistics, *, unsigned: bool, i
 
 
 def _fraction(word: str, size: int, scale: int, facts: ColumnStatistics) -> str:
-    whole = len(str(max(abs(facts.least), abs(facts.greatest))))
+    largest = max(abs(facts.least), abs(facts.greatest))
+    whole = len(str(largest + (largest >> 52) * bool(facts.reals)))  # the REAL 1e23 is just below 10**23
     if word in ("decimal", "numeric") or facts.beyond_double:
         if facts.scale is not None and facts.scale <= scale <= _SCALE_MAX and whole + scale <= size <= _DIGITS_MAX:
             return f"DECIMAL({size},{scale})"
