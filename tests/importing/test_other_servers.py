@@ -162,6 +162,16 @@ def test_its_dump_program_reads_faunadb(source: Server, target: Server) -> None:
     assert_equal(target, "first", target, "second", USE)
 
 
+@pytest.mark.parametrize("name", other_releases.NAMES)
+def test_a_dump_of_all_databases_restores_them(name: str, target: Server) -> None:
+    target.query("CREATE DATABASE shop")
+    target.query("CREATE TABLE shop.t SELECT 4242 AS n")
+    dump = other_releases.client(name, target, "--all-databases", dump=True)
+    target.query("DROP DATABASE shop")
+    other_releases.client(name, target, text=dump)
+    assert list(target.query("SELECT n FROM shop.t")) == [(4242,)]
+
+
 @pytest.mark.parametrize("grant", ["SELECT", "ALL"])
 def test_hidden_objects(grant: str, source: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     told = ["triggers, if", "events, if", "procedures and functions, if", "the view v_join: "]

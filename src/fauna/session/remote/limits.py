@@ -12,7 +12,7 @@ STEERING: Final = frozenset({
     "read_only", "system_versioning_asof", "system_versioning_alter_history",
 })  # fmt: skip
 """Variables that control replication, the binary log or history. On a cluster only the agents set them."""
-_OF_ONE_NODE: Final = ("init_connect", "max_prepared_stmt_count", "innodb_stats_auto_recalc")
+_OF_ONE_NODE: Final = ("init_connect", "max_prepared_stmt_count")
 
 
 def must_run_on_cluster(statement: ast.Statement) -> None:

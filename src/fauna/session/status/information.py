@@ -47,6 +47,7 @@ if TYPE_CHECKING:
 _COUNT_ATTEMPTS_MAX: Final = 8
 
 SIZES_INLINE_MAX = 4
+_MYSQLDUMP: Final = {"program_name": "mysqldump", "_client_name": "libmysql"}
 
 
 def info_context(session: State, *, temporaries: bool = True) -> InfoContext:
@@ -80,6 +81,7 @@ def info_context(session: State, *, temporaries: bool = True) -> InfoContext:
         partition_rows=partial(_partition_rows, session, subject, facts),
         view_columns=partial(described_view, session),
         time_zone=session.zone(),
+        for_mysqldump=session.client.attributes.items() >= _MYSQLDUMP.items(),
     )
 
 

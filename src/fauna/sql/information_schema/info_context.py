@@ -100,6 +100,7 @@ class InfoContext:
     transactions         the open transactions
     partition_rows       a table's row counts, by partition and subpartition position
     view_columns         returns a view's present columns
+    for_mysqldump        `mysql` is listed, and empty: MySQL's mysqldump --all-databases dumps nothing until it finds that name
     """
 
     catalog: Catalog
@@ -125,6 +126,7 @@ class InfoContext:
     partition_rows: Callable[[Table], Mapping[tuple[int, int], int]] = _no_rows
     view_columns: Callable[[View], tuple[Column, ...]] = lambda view: view.result_columns
     time_zone: str = "UTC"
+    for_mysqldump: bool = False
 
     @property
     def sees_accounts(self) -> bool:

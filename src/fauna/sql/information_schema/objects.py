@@ -58,6 +58,8 @@ def _base_tables(context: InfoContext) -> Iterator[Table]:
 def schemata(context: InfoContext) -> Iterator[Row]:
     if context.wanted.own:
         yield CATALOG, SCHEMA, "utf8mb3", COLLATION, None, ""
+    if context.for_mysqldump:
+        yield CATALOG, mysql_tables.SCHEMA, "utf8mb3", COLLATION, None, ""
     for database in databases(context):
         collation = database.collation
         yield CATALOG, database.name, charset_of(collation).name, collation, None, database.comment
@@ -68,8 +70,11 @@ def tables(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) ->
     listed = [(SCHEMA, name) for name in own if context.wanted.own_table(name)] if context.wanted.own else []
     if context.wanted.fauna:
         listed = [(fauna_schema.SCHEMA, name) for name in fauna_schema.COLUMNS]
-    if context.wanted.mysql and (
-        context.granted_privileges is None or sees_all_tables(context.granted_privileges, mysql_tables.SCHEMA)
+    is_dumped = context.for_mysqldump and all(map(context.wanted.own_table, mysql_tables.COLUMNS))  # not one by name
+    if (
+        context.wanted.mysql
+        and not is_dumped
+        and (context.granted_privileges is None or sees_all_tables(context.granted_privileges, mysql_tables.SCHEMA))
     ):
         listed = [(mysql_tables.SCHEMA, name) for name in mysql_tables.COLUMNS if context.wanted.own_table(name)]
     for schema, name in listed:

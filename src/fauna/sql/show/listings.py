@@ -15,7 +15,7 @@ from typing import Literal as OneOf
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.number_table import number_table
-from fauna.catalog.schema import Column, Relation, Table, View, is_reserved
+from fauna.catalog.schema import Column, Database, Relation, Table, View, is_reserved
 from fauna.catalog.schema import Sequence as SequenceObject
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text, text_of, type_text
@@ -580,9 +580,8 @@ def _create_database(statement: ast.Show, context: ShowContext) -> ShowResult:
     name = _must_get_database(statement.database, context.info)
     database = context.info.catalog.database(name)
     if database is None:
-        text = f"CREATE DATABASE `{name}` /*!40100 DEFAULT CHARACTER SET utf8mb3 COLLATE {COLLATION} */"
-    else:
-        text = create.show_create_database(database, if_not_exists=statement.if_not_exists)
+        database = Database(name, COLLATION)
+    text = create.show_create_database(database, if_not_exists=statement.if_not_exists)
     return ShowResult(_created("Database"), [(name, text)])
 
 
