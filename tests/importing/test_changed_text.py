@@ -237,3 +237,24 @@ def test_a_decimal_has_room_for_a_real_just_below_a_power_of_ten(importer: Impor
     importer.clear()
     importer.run(sqlite_file(importer, "CREATE TABLE t (d DECIMAL); INSERT INTO t VALUES (1e23)"))
     assert importer.texts() == [(f"{10**23}.00",)]
+
+
+def test_zones_are_reported_also_when_a_sqlite_column_changes_its_type(importer: Importer) -> None:
+    importer.clear()
+    told = importer.run(sqlite_file(importer, "CREATE TABLE t (v TIME); INSERT INTO t VALUES ('2024-01-31 10:00:00+02:00')")).told
+    assert "to UTC" in told and "instead of TIME" in told
+
+
+def test_a_damaged_name_in_a_zip_archive_is_refused(importer: Importer) -> None:
+    with zipfile.ZipFile(path := importer.file("t.zip"), "w") as archive:
+        archive.writestr("é.csv", "a,b\n1,2\n")
+    path.write_bytes(path.read_bytes().replace("é".encode(), b"\xff\xff", 1))
+    assert importer.run(path).refused
+
+
+def test_an_infinite_default_and_a_textual_counter_in_a_sqlite_file(importer: Importer) -> None:
+    importer.clear()
+    script = """CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, r REAL DEFAULT 1e999); INSERT INTO t VALUES (1, 2);
+        UPDATE sqlite_sequence SET seq = 'x'"""
+    assert "its default 1e999" in importer.run(sqlite_file(importer, script)).told
+    assert importer.texts() == [("1", "2")]

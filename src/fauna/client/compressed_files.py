@@ -108,6 +108,13 @@ class _UnownedReader(io.RawIOBase):
 
 
 def _zip_member(file: IO[bytes]) -> IO[bytes]:
+    try:
+        return _only_member(file)
+    except ValueError:
+        raise zipfile.BadZipFile("a name or offset in the zip archive is damaged") from None
+
+
+def _only_member(file: IO[bytes]) -> IO[bytes]:
     if not file.seekable():
         raise InterfaceError(0, "a zip archive cannot be read from a pipe; unpack it first")
     archive = zipfile.ZipFile(file)

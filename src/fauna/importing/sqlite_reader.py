@@ -154,7 +154,7 @@ class SqliteFile:
         """Return the next value of AUTOINCREMENT; 1 for a table without it."""
         if not any(name == "sqlite_sequence" for _, name, _, _ in self.objects):
             return 1
-        found = self.run("SELECT seq FROM sqlite_sequence WHERE name = ?", (table,))
+        found = self.run("SELECT CAST(seq AS INTEGER) FROM sqlite_sequence WHERE name = ?", (table,))
         return int(found[0][0] or 0) + 1 if found else 1
 
     def indexes(self, table: str) -> list[Index]:

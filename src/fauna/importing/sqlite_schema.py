@@ -23,7 +23,7 @@ from fauna.link.interface import Link
 COLLATION: Final = "utf8mb4_nopad_bin"
 _COLLATIONS: Final = {"BINARY": "", "NOCASE": "utf8mb4_uca1400_nopad_as_ci", "RTRIM": "utf8mb4_bin"}
 _ROWID_MAX: Final = (1 << 63) - 1
-_INVALID_DEFAULT: Final = frozenset({1067, 1101})
+_INVALID_DEFAULT: Final = frozenset({1067, 1101, 1367})
 _KEY_TOO_LONG: Final = frozenset({1071, 1170})
 _LITERAL: Final = re.compile(
     r"[-+]?[0-9.]+(?:[eE][-+]?\d+)?|'(?:[^']|'')*'|NULL|TRUE|FALSE|CURRENT_(?:TIMESTAMP|DATE|TIME)", re.IGNORECASE

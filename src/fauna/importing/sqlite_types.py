@@ -116,11 +116,11 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         return f"{sql_type}, because no numeric type holds all of its {held} values exactly"
     if stored in ("text", "binary") and max(counts.values()) < facts.count:
         return f"{sql_type}, because it holds {held} values; they all compare and sort as strings now"
+    notes = [f"{facts.zoned:,} times are converted from their zones to UTC"] if stored == "date" and facts.zoned else []
     if meant in ("number", "date", "time") and stored != meant:
         detail = ", not all in the form of ISO 8601 with at most 6 decimals" if meant != "number" and facts.texts else ""
-        return f"{sql_type} instead of {declared}, because it holds {held} values{detail}"
-    notes = [f"{facts.zoned:,} times are converted from their zones to UTC"] if stored == "date" and facts.zoned else []
-    if _word(declared) == "date" and sql_type.startswith("DATETIME"):
+        notes.append(f"{sql_type} instead of {declared}, because it holds {held} values{detail}")
+    elif _word(declared) == "date" and sql_type.startswith("DATETIME"):
         notes.append(f"{sql_type} instead of {declared}, because some values have a time of day")
     elif _word(declared) in ("decimal", "numeric") and sql_type == "DOUBLE":
         notes.append(f"DOUBLE instead of {declared}, because some values have too many digits or binary rounding errors")
