@@ -258,3 +258,20 @@ def test_an_infinite_default_and_a_textual_counter_in_a_sqlite_file(importer: Im
         UPDATE sqlite_sequence SET seq = 'x'"""
     assert "its default 1e999" in importer.run(sqlite_file(importer, script)).told
     assert importer.texts() == [("1", "2")]
+
+
+def test_merging_a_default_and_a_named_database_is_reported(importer: Importer) -> None:
+    importer.clear()
+    script = "CREATE TABLE t (n INT); INSERT INTO t VALUES (1); USE other; INSERT INTO t VALUES (9);"
+    assert "are merged into x" in importer.run(importer.file("t.sql", script)).told
+
+
+def test_an_export_ignores_a_database_whose_name_differs_in_case(importer: Importer, tmp_path: Path) -> None:
+    importer.clear(
+        "CREATE TABLE t SELECT 1 AS n", "CREATE DATABASE X", "CREATE TABLE X.t (stranger INT)",
+        "CREATE TRIGGER X.stranger AFTER INSERT ON X.t FOR EACH ROW DO 1", "CREATE TRIGGER own AFTER INSERT ON t FOR EACH ROW DO 1",
+        "CREATE EVENT X.stranger ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1",
+    )  # fmt: skip
+    code = export(importer, "-o", str(tmp_path / "x.sql"))
+    importer.db.execute("DROP DATABASE X")
+    assert code == 0 and "`own`" in (text := (tmp_path / "x.sql").read_text()) and "stranger" not in text

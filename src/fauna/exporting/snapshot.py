@@ -404,3 +404,8 @@ def short_float(text: str) -> str:
         if abs(float(short)) <= FLOAT_MAX and struct.pack("f", float(short)) == struct.pack("f", value):
             return short
     return f"{value:.9g}" if abs(value) < FLOAT_MAX else repr(value)  # servers refuse a literal that is rounded up
+
+
+def in_database(column: str) -> str:
+    """Return the condition on information_schema for the current database. Some of its tables compare names without case."""
+    return f"{column} = DATABASE() AND (@@lower_case_table_names OR HEX({column}) = HEX(DATABASE()))"

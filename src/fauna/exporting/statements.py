@@ -9,7 +9,7 @@ from typing import Any, Final
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode, with_unique_check_names
 from fauna.exporting.programs import Program, programs
-from fauna.exporting.snapshot import Column, Snapshot
+from fauna.exporting.snapshot import Column, Snapshot, in_database
 from fauna.exporting.sql_text import replaced
 
 STATEMENT_CHARS: Final = 1 << 19
@@ -60,7 +60,9 @@ def statements(
         yield from _programs(source, left_out)
         left_out += source.lost_definers()
     else:
-        triggers = "SELECT trigger_name, event_object_table FROM information_schema.triggers WHERE trigger_schema = DATABASE()"
+        triggers = (
+            f"SELECT trigger_name, event_object_table FROM information_schema.triggers WHERE {in_database('trigger_schema')}"
+        )
         left_out += [
             f"the trigger {name}; an export of the whole database has it"
             for name, table in source.link.run(triggers).rows

@@ -146,7 +146,7 @@ def collation_notes(link: Link, databases: Collection[str], version: str) -> Ite
 
 def missing_definer_notes(link: Link, definers: Collection[str]) -> Iterator[str]:
     """Report those of these quoted accounts that the target lacks."""
-    for definer in sorted(set(definers) - {"`root`@`localhost`"}):  # that name also stands for FaunaDB's first account
+    for definer in sorted(each for each in definers if not each.startswith("`root`@")):  # the first account stands in
         try:
             link.run(f"SHOW GRANTS FOR {definer}")
         except Error as problem:

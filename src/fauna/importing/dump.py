@@ -250,6 +250,9 @@ class _Run:
                 0, f"{self.name}, line {piece.line}: this dump contains several databases ({self.renamed}, {name}); "
                 "import it without --into"
             )  # fmt: skip
+        if self.renamed is None and name != self.options.into and (self.created or self.rows):
+            merged = f"the database {name} and the earlier statements, which name none, are merged into {self.options.into}"
+            self.report.notes.append(f"line {piece.line}: {merged}")
         self.renamed = name
 
     def _report_lost_rows(self, piece: Piece, table: _Name) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from fauna.ir.expressions import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, all_of, conjuncts, is_constant
+from fauna.ir.expressions import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, all_of, conjuncts, is_fixed
 from fauna.ir.operations import CallbackFunction
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema.name_filters import COLUMNS, NAMED
@@ -44,7 +44,7 @@ def _lookup(term: Typed, tables: Mapping[str, str]) -> Op | None:
     column, other = term.args
     if term.name == "=" and not isinstance(column, ColumnRef):
         column, other = other, column
-    if not isinstance(column, ColumnRef) or column.source not in tables or not is_constant(other):
+    if not isinstance(column, ColumnRef) or column.source not in tables or not is_fixed(other):
         return None
     if term.name in ("=", "IN") and column.name in NAMED.get(tables[column.source], ()):
         return Op(BOOL_TYPE, False, "NAMED", (column, other), CallbackFunction("is_named"))
