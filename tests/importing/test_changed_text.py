@@ -23,6 +23,7 @@ def export(importer: Importer, *options: str) -> int:
         ("", "2024.1.2", "2024.1.2", "may be versions"),
         ("", "2024.01.02", "2024-01-02", "'2024.01.02' as 2024-01-02"),
         ("", "1,234,567", "1234567", "another notation"),
+        ("", "(45%)", "-45", "'(45%)' is -45"),
         ("DATE", "20240131", "2024-01-31", "another notation"),
         ("DATETIME", "45292,125", "2024-01-01 03:00:00", "date serials"),
         ("DATETIME", "2024-01-31T10:00:00.000", "2024-01-31 10:00:00", ""),
@@ -275,3 +276,20 @@ def test_an_export_ignores_a_database_whose_name_differs_in_case(importer: Impor
     code = export(importer, "-o", str(tmp_path / "x.sql"))
     importer.db.execute("DROP DATABASE X")
     assert code == 0 and "`own`" in (text := (tmp_path / "x.sql").read_text()) and "stranger" not in text
+
+
+def test_narrowed_keys_and_date_arithmetic_in_a_sqlite_file_are_reported(importer: Importer) -> None:
+    importer.clear()
+    script = "CREATE TABLE t (a VARCHAR(700), b VARCHAR(700), s DATE, e DATE, PRIMARY KEY (a, b), CHECK (e - s <= 1))"
+    told = importer.run(sqlite_file(importer, script)).told
+    assert "t.a: VARCHAR(384)" in told and "may accept different rows" in told
+
+
+def test_a_huge_row_number_is_refused(importer: Importer) -> None:
+    book = Workbook()
+    book.active.append(["a", "b"])
+    book.save(valid := importer.file("valid.xlsx"))
+    with zipfile.ZipFile(valid) as source, zipfile.ZipFile(path := importer.file("t.xlsx"), "w") as copy:
+        for name in source.namelist():
+            copy.writestr(name, source.read(name).replace(b'<row r="1"', b'<row r="999999999999"'))
+    assert "above the limit" in importer.run(path).told

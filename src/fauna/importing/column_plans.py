@@ -225,7 +225,7 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
     forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
-    for seen in (None if units else column.styled, *forms, column.exponent_code):
+    for seen in (column.negated if units else column.styled, *forms, column.exponent_code):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
                 yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"
@@ -250,7 +250,7 @@ def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]
     elif column.open_dates.count and given.order_for(column) is None:
         proof = f", the only order that fits {column.orders[order]}" if order in column.orders else ""
         yield f"ambiguous dates ({column.open_dates}) are read as {dates.ORDERS[order]}{proof}"
-    if column.named_months.count and given.order_for(column) is None:
+    if column.named_months.count and given.order_for(column) in (None, "mdy"):
         first = "year" if order == "ymd" else "day"
         yield f"the number before a month's name is read as the {first} ({column.named_months}); --dates chooses another order"
     if column.zoned.count:

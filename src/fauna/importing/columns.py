@@ -117,6 +117,7 @@ class Column:
     # Numbers.
     marks: dict[str, Occurrences] = field(default_factory=dict)  # by the form of `numbers.FORMS`
     styled: Occurrences = field(default_factory=Occurrences)  # with a unit, a sign or other decoration
+    negated: Occurrences = field(default_factory=Occurrences)  # in parentheses, or with a trailing minus sign
     units: set[str] = field(default_factory=set)
     bare: bool = False  # some numbers have no decoration
     whole: int = 0  # digits before the decimal mark; 1,234 and 1.234 are not counted here
@@ -277,6 +278,8 @@ class Column:
             elif value[0] == "+":
                 self.signed = True
             self.styled.add(line, value)
+            if number.startswith("-") and not value.startswith("-"):
+                self.negated.add(line, value)
             self.units.add(unit)
             return self._number(line, number, match.lastgroup or "")
         padded = _LEADING_ZERO.fullmatch(value)

@@ -13,6 +13,7 @@ from fauna.importing import numbers
 
 UNCALCULATED: Final = "f"
 """The `data_type` of a formula without a saved result."""
+_ROWS_MAX: Final = 1 << 24  # LibreOffice's limit, 16 times Excel's
 _COLUMNS_MAX: Final = 16_384
 
 
@@ -71,6 +72,8 @@ def stored_rows(sheet: Any) -> Iterator[tuple[int, list[Any], dict[int, str]]]:
         for number, cells in _parser(source, sheet._shared_strings).parse():
             if not cells:
                 continue
+            if number > _ROWS_MAX:
+                raise InvalidSheet(f"the row number {number} is above the limit of {_ROWS_MAX:,}")
             if number <= last:
                 raise InvalidSheet(f"row {number} is stored after row {last}")
             formulas = {cell["column"] - 1: cell.pop("formula") for cell in cells if "formula" in cell}

@@ -87,6 +87,8 @@ def differences(sql: str, families: Mapping[str, str] | None = None) -> str:
     found += [f"{word}() follows MySQL's rules" for word, called in words if called and word in _DIFFERENT_FUNCTIONS]
     if families is not None and any({"text", "number"} <= _operand_families(term, families) for term in _TERMS.split(sql)):
         found.append("a string beside a number is converted to a number")
+    if families is not None and any(word in ("+", "-", "*") for word, _ in words):
+        found += ["arithmetic reads the date 2024-01-31 as 20240131"] * bool({"date", "time"} & _operand_families(sql, families))
     return "; ".join(dict.fromkeys(found))
 
 

@@ -163,6 +163,7 @@ class Schema:
         if keys.row_bytes(types) > keys.KEY_CHARS * 4 or any(each.startswith("LONG") for each in types):
             for column, chars in zip(sized, lengths, strict=True):
                 column.sql_type = f"{'VARCHAR' if column.is_text else 'VARBINARY'}({chars})"
+                self._report.notes.append(f"{table.name}.{column.name}: {column.sql_type}, to fit the primary key's size limit")
 
     def _fit_row(self, table: Table) -> None:
         """Make the widest VARCHAR columns TEXT until a row fits the server's limit."""
