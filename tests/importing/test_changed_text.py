@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from openpyxl import Workbook
+from openpyxl.worksheet.hyperlink import Hyperlink
 
 from fauna.cli import main
 from tests.importing.importer import Importer
@@ -175,7 +176,7 @@ def test_a_sqlite_file_that_ends_inside_a_page_is_refused(importer: Importer) ->
     assert outcome.refused and "truncated" in outcome.told
 
 
-@pytest.mark.parametrize(("value", "number_format"), [(301234567, r"\+49\ 0"), ("x", '"Mr "@')])
+@pytest.mark.parametrize(("value", "number_format"), [(301234567, r"\+49\ 0"), (5, r"\-0"), ("x", '"Mr "@')])
 def test_text_that_a_cell_format_adds_is_reported(importer: Importer, value, number_format: str) -> None:
     importer.clear()
     book = Workbook()
@@ -282,7 +283,7 @@ def test_narrowed_keys_and_date_arithmetic_in_a_sqlite_file_are_reported(importe
     importer.clear()
     script = "CREATE TABLE t (a VARCHAR(700), b VARCHAR(700), s DATE, e DATE, PRIMARY KEY (a, b), CHECK (e - s <= 1))"
     told = importer.run(sqlite_file(importer, script)).told
-    assert "t.a: VARCHAR(384)" in told and "may accept different rows" in told
+    assert "a VARCHAR(384)" in told and "may accept different rows" in told
 
 
 def test_a_huge_row_number_is_refused(importer: Importer) -> None:
@@ -293,3 +294,23 @@ def test_a_huge_row_number_is_refused(importer: Importer) -> None:
         for name in source.namelist():
             copy.writestr(name, source.read(name).replace(b'<row r="1"', b'<row r="999999999999"'))
     assert "above the limit" in importer.run(path).told
+
+
+def test_a_row_that_an_unquoted_delimiter_may_have_shifted_is_reported(importer: Importer) -> None:
+    importer.clear()
+    assert (
+        "laptop | 1 | 299"
+        in importer.run(importer.file("t.csv", "item,price,comment\npen,5,ok\nlaptop,1,299,\nbook,12,x\n")).told
+    )
+
+
+def test_a_link_to_a_cell_and_an_unquoted_zone_are_reported(importer: Importer) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], ["go", 45292.5]):
+        book.active.append(row)
+    book.active["A2"].hyperlink = Hyperlink("A2", location="Sheet!A1")
+    book.active["B2"].number_format = "yyyy-mm-dd hh:mm+02:00"
+    book.save(path := importer.file("t.xlsx"))
+    told = importer.run(path).told
+    assert "hyperlinks" in told and "+02:00" in told

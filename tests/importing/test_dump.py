@@ -181,7 +181,8 @@ ALTER TABLE `items`
 COMMIT;
 /*!40101 SET CHARACTER_SET_CLIENT=@OLD_CHARACTER_SET_CLIENT */;
 """
-    assert here.bring(dump) == (0, "")
+    note = "note: the definer `bob`@`%` does not exist; views and programs that run as it fail until you create it\n"
+    assert here.bring(dump) == (0, note)
     assert here.rows("SELECT * FROM old.items") == [(1, b"\xff\xfe\0"), (2, None)]
     assert here.rows("SELECT * FROM old.v") == [(1,), (2,)]
 

@@ -116,9 +116,10 @@ def test_keys_keep_their_meaning(importer: Importer) -> None:
         "TEXT instead of VARCHAR",
         "cased.s: COLLATE NOCASE",
         "NULL values",
+        *(f"{table}: its keys limit the length" for table in ("Parent", "child", "wide", "cased")),
     ):
         assert each in told
-    assert len(told.splitlines()) == 5
+    assert len(told.splitlines()) == 9
     importer.db.execute("INSERT INTO child (p) VALUES (1)")
     for sql in ("child (p) VALUES (3)", "Parent (mail) VALUES ('A@B')", "Parent (name) VALUES ('NOEL')", "cased VALUES ('é')"):
         with pytest.raises(database.IntegrityError):

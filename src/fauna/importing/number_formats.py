@@ -22,6 +22,7 @@ _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
 _LAYOUT: Final = "0123456789 \xa0\u202f()+-.,/:"  # escaped characters that group digits or show a sign
 _SYMBOL: Final = re.compile(r"[$'<>~]|[^\x00-\x7f\s]")
 _ZONE_OR_WORD: Final = re.compile(r"[0-9]|[A-Za-z]{2}")
+_OFFSET: Final = re.compile(r"[-+][0-9][0-9:]*")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
 _ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
 _DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0(?: *[A-Za-z]|\Z)")
@@ -87,16 +88,19 @@ def section_of(value: float, number_format: str) -> str:
 def text_beside_time(number_format: str) -> str:
     """Return the words or digits, such as a time zone, that a date or time format adds to its value; "" if it adds none."""
     literals = [_literal(token) if token[0] in '"\\' else " " for token in _sections(number_format)[0]]
-    return " ".join(word for word in "".join(literals).split() if _ZONE_OR_WORD.search(word))
+    words = [word for word in "".join(literals).split() if _ZONE_OR_WORD.search(word)]
+    return " ".join(words or _OFFSET.findall("".join(map(_literal, _sections(number_format)[0]))))
 
 
 @lru_cache(maxsize=256)
 def added_text(number_format: str, *, of_text: bool) -> str:
-    """Return what a format adds to a string, or the digits that it adds to a number, such as a country code."""
+    """Return what a format adds to a string, or the sign and digits that it adds to a positive number."""
     sections = _sections(number_format)
     if of_text:
         return "".join(_literal(token) for token in sections[-1] if token != "@").strip() if "@" in sections[-1] else ""
-    return "" if _pads(sections[0]) or "/" in sections[0] else re.sub("[^1-9]", "", "".join(map(_literal, sections[0])))
+    if _pads(sections[0]) or "/" in sections[0]:
+        return ""
+    return "".join(re.findall(r"[1-9]|\A[-(]|-\Z", "".join(map(_literal, sections[0])).strip()))
 
 
 def has_digits(number_format: str) -> bool:

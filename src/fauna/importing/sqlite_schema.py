@@ -14,7 +14,7 @@ from fauna.importing.definitions import make
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
 from fauna.importing.sqlite_reader import Index, SqliteFile, quoted, stored_value
-from fauna.importing.sqlite_types import ColumnStatistics, keeps_value, type_note, type_of
+from fauna.importing.sqlite_types import ColumnStatistics, is_narrower, keeps_value, type_note, type_of
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -106,6 +106,8 @@ class Schema:
         self._keep_colliding_dates_as_text(table)
         self._choose_key(table)
         self._fit_row(table)
+        if limited := [f"{each.name} {each.sql_type}" for each in table.columns if is_narrower(each.sql_type, each.declared)]:
+            self._report.notes.append(f"{name}: its keys limit the length of new values: {', '.join(limited)}")
         case_sensitive = self._case_sensitive_columns(table)
         try:
             self._create(table)
@@ -163,7 +165,6 @@ class Schema:
         if keys.row_bytes(types) > keys.KEY_CHARS * 4 or any(each.startswith("LONG") for each in types):
             for column, chars in zip(sized, lengths, strict=True):
                 column.sql_type = f"{'VARCHAR' if column.is_text else 'VARBINARY'}({chars})"
-                self._report.notes.append(f"{table.name}.{column.name}: {column.sql_type}, to fit the primary key's size limit")
 
     def _fit_row(self, table: Table) -> None:
         """Make the widest VARCHAR columns TEXT until a row fits the server's limit."""

@@ -128,9 +128,12 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
     elif declared and not _is_equivalent(declared, sql_type):
         notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if facts.count else ""))
-    elif sql_type.startswith("VAR") and not _sizes(declared)[0]:
-        notes.append(f"{sql_type} because it is indexed, so longer values are refused from now on")
     return "; ".join(notes) or None
+
+
+def is_narrower(sql_type: str, declared: str) -> bool:
+    """Tell whether a string type has a smaller maximum length than the declared type."""
+    return sql_type.startswith("VAR") and not 0 < _sizes(declared)[0] <= _sizes(sql_type)[0]
 
 
 def type_of(declared: str, facts: ColumnStatistics, *, in_key: bool) -> str:

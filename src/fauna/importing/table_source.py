@@ -87,7 +87,10 @@ class TableSource:
     def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """Yield the rows that have the table's width, and report the others to `bad`."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced
+        header_cells = width
         for line, cells in self.read(notices):
+            if line == self.layout.header and not isinstance(cells, Malformed):
+                header_cells = len(cells)
             if skipped and isinstance(line, LineRange):
                 self._check_skipped(line, notices)
             if line in skipped:
@@ -117,6 +120,9 @@ class TableSource:
                     continue
                 if width == 1:
                     notices.add("a delimiter after the only column is removed; --delimiter chooses another", line, "")
+                elif len(cells) > header_cells and not self.cut_short:
+                    what = "empty cells after the last column are ignored; check whether an unquoted delimiter has split a value"
+                    notices.add(what, line, " | ".join(filter(None, cells)))
                 cells = cells[:width]
             yield line, cells
 

@@ -13,7 +13,7 @@ from datetime import datetime, time, timedelta
 from decimal import Decimal
 from functools import cached_property
 from pathlib import Path, PurePosixPath
-from typing import Any, Final
+from typing import IO, Any, Final
 
 from fauna.importing import dates, number_formats
 from fauna.importing.cells import Cells, Code, Malformed, Notices, Number, Text
@@ -31,10 +31,10 @@ _NOISE_DIGITS: Final = 12
 _NOISE_BELOW: Final = 1e9  # the 16th digit of a larger number may be a microsecond or a cent
 _RELATIONSHIPS_BYTES: Final = 1 << 26
 _ATTACHMENTS: Final = {
-    b'/hyperlink"': "the targets of hyperlinks",
     b'/comments"': "the comments on cells",
     b'/drawing"': "pictures, charts and text boxes",
 }
+_HYPERLINK: Final = re.compile(rb"hyperlink\s[^<>]{0,200}?\bref=")
 _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"|calcOnSave="(?:0|false)"')
 _UNSAVED: Final = "a formula has no calculated value; open the file in a spreadsheet program and save it again"
 _DAY_MILLISECONDS: Final = 86_400_000
@@ -174,11 +174,23 @@ def _attachments(path: Path, sheet: Any) -> list[str]:
     part = PurePosixPath(sheet._worksheet_path)
     name = f"{part.parent}/_rels/{part.name}.rels"
     with zipfile.ZipFile(path) as archive:
-        if name not in archive.namelist():
-            return []
-        with archive.open(name) as file:
-            relationships = file.read(_RELATIONSHIPS_BYTES)
-    return [what for kind, what in _ATTACHMENTS.items() if b"/relationships" + kind in relationships]
+        relationships = b""
+        if name in archive.namelist():
+            with archive.open(name) as file:
+                relationships = file.read(_RELATIONSHIPS_BYTES)
+        with archive.open(str(part)) as file:
+            links = ["the targets of hyperlinks"] * _has_hyperlinks(file)
+    return links + [what for kind, what in _ATTACHMENTS.items() if b"/relationships" + kind in relationships]
+
+
+def _has_hyperlinks(sheet: IO[bytes]) -> bool:
+    """Search a sheet's XML, because a link to another cell has no relationship."""
+    tail = b""
+    while piece := sheet.read(1 << 20):
+        if _HYPERLINK.search(tail + piece):
+            return True
+        tail = piece[-256:]
+    return False
 
 
 def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:
