@@ -17,9 +17,15 @@ _SCAN_FLAGS: Final = ANSI_QUOTES | NO_BACKSLASH_ESCAPES
 def _statement_pattern(flags: int) -> re.Pattern[str]:
     double = string_pattern('"', flags & ~NO_BACKSLASH_ESCAPES if not flags & ANSI_QUOTES else flags | NO_BACKSLASH_ESCAPES)
     single = string_pattern("'", flags)
+    # A dump wraps a program in an executable comment, which the comments and strings of its body do not end.
+    program = (
+        r"\*!\d++\s++(?i:(?:CREATE\s++)?(?:TRIGGER|EVENT|PROCEDURE|FUNCTION))\b"
+        rf"(?:[^*/'\"`\#-]++|{single}|{double}|`[^`]*`|['\"`].*|(?:\#|--[ \t])[^\n]*?(?=\n|\*/\s*+(?:;|\Z)|\Z)"
+        r"|/\*(?!M?!).*?(?:\*/|\Z)|\*(?!/)|[/-]|(?!))*+(?:\*/|\Z)"
+    )
     return re.compile(
         rf"['\"`\#;/-](?:(?<=;)|(?<='){single[1:]}|(?<=\"){double[1:]}|(?<=`)[^`]*`|(?<=\#)[^\n]*"
-        rf"|(?<=-)-(?=[\x00-\x20]|\Z)[^\n]*|(?<=/)\*.*?\*/|(?<=['\"`])[\s\S]*|(?<=/)\*[\s\S]*)",
+        rf"|(?<=-)-(?=[\x00-\x20]|\Z)[^\n]*|(?<=/){program}|(?<=/)\*.*?\*/|(?<=['\"`])[\s\S]*|(?<=/)\*[\s\S]*)",
         re.S,
     )
 

@@ -47,3 +47,9 @@ def test_control_statements_are_one(body: str) -> None:
     assert split_statements(f"SELECT 1; {body}; SELECT a FROM t WHERE b IN (1) FOR UPDATE; SELECT 2") == [
         "SELECT 1", body, "SELECT a FROM t WHERE b IN (1) FOR UPDATE", "SELECT 2",
     ]  # fmt: skip
+
+
+@pytest.mark.parametrize("part", ["/* it's */", "SET @a = '*/';", "SET @a = 'image/*';", "-- it's\n", "SET @a = 2*3/4-1;"])
+def test_a_program_in_an_executable_comment(part: str) -> None:
+    trigger = f"/*!50003 CREATE*/ /*!50003 TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN {part} SET NEW.a = 1; END */"
+    assert split_statements(f"{trigger}; SELECT 1") == [trigger, "SELECT 1"]
