@@ -164,8 +164,10 @@ def test_memory_is_bounded_with_a_slow_reader(running: Running) -> None:
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     with RawClient(running.port) as client, RawClient(running.port) as other:
         client.command(3, b"SCAN")
-        time.sleep(0.5)
-        stopped = made[0]
+        stopped = 0
+        while not stopped or made[0] != stopped:  # until the socket's buffers are full, which has no event
+            stopped = made[0]
+            time.sleep(0.5)
         assert stopped < 200_000
         longest = 0.0
         for _ in range(50):
