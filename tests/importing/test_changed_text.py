@@ -237,7 +237,7 @@ LOCK TABLES role_edges WRITE; ALTER TABLE role_edges DISABLE KEYS; INSERT INTO r
 
 def test_a_decimal_has_room_for_a_real_just_below_a_power_of_ten(importer: Importer) -> None:
     importer.clear()
-    importer.run(sqlite_file(importer, "CREATE TABLE t (d DECIMAL); INSERT INTO t VALUES (1e23)"))
+    assert "after the 15th" in importer.run(sqlite_file(importer, "CREATE TABLE t (d DECIMAL); INSERT INTO t VALUES (1e23)")).told
     assert importer.texts() == [(f"{10**23}.00",)]
 
 
@@ -304,13 +304,14 @@ def test_a_row_that_an_unquoted_delimiter_may_have_shifted_is_reported(importer:
     )
 
 
-def test_a_link_to_a_cell_and_an_unquoted_zone_are_reported(importer: Importer) -> None:
+@pytest.mark.parametrize("zone", ["+02:00", "CET"])
+def test_a_link_to_a_cell_and_an_unquoted_zone_are_reported(importer: Importer, zone: str) -> None:
     importer.clear()
     book = Workbook()
     for row in (["k", "v"], ["go", 45292.5]):
         book.active.append(row)
     book.active["A2"].hyperlink = Hyperlink("A2", location="Sheet!A1")
-    book.active["B2"].number_format = "yyyy-mm-dd hh:mm+02:00"
+    book.active["B2"].number_format = f"yyyy-mm-dd hh:mm {zone}"
     book.save(path := importer.file("t.xlsx"))
     told = importer.run(path).told
-    assert "hyperlinks" in told and "+02:00" in told
+    assert "hyperlinks" in told and zone in told

@@ -22,7 +22,7 @@ _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
 _LAYOUT: Final = "0123456789 \xa0\u202f()+-.,/:"  # escaped characters that group digits or show a sign
 _SYMBOL: Final = re.compile(r"[$'<>~]|[^\x00-\x7f\s]")
 _ZONE_OR_WORD: Final = re.compile(r"[0-9]|[A-Za-z]{2}")
-_OFFSET: Final = re.compile(r"[-+][0-9][0-9:]*")
+_UNQUOTED_ZONE: Final = re.compile(r"[-+][0-9][0-9:]*|\b(?:UTC|[A-Z]{2,3}T|MES?Z)\b")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
 _ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
 _DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0(?: *[A-Za-z]|\Z)")
@@ -89,7 +89,7 @@ def text_beside_time(number_format: str) -> str:
     """Return the words or digits, such as a time zone, that a date or time format adds to its value; "" if it adds none."""
     literals = [_literal(token) if token[0] in '"\\' else " " for token in _sections(number_format)[0]]
     words = [word for word in "".join(literals).split() if _ZONE_OR_WORD.search(word)]
-    return " ".join(words or _OFFSET.findall("".join(map(_literal, _sections(number_format)[0]))))
+    return " ".join(words or _UNQUOTED_ZONE.findall("".join(map(_literal, _sections(number_format)[0]))))
 
 
 @lru_cache(maxsize=256)

@@ -128,6 +128,8 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
     elif declared and not _is_equivalent(declared, sql_type):
         notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if facts.count else ""))
+    if sql_type.startswith("DECIMAL") and facts.reals and max(-facts.least, facts.greatest) * 10 ** (facts.scale or 0) >= 1e15:
+        notes.append("a REAL is stored as the shortest decimal that identifies it, so digits after the 15th may change")
     return "; ".join(notes) or None
 
 
