@@ -145,8 +145,8 @@ def collation_notes(link: Link, databases: Collection[str], version: str) -> Ite
 
 
 def missing_definer_notes(link: Link, definers: Collection[str]) -> Iterator[str]:
-    """Report those of these quoted accounts that the target lacks."""
-    for definer in sorted(each for each in definers if not each.startswith("`root`@")):  # the first account stands in
+    """Report the quoted accounts that the target lacks, except root, whose local names refer to the initial account."""
+    for definer in sorted(each for each in definers if not each.startswith("`root`@")):
         try:
             link.run(f"SHOW GRANTS FOR {definer}")
         except Error as problem:
@@ -154,33 +154,34 @@ def missing_definer_notes(link: Link, definers: Collection[str]) -> Iterator[str
                 yield f"the definer {definer} does not exist; views and programs that run as it fail until you create it"
 
 
-def missing_parent_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
-    """Report the foreign keys of these tables, given by database and name, whose parent table the target lacks."""
+def _schema_rows(link: Link, tables: Collection[tuple[str, str]], view: str, columns: str, where: str) -> Iterator[list[str]]:
+    """Yield the database, table and `columns` of the distinct rows that a view of information_schema has for these tables."""
     for database in sorted({database for database, _ in tables}):
         query = (
-            "SELECT DISTINCT table_name, referenced_table_schema, referenced_table_name FROM information_schema.key_column_usage "
-            f"WHERE table_schema = {quote_for_any_mode(database)} AND referenced_table_name IS NOT NULL"
+            f"SELECT table_name, {columns} FROM information_schema.{view} "
+            f"WHERE table_schema = {quote_for_any_mode(database)} AND {where}"
         )
-        for table, *parent in list(link.run(query).rows):
-            if (database, table) in tables and tuple(parent) not in tables:
-                try:
-                    link.run(f"SELECT 1 FROM {quote_name(*parent)} LIMIT 0")
-                except Error as problem:
-                    yield f"{table}: its foreign key to {'.'.join(parent)} may refuse new rows: {problem.message}"
+        yield from [[database, *row] for row in dict.fromkeys(map(tuple, link.run(query).rows)) if (database, row[0]) in tables]
+
+
+def missing_parent_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
+    """Report the foreign keys of these tables, given by database and name, whose parent table the target lacks."""
+    columns = "referenced_table_schema, referenced_table_name"
+    for _, table, *parent in _schema_rows(link, tables, "key_column_usage", columns, "referenced_table_name IS NOT NULL"):
+        if tuple(parent) not in tables:
+            try:
+                link.run(f"SELECT 1 FROM {quote_name(*parent)} LIMIT 0")
+            except Error as problem:
+                yield f"{table}: its foreign key to {'.'.join(parent)} may refuse new rows: {problem.message}"
 
 
 def unreadable_column_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
-    """Report the virtual columns of these tables whose expressions fail on a row, which an INSERT does not find out."""
-    for database in sorted({database for database, _ in tables}):
-        query = (
-            "SELECT table_name, column_name FROM information_schema.columns "
-            f"WHERE table_schema = {quote_for_any_mode(database)} AND extra LIKE 'VIRTUAL%'"
-        )
-        for table, column in [row for row in link.run(query).rows if (database, row[0]) in tables]:
-            try:
-                link.run(f"SELECT COUNT({quote_name(column)}) FROM {quote_name(database, table)}")
-            except Error as problem:
-                yield f"{table}.{column}: this generated column cannot be read: {problem.message}; change its type or expression"
+    """Report the virtual columns of these tables whose expressions fail on a row, which an INSERT does not detect."""
+    for database, table, column in _schema_rows(link, tables, "columns", "column_name", "extra LIKE 'VIRTUAL%'"):
+        try:
+            link.run(f"SELECT COUNT({quote_name(column)}) FROM {quote_name(database, table)}")
+        except Error as problem:
+            yield f"{table}.{column}: this generated column cannot be read: {problem.message}; change its type or expression"
 
 
 def pass_through_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:

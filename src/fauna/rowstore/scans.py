@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fauna.rowstore.layout import Layout, OrderPart, Path
-from fauna.rowstore.values import Codec
+from fauna.rowstore.values import Codec, as_utf8_bytes
 from fauna.sqltypes import CHARS, Stored
 
 ROWID: Final = -1
@@ -159,17 +159,13 @@ def _sort_value(layout: Layout, scan: Scan, position: int, value: str) -> str:
         value = f"LEFT({value}, {layout.prefixes[position]})"
     elif not (scan.by_bytes and position in layout.padded):
         return value
-    return _as_utf8(value) if layout.codecs[position].column.sql_type.kind in CHARS else value
-
-
-def _as_utf8(text: str) -> str:
-    return f"CAST(CONVERT({text} USING utf8mb4) AS BINARY)"
+    return as_utf8_bytes(value) if layout.codecs[position].column.sql_type.kind in CHARS else value
 
 
 def misordered_probe(layout: Layout, scan: Scan, conditions: Sequence[str]) -> str:
     """Return a query that finds a row if the scan must be `by_bytes`, or "" if it never must.
 
     The index of a `padded` column agrees with comparisons on printable ASCII, but not on tabs, accents or ligatures."""
-    tests = [f"{_as_utf8(layout.codecs[at].name)} REGEXP _binary'[^ -~]'" for at, _ in scan.order if at in layout.padded]
+    tests = [f"{as_utf8_bytes(layout.codecs[at].name)} REGEXP _binary'[^ -~]'" for at, _ in scan.order if at in layout.padded]
     where = " AND ".join([*conditions, f"({' OR '.join(tests)})"])
     return f"SELECT 1 FROM {layout.name} WHERE {where} LIMIT 1" if tests else ""

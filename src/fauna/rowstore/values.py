@@ -89,7 +89,7 @@ class Codec:
         if value is None:
             return f"{self.name} IS NULL"
         if isinstance(value, str) and self._type.kind in CHARS:
-            return f"CAST(CONVERT({self.name} USING utf8mb4) AS BINARY) = {_bytes(_utf8(value))}"
+            return f"{as_utf8_bytes(self.name)} = {_bytes(_utf8(value))}"
         return f"{self.name} = {self._encode(value)}"
 
     def accepts(self, value: Stored) -> bool:
@@ -113,6 +113,11 @@ class Codec:
                 return held.wide and len(value) == WIDE_BYTES and abs(scaled_of(value)) <= DECIMAL_LARGEST
             return held.is_big_unsigned and len(value) == 8 and value[0] > 0x7F
         return isinstance(value, int) and _is_integer_of(value, held)
+
+
+def as_utf8_bytes(text: str) -> str:
+    """Return the SQL for the UTF-8 bytes of a text expression, which compare without a collation."""
+    return f"CAST(CONVERT({text} USING utf8mb4) AS BINARY)"
 
 
 def held_type(column: Column) -> SqlType:

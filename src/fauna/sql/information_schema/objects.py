@@ -70,7 +70,8 @@ def tables(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) ->
     listed = [(SCHEMA, name) for name in own if context.wanted.own_table(name)] if context.wanted.own else []
     if context.wanted.fauna:
         listed = [(fauna_schema.SCHEMA, name) for name in fauna_schema.COLUMNS]
-    is_dumped = context.for_mysqldump and all(map(context.wanted.own_table, mysql_tables.COLUMNS))  # not one by name
+    # mysqldump sees `mysql` as empty unless it asks for a table by name.
+    is_dumped = context.for_mysqldump and all(map(context.wanted.own_table, mysql_tables.COLUMNS))
     if (
         context.wanted.mysql
         and not is_dumped

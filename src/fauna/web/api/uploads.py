@@ -61,7 +61,7 @@ def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner)
                 message = f"{given.name} has more than {size_max} bytes when decompressed; import it with `faunadb import`"
                 raise HttpError(413, error("UNKNOWN_ERROR", message))
             if kind_of(Path(file.name), given.name) != "table":
-                advice = "import it with `faunadb import`, or give a table a name that ends in .csv"
+                advice = "import it with `faunadb import`, or if it is CSV, give the file a name that ends in .csv"
                 raise bad_request(f"{given.name} is a SQL dump or a database; {advice}")
             link = cast(Link, _ImportLink(runner))
             report = import_table(link, Path(file.name), given.name, (given.database, given.table), options, progress)
