@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fauna
+from fauna.web.api.events import latest_commit
 from tests.api.client import Client
 from tests.api.statement_cases import *  # noqa: F403
 
@@ -27,6 +28,13 @@ def test_the_event_stream_reports_commits_and_metrics(api: Client, db: str) -> N
         assert (event["user"], event["changes"]) == ("root@localhost", 20)
     samples = api.ok("GET", "/api/metrics")["samples"]
     assert samples == sorted(samples, key=lambda each: each["time"]) and any(each["statements"] for each in samples)
+
+
+def test_a_commit_event_counts_all_shards_when_only_one_head_was_seen(api: Client, db: str) -> None:
+    commit = api.query("INSERT INTO t SELECT seq, 0 FROM seq_3_to_22", database=db)["last_commit"]
+    shard, height = api.rows(f"SELECT shard, height FROM fauna.blocks WHERE transaction = '{commit}'")[0]
+    event = latest_commit(lambda sql, values: api.rows(sql.replace("?", "%r") % tuple(values)), {int(shard): int(height)})
+    assert (event["transaction"], event["changes"]) == (commit, 20)
 
 
 def test_the_topology_lists_the_embedded_shards(api: Client) -> None:

@@ -9,12 +9,13 @@ import asyncio
 import contextlib
 import secrets
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from http import HTTPStatus
 from typing import Final
 
 from fauna.errors import SqlError, error
 from fauna.web.api.calls import Call, encoded, status_of
+from fauna.web.api.deployment import Cells
 from fauna.web.api.documents import Failure, Problem, Sample, Topology
 from fauna.web.api.topology import topology
 from fauna.web.change_stream import HEARTBEAT_S, RETRY_MS, event_of
@@ -22,7 +23,8 @@ from fauna.web.messages import HttpError, Response
 
 TICK_S: Final = 0.5
 LOGIN_STREAMS_MAX: Final = 16
-_BLOCK: Final = "SELECT time, transaction, user, changes FROM fauna.blocks WHERE shard = ? AND height = ? LIMIT 1"
+_BLOCK: Final = "SELECT time, transaction, user FROM fauna.blocks WHERE shard = ? AND height = ? LIMIT 1"
+_CHANGES: Final = "SELECT SUM(changes) FROM fauna.blocks WHERE time = ? AND transaction = ?"
 
 
 async def stream(call: Call) -> None:
@@ -71,6 +73,21 @@ def _event(name: str, document: object) -> bytes:
     return event_of(name, encoded(document).decode())
 
 
+def latest_commit(
+    rows: Callable[[str, Sequence[int | str | None]], Sequence[Cells]], heights: Mapping[int, int]
+) -> dict[str, object] | None:
+    """Return the `commit` event of the latest block among `heights`.
+
+    The heights are read shard by shard and may cover only a part of a transaction, so its blocks are found by commit time.
+    """
+    blocks = [row for head in heights.items() for row in rows(_BLOCK, head)]
+    if not blocks:
+        return None
+    at, transaction, user = max(blocks, key=lambda row: row[0] or "")
+    [(changes,)] = rows(_CHANGES, (at, transaction))
+    return {"transaction": transaction, "time": at, "user": user, "changes": int(changes or 0)}
+
+
 class _Watcher:
     """The sources of one stream's events. `news` holds the latest unsent document of each event."""
 
@@ -105,15 +122,10 @@ class _Watcher:
         before, self._heights = self._heights, await self._deployment.heights()
         if self._heights == before:
             return
-        heads = list(self._heights.items())
         async with self._call.services.sessions.temporary(self._call.login, self._call.request) as session:
-            rows = await session.call(
-                lambda runner: [row for each in heads for row in runner.rows(_BLOCK, each)], self._call.ending
-            )
-        if rows:
-            at, transaction, user, _ = max(rows, key=lambda row: row[0] or "")
-            changes = sum([int(row[3] or 0) for row in rows if row[1] == transaction])
-            self.news["commit"] = {"transaction": transaction, "time": at, "user": user, "changes": changes}
+            commit = await session.call(lambda runner: latest_commit(runner.rows, self._heights), self._call.ending)
+        if commit is not None:
+            self.news["commit"] = commit
 
     async def cluster(self) -> None:
         if self._deployment.kind == "cluster":
