@@ -94,7 +94,7 @@ def test_rollback_undoes_only_the_scripts_own_transaction(importer: Importer, sc
 
 
 def test_rollback_of_a_partly_committed_transaction(importer: Importer, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fauna.importing.dump.COMMIT_BYTES", 10)
+    monkeypatch.setattr("fauna.importing.dump.transactions.COMMIT_BYTES", 10)
     importer.clear()
     assert "cannot roll back" in importer.run(importer.file("t.sql", f"{TABLE} BEGIN; {ROW} ROLLBACK;")).told
 
@@ -181,7 +181,7 @@ def test_a_dump_cannot_hide_a_changed_value(importer: Importer, setting: str, co
 
 @pytest.mark.parametrize(("value", "refused"), [("a", False), ("ab", True)])
 def test_more_warnings_than_are_listed(importer: Importer, monkeypatch: pytest.MonkeyPatch, value: str, refused: bool) -> None:
-    monkeypatch.setattr("fauna.importing.dump._list_all_warnings", lambda link: link.run("SET max_error_count = 2"))
+    monkeypatch.setattr("fauna.importing.dump.list_all_warnings", lambda link: link.run("SET max_error_count = 2"))
     script = "INSERT IGNORE INTO t VALUES " + "(1, ''), " * 5 + f"(2, '{value}');"
     outcome = added(importer, "id INT PRIMARY KEY, s CHAR(1)", script)
     assert outcome.refused == ("--net-buffer-length" in outcome.told) == refused

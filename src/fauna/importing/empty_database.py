@@ -16,6 +16,11 @@ SYSTEM_DATABASE: Final = "mysql"
 log = logging.getLogger("fauna")
 
 
+def holds_accounts(link: Link, database: str) -> bool:
+    """Tell whether this is FaunaDB's `mysql` database, which creates no tables and turns a dump's rows into accounts."""
+    return database == SYSTEM_DATABASE and is_faunadb(link)
+
+
 class Databases:
     """The databases that an import writes to.
 
@@ -37,7 +42,7 @@ class Databases:
 
     def enter(self, name: str) -> None:
         """Record the database's state so that later changes can be undone; raise InterfaceError if it is not empty."""
-        if name in self._made or name == SYSTEM_DATABASE and is_faunadb(self._link):  # its rows become accounts
+        if name in self._made or holds_accounts(self._link, name):
             return
         literal = quote_for_any_mode(name)
         if value_of(self._link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {literal}") is None:

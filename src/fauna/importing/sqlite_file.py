@@ -10,13 +10,15 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.importing import dates, numbers, sqlite_expressions, sqlite_schema, sqlite_views
+from fauna.importing import dates, numbers
 from fauna.importing.column_plans import RESPELLED
 from fauna.importing.empty_database import Databases
 from fauna.importing.literals import changed_time, family
 from fauna.importing.report import Report, Table
-from fauna.importing.sqlite_reader import SqliteFile, quoted
-from fauna.importing.sqlite_schema import Column, Schema, run_in_dialect
+from fauna.importing.sqlite import expressions, views
+from fauna.importing.sqlite import schema as sqlite_schema
+from fauna.importing.sqlite.reader import SqliteFile, quoted
+from fauna.importing.sqlite.schema import Column, Schema, run_in_dialect
 from fauna.importing.target import RefusedRow, Row, insert, orphan_notes, set_modes
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
@@ -81,7 +83,7 @@ def _bring(link: Link, file: SqliteFile, schema: Schema, report: Report, progres
         _add_checks(link, file, table.name, families, report)
         done += count
     report.notes += orphan_notes(link, report.database, schema.created)  # the target compares keys by other rules
-    sqlite_views.create(link, file, report)
+    views.create(link, file, report)
     report.left_out += [f"{name}: a trigger" for kind, name, _, _ in file.objects if kind == "trigger"]
     for pragma in ("user_version", "application_id"):
         report.left_out += [f"PRAGMA {pragma} = {value}" for (value,) in file.run(f"PRAGMA {pragma}") if value]
@@ -98,11 +100,11 @@ def _respelled_times(file: SqliteFile, table: sqlite_schema.Table) -> Iterator[s
 
 
 def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, str], report: Report) -> None:
-    for condition in sqlite_expressions.checks(file.definition(table)):
+    for condition in expressions.checks(file.definition(table)):
         problem = run_in_dialect(link, f"ALTER TABLE {quoted(table)} ADD CHECK {condition}")
         if problem:
             report.left_out.append(f"{table}: CHECK {condition[:60]}: {problem}")
-        elif different := sqlite_expressions.differences(condition, families):
+        elif different := expressions.differences(condition, families):
             report.notes.append(
                 f"{table}: CHECK {condition[:60]} may accept different rows than in SQLite, because in FaunaDB {different}"
             )

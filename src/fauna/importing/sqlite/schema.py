@@ -9,12 +9,13 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.importing import keys, sqlite_expressions
+from fauna.importing import keys
 from fauna.importing.definitions import make
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
-from fauna.importing.sqlite_reader import Index, SqliteFile, quoted, stored_value
-from fauna.importing.sqlite_types import ColumnStatistics, is_narrower, keeps_value, type_note, type_of
+from fauna.importing.sqlite import expressions
+from fauna.importing.sqlite.reader import Index, SqliteFile, quoted, stored_value
+from fauna.importing.sqlite.types import ColumnStatistics, is_narrower, keeps_value, type_note, type_of
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -76,7 +77,7 @@ def run_in_dialect(link: Link, sql: str) -> str:
     """Run a statement that SQLite had; return why it failed, or ""."""
     with _dialect(link):
         try:
-            link.run(sqlite_expressions.respelled(sql))
+            link.run(expressions.respelled(sql))
         except Error as problem:
             return problem.message
     return ""
@@ -86,7 +87,7 @@ def run_in_dialect(link: Link, sql: str) -> str:
 def _dialect(link: Link) -> Iterator[None]:
     mode = value_of(link, "SELECT @@sql_mode") or ""
     collation = value_of(link, "SELECT @@collation_connection")
-    link.run(f"SET sql_mode = '{sqlite_expressions.DIALECT}', collation_connection = '{COLLATION}'")
+    link.run(f"SET sql_mode = '{expressions.DIALECT}', collation_connection = '{COLLATION}'")
     try:
         yield
     finally:
@@ -115,7 +116,7 @@ class Schema:
             raise InterfaceError(0, f"the table {name} cannot be created: {problem.message}; nothing is imported") from None
         for index in table.indexes:
             self._add_index(table, index, case_sensitive)
-        for clause in sqlite_expressions.conflict_clauses(self._file.definition(name)):
+        for clause in expressions.conflict_clauses(self._file.definition(name)):
             self._report.left_out.append(f"{name}: {clause}; a statement that violates the constraint fails instead")
         return table
 
@@ -267,13 +268,13 @@ class Schema:
 
     def generate(self, table: Table, column: Column) -> None:
         """Make a column that holds SQLite's values a generated one, if the target computes the same values."""
-        expression = sqlite_expressions.generation(self._file.definition(table.name), column.place) or ""
+        expression = expressions.generation(self._file.definition(table.name), column.place) or ""
         families = {each.name.lower(): family(each.sql_type) for each in table.columns}
         why = "the target may compute different values"
         if (
             expression
             and not _may_round(table, column, expression)
-            and sqlite_expressions.means_the_same(expression, families, family(column.sql_type))
+            and expressions.means_the_same(expression, families, family(column.sql_type))
         ):
             why = self._compute(table, column, expression)
         if why:
@@ -287,7 +288,7 @@ class Schema:
         query = f"SELECT COUNT(*) FROM {quoted(table.name)} WHERE NOT ({same})"
         with _dialect(self._link):
             try:
-                differing = int(value_of(self._link, sqlite_expressions.respelled(query)) or 0)
+                differing = int(value_of(self._link, expressions.respelled(query)) or 0)
             except Error as problem:  # such as an integer overflow, where SQLite goes on with a REAL
                 return problem.message
         if differing and column.sql_type != "DOUBLE":

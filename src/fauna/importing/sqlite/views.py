@@ -10,13 +10,14 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name
-from fauna.importing import dates, sqlite_expressions
+from fauna.importing import dates
 from fauna.importing.checksums import row_hash
 from fauna.importing.definitions import run_in_dependency_order
 from fauna.importing.literals import family
 from fauna.importing.report import Report
-from fauna.importing.sqlite_reader import SqliteFile, quoted
-from fauna.importing.sqlite_schema import run_in_dialect
+from fauna.importing.sqlite import expressions
+from fauna.importing.sqlite.reader import SqliteFile, quoted
+from fauna.importing.sqlite.schema import run_in_dialect
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 
@@ -51,10 +52,10 @@ def create(link: Link, file: SqliteFile, report: Report) -> None:
     report.left_out += [f"the view {name}: {why}" for name, why in failed.items()]
     computing = []
     for name in kept:
-        different = sqlite_expressions.differences(views[name])
+        different = expressions.differences(views[name])
         if reasons := "; ".join(filter(None, [different and f"here {different}", doubts.get(name)])):
             report.notes.append(f"the view {name} may give different results than in SQLite: {reasons}")
-        elif sqlite_expressions.computes(views[name]):
+        elif expressions.computes(views[name]):
             computing.append(name)
     if computing:
         report.notes.append(

@@ -9,8 +9,8 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import masked, replaced
-from fauna.importing import dump_syntax as syntax
 from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter
+from fauna.importing.dump import syntax
 from fauna.importing.mysql_expressions import generated_columns, listed
 
 _WITHOUT_OPTIONS: Final = (

@@ -1,81 +1,56 @@
-"""Import of SQL dumps written by mysqldump, mariadb-dump, phpMyAdmin and similar tools."""
+"""Execution of a dump's statements on the target."""
 
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from functools import partial
-from pathlib import Path
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
-from fauna.importing import dump_syntax as syntax
-from fauna.importing import invalid_members, sequence_tables
 from fauna.importing.definitions import (
     NOT_SUPPORTED,
     TABLE_EXISTS,
     UNKNOWN_COLLATION,
-    collation_notes,
     creation_failure,
     default_collation_notes,
     from_mysql,
     ineffective_program,
     make,
-    missing_definer_notes,
-    missing_parent_notes,
-    pass_through_notes,
     run_in_dependency_order,
-    unreadable_column_notes,
     with_explicit_null,
 )
-from fauna.importing.dump_losses import DumpOrigin
-from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
-from fauna.importing.empty_database import SYSTEM_DATABASE, Databases
+from fauna.importing.dump import sequence_tables, syntax
+from fauna.importing.dump.losses import DumpOrigin
+from fauna.importing.dump.qualified_names import qualifiers_of_targets
+from fauna.importing.dump.row_counts import RowCounts, TableName
+from fauna.importing.dump.server_warnings import Warnings, last_warnings, list_all_warnings
+from fauna.importing.dump.syntax import is_trigger_or_event, name_in, summary
+from fauna.importing.dump.transactions import Transactions
+from fauna.importing.empty_database import Databases, holds_accounts
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.mysql_expressions import (
     default_collation,
-    dialect_notes,
     difference_notes,
     has_expressions,
-    listed,
     with_default_collation,
     with_json_types,
 )
-from fauna.importing.qualified_names import qualifiers_of_targets
 from fauna.importing.renaming import with_database_renamed
-from fauna.importing.report import Report, Table
+from fauna.importing.report import Report
 from fauna.importing.substitutes import CHARSET_REPLACED, lost_encryption, with_local_sequences
-from fauna.importing.target import as_text, value_of
+from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
 
-HEAD_BYTES: Final = 4096
 UNKNOWN_CHARSET: Final = 1115
 NO_SUCH_TABLE: Final = 1146
-COMMIT_BYTES: Final = 16 << 20
-# MySQL's warnings that mean that a value was changed.
-_CHANGED_VALUES: Final = frozenset({1048, 1263, 1264, 1265, 1292, 1300, 1366, 1406})
-# The warnings on rows that IGNORE skips, which are counted.
-_SKIPPED_ROWS: Final = frozenset({1062, 1452, 1586, 3819, 4025})
-# The warnings on deprecated syntax, the binary log, DELAYED and values for generated columns.  Any other one is reported.
-_HARMLESS: Final = frozenset({1287, 1592, 1681, 1906, 3005, 3719})
-_HANDLED: Final = _CHANGED_VALUES | _SKIPPED_ROWS | _HARMLESS
-# The column types that lose decimals without a warning.
-_ROUNDING_TYPE: Final = re.compile(r"(?:tiny|small|medium|big)?int|float|double\(|(?:datetime|timestamp|time)\b(?!\(6)")
 _VIEW_SETTINGS: Final = ("sql_mode", "character_set_client", "collation_connection")
 _INVALID_NUMBER_OR_DATE: Final = frozenset({1264, 1292})
-_FOREIGN: Final = {
-    b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
-    b"PRAGMA foreign_keys": "from SQLite; import the database file itself instead",
-    b"\nGO\r": "from SQL Server, and only MySQL's SQL dialect is supported",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,12 +71,10 @@ class Options:
     triggers: bool | None = None
 
 
-_Name = tuple[str, str]
-"""The database and the name of a table or view."""
-
-
 @dataclass(slots=True)
-class _Run:
+class Script:
+    """A running dump.  It adapts each statement to the target, runs it, and reports what does not take effect."""
+
     link: Link
     name: str
     options: Options
@@ -110,27 +83,26 @@ class _Run:
     origin: DumpOrigin = field(default_factory=DumpOrigin)
     renamed: str | None = None  # the dump's own database, which `options.into` replaces
     database: str = ""
-    rows: Counter[_Name] = field(default_factory=Counter)
-    created: set[_Name] = field(default_factory=set)  # the tables that have the dump's own definition
-    rounding: set[_Name] = field(default_factory=set)  # the other tables that have received values with decimals
-    warned: set[tuple[_Name | None, int]] = field(default_factory=set)  # the reported warnings, by table and number
-    stand_ins: set[_Name] = field(default_factory=set)  # the views whose real definition is still to come
+    stand_ins: set[TableName] = field(default_factory=set)  # the views whose real definition is still to come
     postponed: list[tuple[list[str], Piece]] = field(default_factory=list)  # views, each after its USE and SET
-    size: int = 0
     not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
     sequences: set[str] = field(default_factory=set)
     sequence_tables: list[tuple[str, str]] = field(default_factory=list)  # by database and name
     has_collation: bool = False  # the dump records its database's
     has_programs: bool = False
     definers: set[str] = field(default_factory=set)  # of views and programs, quoted
-    skipped: Counter[tuple[str, str]] = field(default_factory=Counter)  # by table and reason
     computing: list[str] = field(default_factory=list)  # the objects that have expressions
     source: str = ""  # the dump's own database, according to its comments or its last USE
     with_0900: set[str] = field(default_factory=set)  # the databases whose definitions name a 0900 collation
     refused_mode: Error | None = None  # why the script's current sql_mode is not in effect
-    has_begun: bool = False  # the script, not the import, has started the open transaction
-    has_written: bool = False  # in the open transaction
-    has_split: bool = False  # the import has committed a part of that transaction
+    transactions: Transactions = field(init=False)
+    counts: RowCounts = field(init=False)
+    warnings: Warnings = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.transactions = Transactions(self.link, self.name)
+        self.counts = RowCounts(self.link, self.report)
+        self.warnings = Warnings(self.link, self.report, self.counts.created, self.options.skip_bad)
 
     def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
         """Yield the lines, and recognise the comments that describe the source."""
@@ -164,7 +136,7 @@ class _Run:
         if self.refused_mode and (program := syntax.PROGRAM.match(piece.sql)) and program["kind"].upper() != b"VIEW":
             self._failed(self.refused_mode, piece)  # under another mode it would compute other results
             return
-        self._before_transaction_control(piece)
+        self.transactions.before(piece)
         chosen = syntax.DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
             return
@@ -173,11 +145,11 @@ class _Run:
         if not self.database and not chosen and syntax.ABOUT_TABLES.match(piece.sql):
             self._enter_current(piece)
         for emptied in map(self._table_in, syntax.emptied_tables(piece.sql)):
-            if (self.options.add or emptied in self.rows) and not (emptied[0] == SYSTEM_DATABASE and is_faunadb(self.link)):
-                self._report_lost_rows(piece, emptied)
+            if (self.options.add or emptied in self.counts.rows) and not holds_accounts(self.link, emptied[0]):
+                self.counts.report_emptied(piece, emptied)
         insert = syntax.INSERT.match(piece.sql)
-        if insert is not None and not self.link.in_transaction:
-            self.link.run("START TRANSACTION")  # avoids one commit per row
+        if insert is not None:
+            self.transactions.begin_batch()
         table = syntax.TABLE.match(piece.sql)
         if insert is None and default_collation(self.origin.version) and is_faunadb(self.link):
             piece = self._for_later_server(piece, is_table=table is not None)
@@ -204,30 +176,11 @@ class _Run:
         if syntax.SET.match(piece.sql):
             self.origin.see_settings(piece.sql)
             if syntax.WARNING_SETTINGS.search(piece.sql):
-                _list_all_warnings(self.link)
+                list_all_warnings(self.link)
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
 
-    def _table_in(self, found: re.Match[bytes]) -> _Name:
+    def _table_in(self, found: re.Match[bytes]) -> TableName:
         return syntax.database_in(found) or self.database, name_in(found)
-
-    def _count(self, table: _Name) -> int:
-        return int(value_of(self.link, f"SELECT COUNT(*) FROM {quote_name(*table)}") or 0)
-
-    def _before_transaction_control(self, piece: Piece) -> None:
-        """Keep the transactions in which the import batches rows from changing what the script's ROLLBACK undoes."""
-        if self.link.in_transaction and syntax.MAY_ROLL_BACK.match(piece.sql):
-            if not self.in_script_transaction():
-                self.link.run("COMMIT")
-            elif self.has_split and syntax.ROLLBACK.match(piece.sql):
-                why = f"the import cannot roll back a transaction of over {COMMIT_BYTES >> 20} MiB; use `faunadb sql`"
-                raise InterfaceError(0, f"{self.name}, line {piece.line}: {why}")
-        if not self.link.in_transaction:
-            self.has_begun = self.has_written = self.has_split = False
-            self.size = 0
-
-    def in_script_transaction(self) -> bool:
-        """Tell whether the open transaction is the script's, rather than a batch of the import."""
-        return self.has_begun or value_of(self.link, "SELECT @@autocommit + 0") == "0"
 
     def _with_known_databases(self, piece: Piece) -> Piece:
         """Treat a database that qualifies a written table as one that USE names: it must be empty, and `--into` replaces it."""
@@ -250,18 +203,10 @@ class _Run:
                 0, f"{self.name}, line {piece.line}: this dump contains several databases ({self.renamed}, {name}); "
                 "import it without --into"
             )  # fmt: skip
-        if self.renamed is None and name != self.options.into and (self.created or self.rows):
+        if self.renamed is None and name != self.options.into and (self.counts.created or self.counts.rows):
             merged = f"the database {name} and the earlier statements, which name none, are merged into {self.options.into}"
             self.report.notes.append(f"line {piece.line}: {merged}")
         self.renamed = name
-
-    def _report_lost_rows(self, piece: Piece, table: _Name) -> None:
-        """Report the rows of a table that the dump drops or empties."""
-        with suppress(Error):  # it does not exist
-            if count := self._count(table):
-                if table in self.rows:
-                    self.rows[table] = max(self.rows[table] - count, 0)
-                self.report.notes.append(f"line {piece.line}: {summary(piece)} has removed {count:,} rows of the target")
 
     def _for_later_server(self, piece: Piece, *, is_table: bool) -> Piece:
         """Keep the meaning that a statement has on MySQL 8 or MariaDB 11."""
@@ -328,7 +273,7 @@ class _Run:
             self.database = self.source = name
         return True
 
-    def _define(self, piece: Piece, name: _Name, *, creates: bool) -> None:
+    def _define(self, piece: Piece, name: TableName, *, creates: bool) -> None:
         """Run CREATE TABLE or ALTER TABLE, and report the clauses that do not take effect."""
         text, lost = piece.sql.decode("utf-8", "surrogateescape"), list[str]()
         table = name[1]
@@ -348,7 +293,7 @@ class _Run:
                 self.not_created[table] = f"line {piece.line}: {problem.message}"
             self._failed(problem, piece)
             return
-        if name[0] == SYSTEM_DATABASE and is_faunadb(self.link):  # no table was created
+        if holds_accounts(self.link, name[0]):  # no table was created
             return
         if self.origin.charset == "binary" and CHARSET_REPLACED in lost:
             raise InterfaceError(0, f"{self.name}: {table} has gb18030 text; dump with --default-character-set=utf8mb4")
@@ -373,18 +318,16 @@ class _Run:
     def _run_text(self, sql: str) -> Answer:
         return self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).raise_pending_error()
 
-    def _run_definition(self, table: _Name, sql: str, *, creates: bool) -> None:
+    def _run_definition(self, table: TableName, sql: str, *, creates: bool) -> None:
         """Run CREATE TABLE or ALTER TABLE, either of which may convert rows."""
         answer = self._run_text(sql)
-        if answer.warnings and (answer.affected_rows or self.rows.get(table)):
-            self._look_at_warnings(sql.encode("utf-8", "surrogateescape"), answer)
-        elif creates and answer.warnings and any(number == TABLE_EXISTS for number, _ in _warnings(self.link)):
+        if answer.warnings and (answer.affected_rows or self.counts.rows.get(table)):
+            self.warnings.check(sql.encode("utf-8", "surrogateescape"), answer)
+        elif creates and answer.warnings and any(number == TABLE_EXISTS for number, _ in last_warnings(self.link)):
             self.report.notes.append(f"{table[1]}: the table already exists, and keeps its definition instead of the dump's")
         elif creates:
-            self.created.add(table)
-        if (duplicates := re.search(r"Duplicates: (\d+)", answer.info)) and int(duplicates[1]):
-            self.skipped[table[1], "IGNORE has removed because they break a key"] += int(duplicates[1])
-            self.rows[table] = max(self.rows[table] - int(duplicates[1]), 0)
+            self.counts.created.add(table)
+        self.counts.remove_duplicates(table, answer)
 
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
         sets_mode = syntax.SET.match(piece.sql) and not syntax.WRITES.match(piece.sql) and syntax.SQL_MODE.search(piece.sql)
@@ -396,7 +339,7 @@ class _Run:
         try:
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
             if answer.warnings and (insert is not None or syntax.WRITES.match(piece.sql)):
-                self._look_at_warnings(piece.sql, answer, self._table_in(insert) if insert else None)
+                self.warnings.check(piece.sql, answer, self._table_in(insert) if insert else None)
             elif answer.warnings and program:
                 self.report.left_out += [
                     f"line {piece.line}: {summary(piece)}: {why}" for why in ineffective_program(self.link, answer)
@@ -411,23 +354,16 @@ class _Run:
             return
         if view and syntax.STAND_IN_VIEW.match(piece.sql):
             self.stand_ins.add(view)
-        if syntax.BEGIN.match(piece.sql):
-            self.has_begun, self.has_written, self.has_split, self.size = True, False, False, 0
-        self.has_written |= answer.affected_rows > 0 and answer.shape is None
+        self.transactions.after(piece, answer, is_insert=insert is not None)
         if answer.affected_rows and syntax.DELETE.match(piece.sql):
             self.report.notes.append(
                 f"line {piece.line}: {summary(piece)} has removed {answer.affected_rows:,} rows of the target"
             )
         if insert is not None:
             table = self._table_in(insert)
-            self.rows[table] += self._added_rows(insert, answer)
-            if self.options.add and table not in self.created and syntax.FRACTION.search(piece.sql, insert.end()):
-                self.rounding.add(table)
-            self.size += len(piece.sql)
-            if self.size > COMMIT_BYTES and self.link.in_transaction:
-                self.link.run("COMMIT")
-                self.link.run("START TRANSACTION")  # for the script, its transaction is still open
-                self.has_split, self.size = True, 0
+            self.counts.rows[table] += self.counts.added_rows(insert, answer)
+            if self.options.add and table not in self.counts.created and syntax.FRACTION.search(piece.sql, insert.end()):
+                self.counts.rounding.add(table)
 
     def _view_context(self) -> list[str]:
         """Return the statements that restore the session state on which CREATE VIEW depends."""
@@ -461,43 +397,6 @@ class _Run:
         for key in failed:
             self._failed(problems[key], views[key][1])
 
-    def check_rows(self) -> None:
-        """Report the losses that cause no warning: rows that are gone, and decimals that existing columns cannot hold."""
-        for table in sorted(self.created & self.rows.keys()):
-            with suppress(Error):  # the script has dropped or renamed it
-                if (count := self._count(table)) < self.rows[table]:
-                    self.report.notes.append(f"{table[1]}: it has {count:,} of the {self.rows[table]:,} rows that were written")
-                    self.rows[table] = count
-        for table in sorted(self.rounding):
-            with suppress(Error):
-                columns = self.link.run(f"SHOW COLUMNS FROM {quote_name(*table)}").rows
-                if names := listed(as_text(row[0]) for row in columns if _ROUNDING_TYPE.match(as_text(row[1]))):
-                    self.report.notes.append(
-                        f"{table[1]}: the existing columns {names} drop any extra decimals or fractional seconds without a "
-                        "warning; check that they have the source's types"
-                    )
-
-    def has_loaded_accounts(self) -> bool:
-        return any(database == SYSTEM_DATABASE and count for (database, _), count in self.rows.items())
-
-    def rows_by_name(self) -> Counter[str]:
-        """Return the numbers of rows by table name, over all databases."""
-        rows = Counter[str]()
-        for (_, name), count in self.rows.items():
-            rows[name] += count
-        return rows
-
-    def _added_rows(self, insert: re.Match[bytes], answer: Answer) -> int:
-        """Return how many rows a statement has added, and count those that REPLACE or IGNORE has lost."""
-        records = re.match(r"Records: (\d+)", answer.info)
-        given, affected = int(records[1]) if records else 1, answer.affected_rows
-        if insert["verb"].upper() == b"REPLACE" and affected > given:
-            self.skipped[name_in(insert), "REPLACE has overwritten because their keys are equal here"] += affected - given
-            return max(2 * given - affected, 0)
-        if insert["ignore"] and affected < given:
-            self.skipped[name_in(insert), "INSERT IGNORE has skipped because they break a key or check here"] += given - affected
-        return affected
-
     def _made_without(self, piece: Piece) -> bool:
         """Retry a statement with another collation, or without an unsupported clause; return whether that worked."""
         try:
@@ -509,33 +408,6 @@ class _Run:
     def _make(self, piece: Piece) -> None:
         left_out = make(self._run_text, piece.sql.decode("utf-8", "surrogateescape"))
         self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
-
-    def _look_at_warnings(self, sql: bytes, answer: Answer, table: _Name | None = None) -> None:
-        """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off.
-
-        table  the target of an INSERT, whose other warnings are reported
-        """
-        warnings = _warnings(self.link)
-        changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
-        if len(warnings) == answer.warnings:  # otherwise a warning that is not listed may be of a changed value
-            changed = invalid_members.other_warnings(self.link, sql, changed)
-        if changed and self.options.skip_bad:  # the statement has run, and cannot be left out any more
-            self.report.notes.append(f"values were changed to fit their columns: {changed[0][1]} ({first_words(sql)})")
-        elif changed:
-            raise Error(*changed[0])
-        others = [each for each in warnings if table and each[0] not in _HANDLED]
-        if _has_unknown_warnings(answer, warnings):
-            doubt = (
-                "values may have been changed to fit their columns, because the statement has more warnings than the server "
-                "lists; dump with a smaller --net-buffer-length"
-            )
-            if table and table not in self.created and not self.options.skip_bad:
-                raise Error(0, doubt)
-            others.append((0, doubt))
-        for number, message in others:
-            if (table, number) not in self.warned or table == (SYSTEM_DATABASE, "user"):  # each names another account
-                self.warned.add((table, number))
-                self.report.notes.append(f"{message} ({first_words(sql)})")
 
     def _failed(self, problem: Error, piece: Piece) -> None:
         message = f"line {piece.line}: {problem.message}"
@@ -549,111 +421,8 @@ class _Run:
         if message in self.not_created.values():
             hint = _other_encoding(piece, problem) or "change its definition; --skip-bad leaves out the table with all its rows"
         hint = f"; the earlier statements are not undone ({hint})" if self.options.add else f"; nothing is imported ({hint})"
-        hint += "; the accounts that the dump has loaded remain" * self.has_loaded_accounts()
+        hint += "; the accounts that the dump has loaded remain" * self.counts.has_loaded_accounts()
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
-
-
-def _list_all_warnings(link: Link) -> None:
-    """Override the settings that hide warnings.  A rounded DECIMAL or a lost time of day is only a note."""
-    for setting in ("max_error_count = 65535", "sql_notes = 1", "note_verbosity = 'basic'"):
-        with suppress(Error):  # MySQL requires a privilege for the first, and lacks the last
-            link.run(f"SET {setting}")
-
-
-def _warnings(link: Link) -> list[tuple[int, str]]:
-    """Return the last statement's warnings.  The LIMIT overrides sql_select_limit."""
-    return [(int(number), as_text(message)) for _, number, message in link.run("SHOW WARNINGS LIMIT 65535").rows]
-
-
-def _has_unknown_warnings(answer: Answer, warnings: list[tuple[int, str]]) -> bool:
-    """Tell whether the server has omitted warnings from the list, other than one for each row that IGNORE has skipped."""
-    counts = re.search(r"(?:Duplicates: (\d+) +)?Warnings: (\d+)", answer.info)  # the protocol's own count has 16 bits
-    duplicates, total = map(int, counts.groups("0")) if counts else (0, answer.warnings)
-    skipped = sum(number in _SKIPPED_ROWS for number, _ in warnings)
-    return total - len(warnings) > (max(duplicates - skipped, 0) if skipped else 0)
-
-
-def import_dump(link: Link, path: Path, name: str, options: Options, progress: Callable[[float, str], None]) -> Report:
-    """Run the statements of `path`.  On failure, restore the databases to their previous state unless `options` say otherwise."""
-    databases = Databases(link, add=options.add)
-    run = _Run(link, name, options, databases, Report(name, "SQL statements"))
-    try:
-        _into(run)
-        _list_all_warnings(link)
-        size = max(path.stat().st_size, 1)
-        with path.open("rb") as file:
-            splitter = Splitter()
-            splitter.charset, splitter.backslash_escapes = link.text_rules()
-            for piece in _pieces(run.watched(sql_lines(file, name, options.encoding)), splitter, name):
-                run.statement(piece, splitter)
-                progress(min(file.tell() / size, 1.0), f"{sum(run.rows.values()):,} rows")
-        if link.in_transaction:
-            if run.has_written and run.in_script_transaction():
-                run.report.notes.append(
-                    "the script ends in an open transaction, which the import has committed although a server would roll it "
-                    "back; the file may be truncated"
-                )
-            link.run("COMMIT")
-        run.finish_views()
-        run.check_rows()
-        for database, table in run.sequence_tables if is_faunadb(link) else ():
-            if not sequence_tables.convert(link, database, table):
-                run.report.left_out.append(f"the sequence {table}: the dump lacks its row, so it is an empty table")
-    except BaseException:
-        if link.open and not options.add:
-            databases.take_back()
-        raise
-    run.report.database = run.database
-    run.report.tables += [Table(table, rows, database=database) for (database, table), rows in run.rows.items()]
-    run.report.left_out += [f"{table}: {count:,} of the rows, which {why}" for (table, why), count in run.skipped.items()]
-    run.report.notes += _closing_notes(run)
-    return run.report
-
-
-def _closing_notes(run: _Run) -> Iterator[str]:
-    yield from run.origin.closing_notes(run.rows_by_name())
-    if run.origin.version and run.has_programs and not run.has_collation:
-        collation = value_of(run.link, "SELECT @@collation_database")
-        yield (
-            f"the dump lacks its database's collation, so the variables of stored programs use {collation}; "
-            "dump with --databases to keep it"
-        )
-    if run.has_loaded_accounts():
-        yield (
-            "the dump's accounts are loaded; check them with SHOW GRANTS, because _ and % in a grant's database name are "
-            "wildcards here, and an account with an unsupported authentication plugin cannot log in"
-        )
-    yield from missing_definer_notes(run.link, run.definers)
-    yield from run.databases.kept_collations()
-    yield from pass_through_notes(run.link, run.created)
-    yield from missing_parent_notes(run.link, run.created)
-    yield from unreadable_column_notes(run.link, run.created)
-    if run.with_0900:
-        yield from collation_notes(run.link, run.with_0900, run.origin.version)
-    if run.origin.version and is_faunadb(run.link):
-        yield from dialect_notes(run.origin.version, run.computing)
-
-
-def _into(run: _Run) -> None:
-    if run.options.into is not None:
-        run.databases.enter(run.options.into)
-        run.link.run(f"CREATE DATABASE IF NOT EXISTS {quote_name(run.options.into)}")
-        run.link.run(f"USE {quote_name(run.options.into)}")
-        run.database = run.options.into
-
-
-def _pieces(lines: Iterator[bytes], splitter: Splitter, name: str) -> Iterator[Piece]:
-    head = b""
-    for line in lines:
-        if len(head) < HEAD_BYTES:
-            head += line[:HEAD_BYTES]
-            for mark, what in _FOREIGN.items():
-                if mark in head:
-                    raise InterfaceError(0, f"{name}: this dump is {what}")
-        yield from splitter.feed(line)
-    last = splitter.finish()
-    if last is not None:
-        yield last
 
 
 def _other_encoding(piece: Piece, problem: Error) -> str:

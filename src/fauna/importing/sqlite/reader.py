@@ -16,7 +16,7 @@ import apsw
 
 from fauna.importing import dates, layout
 from fauna.importing.inference import SECOND_DIGITS
-from fauna.importing.sqlite_types import SCALES, ColumnStatistics, is_temporal
+from fauna.importing.sqlite.types import SCALES, ColumnStatistics, is_temporal
 from fauna.link.exceptions import InterfaceError
 
 _ISO_DAY: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")

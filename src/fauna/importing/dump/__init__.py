@@ -1,0 +1,116 @@
+"""Import of SQL dumps written by mysqldump, mariadb-dump, phpMyAdmin and similar tools."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Final
+
+from fauna.catalog.literals import quote_name
+from fauna.client.sql_lines import sql_lines
+from fauna.client.statements import Piece, Splitter
+from fauna.exporting.snapshot import is_faunadb
+from fauna.importing.definitions import (
+    collation_notes,
+    missing_definer_notes,
+    missing_parent_notes,
+    pass_through_notes,
+    unreadable_column_notes,
+)
+from fauna.importing.dump import sequence_tables
+from fauna.importing.dump.script import Options, Script
+from fauna.importing.dump.server_warnings import list_all_warnings
+from fauna.importing.empty_database import Databases
+from fauna.importing.mysql_expressions import (
+    dialect_notes,
+)
+from fauna.importing.report import Report, Table
+from fauna.importing.target import value_of
+from fauna.link.exceptions import InterfaceError
+from fauna.link.interface import Link
+
+__all__ = ["Options", "import_dump"]
+
+HEAD_BYTES: Final = 4096
+_FOREIGN: Final = {
+    b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
+    b"PRAGMA foreign_keys": "from SQLite; import the database file itself instead",
+    b"\nGO\r": "from SQL Server, and only MySQL's SQL dialect is supported",
+}
+
+
+def import_dump(link: Link, path: Path, name: str, options: Options, progress: Callable[[float, str], None]) -> Report:
+    """Run the statements of `path`.  On failure, restore the databases to their previous state unless `options` say otherwise."""
+    databases = Databases(link, add=options.add)
+    run = Script(link, name, options, databases, Report(name, "SQL statements"))
+    try:
+        _into(run)
+        list_all_warnings(link)
+        size = max(path.stat().st_size, 1)
+        with path.open("rb") as file:
+            splitter = Splitter()
+            splitter.charset, splitter.backslash_escapes = link.text_rules()
+            for piece in _pieces(run.watched(sql_lines(file, name, options.encoding)), splitter, name):
+                run.statement(piece, splitter)
+                progress(min(file.tell() / size, 1.0), f"{sum(run.counts.rows.values()):,} rows")
+        run.report.notes += run.transactions.finish()
+        run.finish_views()
+        run.counts.check()
+        for database, table in run.sequence_tables if is_faunadb(link) else ():
+            if not sequence_tables.convert(link, database, table):
+                run.report.left_out.append(f"the sequence {table}: the dump lacks its row, so it is an empty table")
+    except BaseException:
+        if link.open and not options.add:
+            databases.take_back()
+        raise
+    run.report.database = run.database
+    run.report.tables += [Table(table, rows, database=database) for (database, table), rows in run.counts.rows.items()]
+    run.report.left_out += [f"{table}: {count:,} of the rows, which {why}" for (table, why), count in run.counts.skipped.items()]
+    run.report.notes += _closing_notes(run)
+    return run.report
+
+
+def _closing_notes(run: Script) -> Iterator[str]:
+    yield from run.origin.closing_notes(run.counts.by_name())
+    if run.origin.version and run.has_programs and not run.has_collation:
+        collation = value_of(run.link, "SELECT @@collation_database")
+        yield (
+            f"the dump lacks its database's collation, so the variables of stored programs use {collation}; "
+            "dump with --databases to keep it"
+        )
+    if run.counts.has_loaded_accounts():
+        yield (
+            "the dump's accounts are loaded; check them with SHOW GRANTS, because _ and % in a grant's database name are "
+            "wildcards here, and an account with an unsupported authentication plugin cannot log in"
+        )
+    yield from missing_definer_notes(run.link, run.definers)
+    yield from run.databases.kept_collations()
+    yield from pass_through_notes(run.link, run.counts.created)
+    yield from missing_parent_notes(run.link, run.counts.created)
+    yield from unreadable_column_notes(run.link, run.counts.created)
+    if run.with_0900:
+        yield from collation_notes(run.link, run.with_0900, run.origin.version)
+    if run.origin.version and is_faunadb(run.link):
+        yield from dialect_notes(run.origin.version, run.computing)
+
+
+def _into(run: Script) -> None:
+    if run.options.into is not None:
+        run.databases.enter(run.options.into)
+        run.link.run(f"CREATE DATABASE IF NOT EXISTS {quote_name(run.options.into)}")
+        run.link.run(f"USE {quote_name(run.options.into)}")
+        run.database = run.options.into
+
+
+def _pieces(lines: Iterator[bytes], splitter: Splitter, name: str) -> Iterator[Piece]:
+    head = b""
+    for line in lines:
+        if len(head) < HEAD_BYTES:
+            head += line[:HEAD_BYTES]
+            for mark, what in _FOREIGN.items():
+                if mark in head:
+                    raise InterfaceError(0, f"{name}: this dump is {what}")
+        yield from splitter.feed(line)
+    last = splitter.finish()
+    if last is not None:
+        yield last
