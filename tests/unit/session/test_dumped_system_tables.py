@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from fauna.access.passwords import stored_caching_sha2
+from fauna.errors import SqlError
 from fauna.session.session import Session
 from tests.unit.session.conftest import rows
 from tests.unit.session.running import run_on
@@ -92,3 +95,19 @@ def test_restrictions_of_a_mysql_account_are_kept_or_narrow_its_access(session: 
         "account_locked": True, "failed_login_attempts": 2, "password_lock_time_days": 1, "password_reuse_days": 9,
         "password_last_changed": 1577836800,
     }  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("column", "value"),
+    [
+        ("User_attributes", "{"), ("User_attributes", "[1]"), ("User_attributes", '{"Restrictions": [{}]}'),
+        ("password_last_changed", "2020-13-01"), ("ssl_type", "other"), ("max_user_connections", "many"),
+    ],
+)  # fmt: skip
+def test_a_malformed_account_is_refused_with_its_whole_statement(session: Session, column: str, value: str) -> None:
+    run_on(session, "USE mysql")
+    run_on(session, MYSQL_8)
+    with pytest.raises(SqlError, match="the row of bob") as refusal:
+        run_on(session, f"INSERT INTO user (Host, User, {column}) VALUES ('%', 'ann', NULL), ('%', 'bob', '{value}')")
+    assert refusal.value.errno == 1292
+    assert session.instance.accounts.find("ann", "10.0.0.1") is None

@@ -17,7 +17,7 @@ from fauna.session.audit import hooks
 from fauna.session.evaluation import evaluate
 from fauna.sql.bind.target_table import SystemTableWritten
 from fauna.sql.information_schema import mysql_tables
-from fauna.sql.information_schema.dumped_accounts import TAKERS, lost_access
+from fauna.sql.information_schema.dumped_accounts import TAKERS, lost_access, with_row
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
@@ -106,12 +106,12 @@ def _insert(session: State, table: str, statement: ast.Insert) -> Result:
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
         for row in rows:
-            acl = TAKERS[table](acl, row) if row["user"] else acl
+            acl = with_row(acl, table, row) if row["user"] else acl
         return acl
 
     change(session, changed)
     for row in rows:
-        for lost in lost_access(row):
+        for lost in lost_access(row) if row["user"] and table == "user" else ():
             context.warn("NOT_SUPPORTED_YET", lost)
     for _ in unnamed:
         context.warn("UNNAMED_NOT_TAKEN", table)

@@ -16,6 +16,7 @@ from fauna.access.acl import AclSnapshot, Document, Name, Option, StoredAccount
 from fauna.access.granting import SERVER, Level, granted, held, revoked
 from fauna.access.passwords import NO_PASSWORD_MATCHES, PLUGINS, is_stored_password
 from fauna.access.privileges import GRANT_OPTION
+from fauna.errors import error
 from fauna.sql.information_schema.mysql_tables import (
     BITS,
     ON_COLUMN,
@@ -218,3 +219,12 @@ TAKERS: Final[Mapping[str, Callable[[AclSnapshot, Values], AclSnapshot]]] = {
     "proxies_priv": _proxies_priv,
 }  # fmt: skip
 """The handler for an inserted row, by table."""
+
+
+def with_row(acl: AclSnapshot, table: str, row: Values) -> AclSnapshot:
+    """Apply an inserted row; raise error 1292 if it lacks a column or has a value that no server writes."""
+    try:
+        return TAKERS[table](acl, row)
+    except (AttributeError, KeyError, OverflowError, RecursionError, TypeError, ValueError):
+        # The values stay out of the message, because they include password hashes.
+        raise error("WRONG_VALUE", f"mysql.{table}", f"the row of {row['user']}; use CREATE USER and GRANT instead") from None
