@@ -254,3 +254,57 @@ def test_views_over_stand_ins(importer: Importer) -> None:
     assert importer.texts("SELECT * FROM x.b") == [("3", "0")]
     importer.clear()
     assert importer.run(importer.file("t.sql", script.replace("POINT(3, 4)", "1"))).refused
+
+
+def test_compressed_columns_and_transaction_ids_in_a_dump(importer: Importer) -> None:
+    importer.clear()
+    script = """CREATE TABLE `t` (
+  `z` text /*M!100301 COMPRESSED*/ CHARACTER SET latin1 COLLATE latin1_bin DEFAULT NULL,
+  `s` bigint(20) unsigned GENERATED ALWAYS AS ROW START,
+  `e` bigint(20) unsigned GENERATED ALWAYS AS ROW END,
+  PERIOD FOR SYSTEM_TIME (`s`, `e`)
+) ENGINE=InnoDB WITH SYSTEM VERSIONING;
+INSERT INTO t VALUES ('é', 7, 18446744073709551615);"""
+    assert "ordinary columns" in importer.run(importer.file("t.sql", script)).told
+    assert importer.texts("SELECT HEX(z), s, e FROM x.t") == [("E9", "7", "18446744073709551615")]
+
+
+@pytest.mark.parametrize(
+    ("settings", "element", "told"),
+    [
+        ("foreign_key_checks = 0", "FOREIGN KEY (n) REFERENCES elsewhere.p (id)", "foreign key to elsewhere.p"),
+        ("sql_mode = ''", "g INT UNSIGNED AS (n - 5) VIRTUAL", "t.g: this generated column cannot be read"),
+        ("@OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_FIELD_OPTIONS'", "KEY (n)", "ON UPDATE may be missing"),
+    ],
+)
+def test_a_dumped_table_that_will_behave_differently_is_reported(importer: Importer, settings, element, told) -> None:
+    importer.clear()
+    script = f"SET {settings}; CREATE TABLE t (n INT, {element}); INSERT INTO t (n) VALUES (1); SET sql_mode = DEFAULT;"
+    assert told in importer.run(importer.file("t.sql", script)).told
+
+
+def test_a_float_default_and_a_missing_definer_in_a_dump_are_reported(importer: Importer) -> None:
+    importer.clear()
+    script = """-- Server version 8.4.0
+CREATE TABLE `e` (`f` float DEFAULT '1.23457'); CREATE TABLE t (n INT); INSERT INTO t VALUES (1);
+CREATE DEFINER=`gone`@`%` VIEW v AS SELECT 1; CREATE DEFINER=`root`@`localhost` VIEW w AS SELECT 1;"""
+    told = importer.run(importer.file("t.sql", script)).told
+    assert "FLOAT default" in told and "`gone`@`%` does not exist" in told and "`root`" not in told
+
+
+def test_a_dump_of_all_databases_from_mysql(importer: Importer, capsys) -> None:
+    importer.clear()
+    script = """/*!50606 SET GLOBAL INNODB_STATS_AUTO_RECALC=OFF */;
+USE x; CREATE TABLE t (n INT); INSERT INTO t VALUES (1), (2);
+USE mysql; DROP TABLE IF EXISTS role_edges; CREATE TABLE role_edges (n INT);
+LOCK TABLES role_edges WRITE; ALTER TABLE role_edges DISABLE KEYS; INSERT INTO role_edges VALUES (1); UNLOCK TABLES;"""
+    assert main(["import", str(importer.file("t.sql", script)), "--path", str(importer.directory / "data")]) == 0
+    printed = capsys.readouterr()
+    assert "x.t: 2 rows" in printed.out and "mysql.role_edges were skipped" in printed.err
+    assert importer.texts("SELECT @@innodb_stats_auto_recalc + 0") == [("1",)]
+
+
+def test_merging_a_default_and_a_named_database_is_reported(importer: Importer) -> None:
+    importer.clear()
+    script = "CREATE TABLE t (n INT); INSERT INTO t VALUES (1); USE other; INSERT INTO t VALUES (9);"
+    assert "are merged into x" in importer.run(importer.file("t.sql", script)).told

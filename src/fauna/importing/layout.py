@@ -52,7 +52,8 @@ class Layout:
             f"columns were renamed, because names must be unique, singly spaced, at most {NAME_CHARS_MAX} characters long and "
             f"without a comment sign: {'; '.join(self.renamed)}; options use the new names and ignore letter case"
         )
-        return [note for note, given in ((above, self.above), (renamed, self.renamed)) if given]
+        fences = f"lines that begin with {_FENCE} are left out as Markdown code fences"
+        return [note for note, given in ((above, self.above), (renamed, self.renamed), (fences, self.fenced)) if given]
 
 
 Numbered = Sequence[tuple[int, Cells | Malformed]]

@@ -1,0 +1,79 @@
+"""Formats, links and damaged parts of workbooks, which the import reports or refuses."""
+
+from __future__ import annotations
+
+import zipfile
+from pathlib import Path
+
+import pytest
+from openpyxl import Workbook
+from openpyxl.worksheet.hyperlink import Hyperlink
+
+from tests.importing.importer import Importer
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "told"),
+    [
+        (b"<v>7<", b"<v>x<", "the cell A2 has an invalid value"),
+        (b'r="A2"', b'r="A2" s="99"', "the cell A2 has a style"),
+        (b'"gray125"', b'"x"', "styles are damaged"),
+    ],
+)
+def test_a_damaged_workbook(importer: Importer, tmp_path: Path, old: bytes, new: bytes, told: str) -> None:
+    book = Workbook()
+    for row in (["a", "b"], [7, 8]):
+        book.active.append(row)
+    book.save(tmp_path / "good.xlsx")
+    with zipfile.ZipFile(tmp_path / "good.xlsx") as good, zipfile.ZipFile(tmp_path / "t.xlsx", "w") as bad:
+        for name in good.namelist():
+            bad.writestr(name, good.read(name).replace(old, new))
+    importer.clear()
+    assert told in importer.run(tmp_path / "t.xlsx").told
+
+
+@pytest.mark.parametrize(("value", "number_format"), [(301234567, r"\+49\ 0"), (5, r"\-0"), ("x", '"Mr "@')])
+def test_text_that_a_cell_format_adds_is_reported(importer: Importer, value, number_format: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], [1, value]):
+        book.active.append(row)
+    book.active["B2"].number_format = number_format
+    book.save(path := importer.file("t.xlsx"))
+    assert "column B adds text" in importer.run(path).told
+
+
+@pytest.mark.parametrize("number_format", ["Standaard", "Estándar", "Padrão", "Yleinen", "Allmänt", "Currency", "Comma"])
+def test_a_word_is_no_date_format_and_an_empty_chart_sheet_is_skipped(importer: Importer, number_format: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], [1, 1234.56]):
+        book.active.append(row)
+    book.active["B2"].number_format = number_format
+    book.create_chartsheet("plot")
+    book.save(path := importer.file("t.xlsx"))
+    assert "'plot'" in importer.run(path).told
+    assert importer.texts() == [("1", "1234.56")]
+
+
+def test_a_huge_row_number_is_refused(importer: Importer) -> None:
+    book = Workbook()
+    book.active.append(["a", "b"])
+    book.save(valid := importer.file("valid.xlsx"))
+    with zipfile.ZipFile(valid) as source, zipfile.ZipFile(path := importer.file("t.xlsx"), "w") as copy:
+        for name in source.namelist():
+            copy.writestr(name, source.read(name).replace(b'<row r="1"', b'<row r="999999999999"'))
+    assert "above the limit" in importer.run(path).told
+
+
+@pytest.mark.parametrize("zone", ["+02:00", "CET"])
+def test_a_link_to_a_cell_and_an_unquoted_zone_are_reported(importer: Importer, zone: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], ["go", 45292.5]):
+        book.active.append(row)
+    book.active["A2"].hyperlink = Hyperlink("A2", location="Sheet!A1")
+    book.active["B2"].number_format = f"yyyy-mm-dd hh:mm {zone}"
+    book.save(path := importer.file("t.xlsx"))
+    told = importer.run(path).told
+    assert "hyperlinks" in told and zone in told
