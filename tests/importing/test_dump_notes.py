@@ -308,3 +308,45 @@ def test_merging_a_default_and_a_named_database_is_reported(importer: Importer) 
     importer.clear()
     script = "CREATE TABLE t (n INT); INSERT INTO t VALUES (1); USE other; INSERT INTO t VALUES (9);"
     assert "are merged into x" in importer.run(importer.file("t.sql", script)).told
+
+
+def mysql_dump(importer: Importer, elements: list[str], values: str) -> Outcome:
+    importer.clear()
+    table = ",\n  ".join(elements)
+    script = (
+        f"-- Server version 8.4.2\nSET sql_mode = '';\nCREATE TABLE `t` (\n  {table}\n);\nINSERT INTO t (c) VALUES {values};\n"
+    )
+    return importer.run(importer.file("t.sql", script))
+
+
+@pytest.mark.parametrize(
+    ("sql_type", "value", "stored"),
+    [
+        ("tinyint(1)", "true", "1"),
+        ("int", '"7"', "7"),
+        ("decimal(8,2)", '"9.90"', "9.90"),
+        ("date", '"2020-01-02"', "2020-01-02"),
+    ],
+)
+def test_generated_columns_convert_json_as_mysql_does(importer: Importer, sql_type: str, value: str, stored: str) -> None:
+    generated = f"`g` {sql_type} GENERATED ALWAYS AS (json_extract(`c`,_utf8mb4'$[0]')) STORED"
+    assert "to fit" not in mysql_dump(importer, ["`c` json", generated], f"('[{value}]')").told
+    assert importer.texts("SELECT g FROM x.t") == [(stored,)]
+
+
+def test_each_generated_column_that_was_changed_to_fit_is_named(importer: Importer) -> None:
+    generated = [f"`{name}` int GENERATED ALWAYS AS (`c`) STORED" for name in "gh"]
+    told = mysql_dump(importer, ["`c` text", *generated], "('a'), ('b')").told
+    assert [told.count(f"column {name} was changed to fit") for name in "gh"] == [1, 1]
+
+
+def test_a_duplicate_key_names_the_replaced_collation(importer: Importer) -> None:
+    outcome = mysql_dump(importer, ["`c` char(5) COLLATE utf8mb4_es_0900_ai_ci UNIQUE"], "('pena'), ('peña')")
+    assert outcome.refused and "utf8mb4_es_0900_ai_ci is replaced" in outcome.told and "--skip-bad" not in outcome.told
+
+
+def test_an_unknown_check_function_and_general1400_are_reported(importer: Importer) -> None:
+    checks = ["CONSTRAINT `a` CHECK (json_schema_valid('{}',`c`))", "CONSTRAINT `b` CHECK (`c` <> '')"]
+    told = mysql_dump(importer, ["`c` text COLLATE utf8mb4_general1400_as_ci", *checks], "('1')").told
+    assert "the check `a`" in told and "replaced by utf8mb4_uca1400_as_ci" in told
+    assert "CONSTRAINT `b`" in importer.texts("SHOW CREATE TABLE x.t")[0][1]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
@@ -17,6 +17,7 @@ from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
 
 TABLE_EXISTS: Final = 1050
+_DUPLICATE_ENTRY: Final = 1062
 SYNTAX_ERROR: Final = 1064
 _NO_SUCH_GRANT: Final = 1141
 NOT_SUPPORTED: Final = 1235
@@ -123,6 +124,14 @@ def creation_failure(table: str, problem: Error) -> str:
     is_reserved = problem.errno == TABLE_EXISTS and numbers_of("", table)
     hint = " (the name is that of a built-in number table; rename it in the source)" if is_reserved else ""
     return f"the table {table} cannot be created: {problem.message}{hint}"
+
+
+def duplicate_cause(problem: Error, table: str, left_out: Iterable[str]) -> str:
+    """Explain a duplicate key by a collation that the report lists as replaced in this table; otherwise return ''."""
+    pattern = re.compile(rf"(?:line \d+: )?{re.escape(table)}: (\w+ is replaced by \w+)")
+    found = [match[1] for each in left_out if (match := pattern.fullmatch(each))] if problem.errno == _DUPLICATE_ENTRY else []
+    advice = ", which may find distinct values equal; give the column another collation in the source"
+    return " and ".join(found) + advice if found else ""
 
 
 def full_text_notes(definition: str) -> list[str]:
@@ -239,6 +248,8 @@ def _with_known_collation(definition: str, problem: Error) -> tuple[str, str] | 
 
 def _nearest_collation(name: str) -> str | None:
     """Replace a language's collation by the general one, and a general one by the other server family's."""
+    if name.endswith("_general1400_as_ci"):
+        return name.replace("general", "uca")
     found = _UNICODE_COLLATION.fullmatch(name)
     if found is None:
         return "utf8mb4_0900_bin" if name == "utf8mb4_nopad_bin" else None

@@ -24,16 +24,16 @@ def are_in_table(source: Snapshot, table: str, columns: Iterable[Column]) -> boo
     return bool(tests and source.strings(f"SELECT 1 FROM {quote_name(table)} WHERE {tests} LIMIT 1"))
 
 
-def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> list[tuple[int, str]]:
-    """Return the warnings of an INSERT, except those of a '' for an ENUM column, and those of generated columns."""
+def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> tuple[list[tuple[int, str]], dict[str, str]]:
+    """Return the warnings of an INSERT on its own values, except a '' for an ENUM, and the first one of each generated column."""
     if not any(_OF_COLUMN.search(message) for _, message in warnings):
-        return warnings
+        return warnings, {}
     try:
         statement = parse(sql.decode("utf-8", "surrogateescape"), parse_flags_of(value_of(link, "SELECT @@sql_mode") or ""))
     except SqlError:
-        return warnings
+        return warnings, {}
     if not isinstance(statement, ast.Insert):
-        return warnings
+        return warnings, {}
     table = quote_name(*filter(None, (statement.table.schema, statement.table.name)))
     columns = list(link.run(f"SHOW COLUMNS FROM {table}").rows)
     enums = {as_text(row[0]).lower() for row in columns if as_text(row[1]).startswith("enum(")}
@@ -45,9 +45,11 @@ def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> l
         if name.lower() in enums and isinstance(value, ast.Literal) and value.value == ""
     }
     generated = {as_text(row[0]).lower() for row in columns if is_generated(as_text(row[5]))}
-
-    def is_expected(message: str) -> bool:
+    given, computed = [], dict[str, str]()
+    for number, message in warnings:
         found = _OF_COLUMN.search(message)
-        return found is not None and (found[1].lower() in generated or (found[1].lower(), found[2]) in empty)
-
-    return [(number, message) for number, message in warnings if not is_expected(message)]
+        if found and found[1].lower() in generated:
+            computed.setdefault(found[1], message)
+        elif not found or (found[1].lower(), found[2]) not in empty:
+            given.append((number, message))
+    return given, computed

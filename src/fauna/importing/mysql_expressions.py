@@ -11,6 +11,9 @@ from fauna.exporting.sql_text import group_end, masked, replaced
 _EXTRACT: Final = re.compile(r"(?<!json_unquote\()(?<![\w$.])json_extract\(")
 _COMPARED_AFTER: Final = re.compile(r" (?:[<=>]+|(?:not )?in) ")
 _GENERATED: Final = re.compile(r"^\s*(`_*`)[^\n]* GENERATED ALWAYS AS \(", re.MULTILINE)
+_CONVERTING: Final = re.compile(
+    r"^\s*`_*` (?:\w*int|decimal|float|double|date|time|year)[^\n]* GENERATED ALWAYS AS \([^\n]*", re.MULTILINE
+)
 _EXPRESSION: Final = re.compile(
     r"\b(?:ALWAYS AS|CHECK|DEFAULT) \((?!json_valid\(`_*`\)\))|\bDEFAULT (?!current_timestamp)\w+\(|\bKEY [^\n]*[(,]\(",
     re.IGNORECASE,
@@ -33,6 +36,11 @@ def with_json_types(view: str) -> str:
     for at, text in sorted(insertions, reverse=True):
         view = view[:at] + text + view[at:]
     return view
+
+
+def with_json_columns(table: str) -> str:
+    """Make numeric and temporal generated columns read JSON_EXTRACT as MySQL does: true is 1, and "7" is 7."""
+    return replaced(table, _CONVERTING, lambda found: with_json_types(table[slice(*found.span())]))
 
 
 def difference_notes(definition: str) -> list[str]:

@@ -22,6 +22,7 @@ from fauna.importing.definitions import (
     creation_failure,
     default_collation_notes,
     dropped_default_notes,
+    duplicate_cause,
     from_mysql,
     full_text_notes,
     ineffective_program,
@@ -38,6 +39,7 @@ from fauna.importing.mysql_expressions import (
     difference_notes,
     has_expressions,
     with_default_collation,
+    with_json_columns,
     with_json_types,
 )
 from fauna.importing.renaming import with_database_renamed
@@ -226,6 +228,8 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     definition = with_explicit_null(_with_collations(link, old, definition))
     report.notes += [f"{name}: {note}" for note in dropped_default_notes(definition) if not old.is_mariadb]
     report.notes += [f"{name}: {note}" for note in full_text_notes(definition) if not old.is_faunadb]
+    if not old.is_mariadb and is_faunadb(link):
+        definition = with_json_columns(definition)
     if _changes_default_collation(link, old):
         report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
     if not old.is_mariadb and is_mariadb(link):
@@ -266,6 +270,8 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
         reason = row.problem.message + " (a JSON column allows 31 levels of nesting; make it LONGTEXT in the source)" * is_deep
         if row.problem.errno == _INVALID_GEOMETRY:
             reason += " (ADD COLUMN … NOT NULL leaves values of length 0, which no INSERT accepts; replace them in the source)"
+        if cause := duplicate_cause(row.problem, name, report.left_out):
+            reason += f" ({cause})"
         raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {reason}; {_UNDONE}") from None
     set_modes(link, backslash_escapes=True)
     count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows

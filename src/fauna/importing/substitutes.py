@@ -11,7 +11,7 @@ from typing import Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_name
-from fauna.exporting.sql_text import masked, replaced
+from fauna.exporting.sql_text import group_end, masked, replaced
 from fauna.link.exceptions import Error
 
 CHARSET_REPLACED: Final = "the character set gb18030: utf8mb4 has the same characters, with other bytes and in another order"
@@ -37,6 +37,9 @@ _LAST_KEY_PART: Final = re.compile(r"(?m)(^\s*(?:PRIMARY|UNIQUE) KEY [^\n]*),(`_
 _PRIMARY_KEY: Final = re.compile(r"\n\s*(PRIMARY) KEY ")
 _SEQUENCE_TYPE: Final = re.compile(r"CREATE SEQUENCE (`_*`)( as \w+(?: unsigned)?) start with .*? maxvalue (-?\d+)")
 _SEQUENCE_CALL: Final = re.compile(r"\b((?:next|last|set)val\()`_*`\.(`_*`)")
+_CHECK: Final = re.compile(rf",\s*\n\s*CONSTRAINT (`_*`) CHECK [^\n]*?{_ITEM_END}")
+_REFUSED_CHECK: Final = re.compile(r"'`(\w+)`\(\)' cannot be used in the CHECK clause of (`.*`)")
+_JSON_CAST: Final = re.compile(r"\bcast\((?=json_extract\()")
 _ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
 
 Substituted = tuple[str, str]
@@ -48,7 +51,8 @@ def substituted(definition: str, problem: Error) -> Substituted | None:
     for complaint, substitute in _SUBSTITUTES.items():
         if re.search(complaint, problem.message) and (changed := substitute(definition)):
             return changed
-    return None
+    refused = _REFUSED_CHECK.search(problem.message)
+    return _without_check(definition, refused[2], refused[1]) if refused else None
 
 
 def with_local_sequences(definition: str, sequences: Collection[str]) -> str:
@@ -85,6 +89,24 @@ def _vector(definition: str) -> Substituted | None:
         name, binary = _part(definition, found, 1), f"varbinary({int(found[2]) * _FLOAT_BYTES})"
         told = f"the type vector({found[2]}) of the column {name}: it is {binary} with the same bytes, without vector functions"
         return _spliced(definition, found, f"{name} {binary}"), told
+    return None
+
+
+def _without_check(definition: str, name: str, function: str) -> Substituted | None:
+    for found in _CHECK.finditer(masked(definition)):
+        if _part(definition, found, 1) == name:
+            return _spliced(definition, found, ""), f"the check {name}, because the target lacks the function {function}()"
+    return None
+
+
+def _json_cast(definition: str) -> Substituted | None:
+    mask = masked(definition)
+    for found in _JSON_CAST.finditer(mask):
+        end = group_end(mask, found.end())
+        if mask.startswith(" as json)", end):
+            value = definition[found.end() : end]
+            told = f'the JSON type of {value[:80]}: values such as true and "7" convert and compare differently'
+            return definition[: found.start()] + value + definition[group_end(mask, found.start()) :], told
     return None
 
 
@@ -187,6 +209,7 @@ _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"data type: '(?:vector|KEY|INDEX)'": _vector,
     r"(?:character set|collation): 'gb18030": _gb18030,
     r"Invalid default value": _unassigned_default,
+    r"near 'json\)|data type: 'json'": _json_cast,
     r"uuid_v[47]": _newer_uuid,
     r"'PERIOD FOR'|'WITHOUT OVERLAPS": _period,
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,

@@ -18,6 +18,7 @@ from fauna.importing.definitions import (
     UNKNOWN_COLLATION,
     creation_failure,
     default_collation_notes,
+    duplicate_cause,
     from_mysql,
     ineffective_program,
     make,
@@ -38,6 +39,7 @@ from fauna.importing.mysql_expressions import (
     difference_notes,
     has_expressions,
     with_default_collation,
+    with_json_columns,
     with_json_types,
 )
 from fauna.importing.renaming import with_database_renamed
@@ -213,6 +215,8 @@ class Script:
         text, collation = piece.sql.decode("utf-8", "surrogateescape"), default_collation(self.origin.version)
         if is_table and not self.has_collation and f"COLLATE={collation}" in text:
             self._set_defaults(f"COLLATE {collation}".encode(), is_guess=True)
+        if is_table and self.origin.from_mysql_8:
+            text = with_json_columns(text)
         if syntax.SET.match(piece.sql):  # fractional seconds are truncated here by default
             text = re.sub(r",?\bTIME_TRUNCATE_FRACTIONAL\b", "", text)
         return replace(piece, sql=with_default_collation(text, self.origin.version).encode("utf-8", "surrogateescape"))
@@ -415,6 +419,8 @@ class Script:
             self.report.left_out.append(f"{message} ({summary(piece)})")
             return
         hint = _other_encoding(piece, problem) or "--skip-bad skips statements that fail"
+        if insert := syntax.INSERT.match(piece.sql):
+            hint = duplicate_cause(problem, name_in(insert), self.report.left_out) or hint
         cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
         if problem.errno == NO_SUCH_TABLE and cause is not None:
             message = cause

@@ -31,7 +31,7 @@ class Warnings:
     report: Report
     created: set[TableName]  # the tables that have the dump's own definition
     skip_bad: bool
-    warned: set[tuple[TableName | None, int]] = field(default_factory=set)  # the reported warnings, by table and number
+    warned: set[tuple[TableName | None, int | str]] = field(default_factory=set)  # by table, and number or generated column
 
     def check(self, sql: bytes, answer: Answer, table: TableName | None = None) -> None:
         """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off.
@@ -41,7 +41,10 @@ class Warnings:
         warnings = last_warnings(self.link)
         changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
         if len(warnings) == answer.warnings:  # otherwise a warning that is not listed may be of a changed value
-            changed = invalid_members.other_warnings(self.link, sql, changed)
+            changed, computed = invalid_members.other_warnings(self.link, sql, changed)
+            for column, message in computed.items():  # the source may have converted the value in the same way
+                effect = "so it may be wrong, and updates of such rows fail in strict mode; change its type or expression"
+                self._report_once(table, column, f"the generated column {column} was changed to fit, {effect}: {message}", sql)
         if changed and self.skip_bad:  # the statement has run, and cannot be left out any more
             self.report.notes.append(f"values were changed to fit their columns: {changed[0][1]} ({first_words(sql)})")
         elif changed:
@@ -56,9 +59,12 @@ class Warnings:
                 raise Error(0, doubt)
             others.append((0, doubt))
         for number, message in others:
-            if (table, number) not in self.warned or table == (SYSTEM_DATABASE, "user"):  # each names another account
-                self.warned.add((table, number))
-                self.report.notes.append(f"{message} ({first_words(sql)})")
+            self._report_once(table, number, message, sql)
+
+    def _report_once(self, table: TableName | None, kind: int | str, message: str, sql: bytes) -> None:
+        if (table, kind) not in self.warned or table == (SYSTEM_DATABASE, "user"):  # each names another account
+            self.warned.add((table, kind))
+            self.report.notes.append(f"{message} ({first_words(sql)})")
 
 
 def list_all_warnings(link: Link) -> None:
