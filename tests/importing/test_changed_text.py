@@ -27,6 +27,9 @@ def export(importer: Importer, *options: str) -> int:
         ("DATETIME", "45292,125", "2024-01-01 03:00:00", "date serials"),
         ("DATETIME", "2024-01-31T10:00:00.000", "2024-01-31 10:00:00", ""),
         ("INET6", "0:0::1", "::1", "another notation"),
+        ("FLOAT", "1234567.12", "1234570", "as 1234567.125"),
+        ("FLOAT", "0.1", "0.1", ""),
+        ("DOUBLE", "0.10000000000000001", "0.1", "as 0.1"),
         ("DOUBLE", "1.50", "1.5", ""),
         ("ENUM('red')", "RED", "red", "another notation"),
         ("SET('a','b')", "b,a,a", "a,b", "another notation"),
@@ -133,3 +136,9 @@ def test_code_fences_are_reported(importer: Importer) -> None:
     importer.clear()
     assert "code fences" in importer.run(importer.file("t.csv", "```csv\na,b\n1,2\n3,4\n```\n")).told
     assert importer.texts() == [("1", "2"), ("3", "4")]
+
+
+def test_commas_in_a_single_column_of_a_tsv_file_are_text(importer: Importer) -> None:
+    importer.clear()
+    importer.run(importer.file("t.tsv", "name\nDoe, J\nRoe, K\nPoe\n"))
+    assert importer.texts() == [("Doe, J",), ("Roe, K",), ("Poe",)]

@@ -7,9 +7,11 @@ from pathlib import Path
 
 import pytest
 from openpyxl import Workbook
+from openpyxl.styles.numbers import BUILTIN_FORMATS
 from openpyxl.worksheet.hyperlink import Hyperlink
 
 from tests.importing.importer import Importer
+from tests.importing.test_notations import values, workbook
 
 
 @pytest.mark.parametrize(
@@ -77,3 +79,18 @@ def test_a_link_to_a_cell_and_an_unquoted_zone_are_reported(importer: Importer, 
     book.save(path := importer.file("t.xlsx"))
     told = importer.run(path).told
     assert "hyperlinks" in told and zone in told
+
+
+@pytest.mark.parametrize(
+    ("number_format", "stored", "told"),
+    [
+        (r"0\.00", "1234", ""),
+        ('0","00" m"', "1234", "or unit"),
+        (r"000\.00", "012.34", "1234 is 012.34"),
+        (BUILTIN_FORMATS[44], "1234", "'$'"),
+    ],
+)
+def test_a_format_changes_no_number_without_a_note(importer: Importer, number_format: str, stored: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(workbook(importer, (1234, number_format))).told
+    assert values(importer) == [stored]

@@ -239,6 +239,8 @@ def recognised(
         return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, backslashes, told=True)
     if delimiter is not None and len(delimiter) != 1 and (not delimiter or quotes and any('"' in line for line in sample)):
         raise InterfaceError(0, f"--delimiter must be one character, not {delimiter!r}")
+    if delimiter is None and _is_one_column_of_tsv(sample, name):
+        delimiter = "\t"
     delimiters = [delimiter] if delimiter else [";"] if _is_one_column_of_numbers(sample) else list(DELIMITERS)
     forms = [_with_backslashes(sample, Format(each, quotes=quotes), name, backslashes) for each in delimiters]
     if len(forms) > 1:
@@ -254,6 +256,11 @@ def _only_ends_values(sample: list[str], form: Format, name: str) -> bool:
     """Return whether the delimiter is rather the last character of values in a single column, as in `Dear John,`."""
     found = [cells for cells in _sampled(sample, form, name) if not isinstance(cells, Malformed)]
     return any(len(cells) > 1 for cells in found) and len(found[0]) == 1 and not any(any(cells[1:]) for cells in found)
+
+
+def _is_one_column_of_tsv(sample: list[str], name: str) -> bool:
+    """Return whether a file is named as TSV and has a single header, so that commas below it belong to the values."""
+    return bool(sample) and "tsv" in name.lower().split(".")[-2:] and DELIMITERS.keys().isdisjoint(sample[0])
 
 
 def _is_one_column_of_numbers(sample: list[str]) -> bool:

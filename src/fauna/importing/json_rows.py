@@ -136,6 +136,7 @@ class Records:
             return tables[0]
         if tables:
             options = " or ".join(f"--rows {path}" for path in tables[:5])
+            options += " (without column names; pandas keeps them with orient='records')" * ("columns" in members)
             raise InterfaceError(
                 0, f"{self._file.name}: cannot tell which member holds the rows: {options}; --rows . imports one row"
             )

@@ -142,14 +142,25 @@ def change_for(sql_type: str) -> Change | None:
     word = _parts(sql_type)[0]
     if word in ("enum", "set"):
         return partial(_changed_member, {each: at for at, each in enumerate(members_of(sql_type))}, word == "set")
+    if sql_type.lower().removesuffix(" unsigned") == "float":
+        return _changed_float
     changes: dict[str, Change] = {"number": _changed_number, "date": changed_time, "time": changed_time, "binary": _changed_bytes}
     return changes.get(family(sql_type))
 
 
 def _changed_number(cell: str, literal: str) -> str | None:
     """Ignore what SQL reads as the same number: trailing zeros, an exponent, true and false."""
-    is_same = float(cell) == float(literal) if _SERVERS_NUMBER.fullmatch(cell) else cell.lower() in TRUTH
+    is_same = Decimal(cell) == Decimal(literal) if _SERVERS_NUMBER.fullmatch(cell) else cell.lower() in TRUTH
     return None if is_same else literal.removesuffix("e0")
+
+
+def _changed_float(cell: str, literal: str) -> str | None:
+    """Also find a number that is neither the stored value nor its shortest form, such as 1234567.12 for 1234567.125."""
+    value = float(literal)
+    stored = single_precision(value)
+    forms = (float(f"{stored:.{digits}g}") for digits in range(_FLOAT_DIGITS, 10))
+    shortest = next((each for each in forms if abs(each) <= FLOAT_MAX and single_precision(each) == stored), stored)
+    return _changed_number(cell, literal) if value in (stored, shortest) else repr(stored)
 
 
 def changed_time(cell: str, literal: str) -> str | None:

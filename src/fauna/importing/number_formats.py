@@ -18,6 +18,7 @@ _COMPARISONS: Final = {
 _PLACEHOLDERS: Final = ("0", "#", "?")
 _OF_QUANTITIES: Final = frozenset("%Ee?@")  # percentages, exponents, fractions; @ is the text format
 _NO_GROUPING: Final = re.compile(r",(?![0#]{3})")  # such a comma scales the number
+_FRACTION: Final = re.compile(r"[^0]*0(?:\.[0#]+|,[0#]{1,2})[^0#]*")  # with a literal mark, it scales the number
 _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
 _LAYOUT: Final = "0123456789 \xa0\u202f()+-.,/:"  # escaped characters that group digits or show a sign
 _SYMBOL: Final = re.compile(r"[$'<>~]|[^\x00-\x7f\s]")
@@ -47,7 +48,7 @@ class Unit(NamedTuple):
 def _sections(number_format: str) -> tuple[tuple[str, ...], ...]:
     """Split a format at its semicolons, and each section into tokens."""
     sections: list[list[str]] = [[]]
-    for token in _TOKEN.findall(number_format):
+    for token in _TOKEN.findall(number_format.replace("_)_(", "_);_(")):  # openpyxl's accounting format lacks its semicolons
         if token == ";":
             sections.append([])
         else:
@@ -169,7 +170,7 @@ def _pads(tokens: tuple[str, ...]) -> bool:
         _CURRENCY.fullmatch(token) or _CURRENCY_SIGN.search(_literal(token)) for token in tokens
     ):
         return False
-    if _NO_GROUPING.search("".join(token[0] for token in tokens)):
+    if _NO_GROUPING.search("".join(token[0] for token in tokens)) or _FRACTION.fullmatch("".join(map(_literal, tokens))):
         return False
     whole = tokens[: tokens.index(".")] if "." in tokens else tokens
     places = [place for place, token in enumerate(whole) if token in _PLACEHOLDERS]

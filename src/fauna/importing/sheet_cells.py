@@ -96,6 +96,8 @@ def _parser(source: Any, strings: Any) -> Any:
                 element.set("t", "inlineStr")
             elif element.get("t") == "inlineStr" and element.find(INLINE_STRING) is None and element.findtext(VALUE_TAG):
                 element.set("t", "str")
+            elif element.get("t") == "b" and (word := element.findtext(VALUE_TAG)) in ("true", "false"):
+                element.find(VALUE_TAG).text = str(int(word == "true"))
             try:
                 if element.get("t") == "s" and element.findtext(VALUE_TAG, "").lstrip().startswith("-"):
                     raise IndexError  # Python would count from the last shared string

@@ -141,7 +141,7 @@ def import_table(
     decisions, notes, key = _planned(source, seen.columns, known, options)
     _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:
-        bad.stop(name, "--skip-bad leaves these rows out, --type COLUMN=text imports a column as text")
+        bad.stop(name, _ways_out(source, decisions))
     if known:
         _require_empty(link, database, table, options)
     with transaction(link) if known else _made(link, database, table, decisions, key) as made:
@@ -170,6 +170,16 @@ def import_table(
     notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
+
+
+def _ways_out(source: TableSource, plans: list[ColumnPlan]) -> str:
+    """Return the options that may help with a file's unreadable rows."""
+    options = ["--skip-bad leaves these rows out"]
+    if any(plan.slips for plan in plans):
+        options.append("--type COLUMN=text imports a column as text")
+    elif not source.declares:
+        options.append("--delimiter chooses another delimiter")
+    return ", ".join(options)
 
 
 def _name_columns(source: TableSource, columns: list[Column], known: list[str], options: TableOptions) -> TableSource:
@@ -517,6 +527,7 @@ class _Rows:
     def _refuse(self, line: int, column: ColumnPlan, cell: str | None, why: str, hint: str) -> None:
         self.bad(line, f"{column.name} is {(cell or '')[:40]!r}, and {column.sql_type} {why}")
         if not self.options.skip_bad:
+            self.bad.is_complete = False
             self.bad.stop(self.source.name, f"{hint}--skip-bad leaves such rows out")
 
 

@@ -312,7 +312,11 @@ def _number(value: float, number_format: str, line: int, notices: Notices) -> st
         return repr(value)
     number = _exact_number(value, line, notices)
     shown = number_formats.code_text(Decimal(number), number_format)
-    return number if shown is None else Code(shown, number)
+    if shown is None:
+        return number
+    if shown.lstrip("0") != number.lstrip("0"):
+        notices.add("in a text column, a zero-padded number keeps what its format adds", line, f"{number} is {shown}")
+    return Code(shown, number)
 
 
 def _exact_number(value: float, line: int, notices: Notices) -> Number:
