@@ -15,6 +15,7 @@ from pathlib import Path
 import pymysql
 import pytest
 
+from fauna.cli import main
 from tests.harness import faunadb
 from tests.harness.local_cluster import LocalCluster, until
 from tests.harness.monitoring import health, scrape
@@ -269,6 +270,11 @@ def test_it_goes_on_after_down(cluster: LocalCluster) -> None:
     assert "was not running" in cluster.run("down")
     cluster.run("up")
     written(cluster, 5)
+
+
+def test_another_port_for_an_existing_cluster_gives_a_warning(cluster: LocalCluster, silent_port: int, capsys) -> None:
+    assert main(["cluster", "up", "--data", str(cluster.directory), "--port", str(silent_port)]) == 0
+    assert "--port applies only to a new cluster" in capsys.readouterr().err
 
 
 def test_mistakes_are_named(cluster: LocalCluster, tmp_path: Path) -> None:

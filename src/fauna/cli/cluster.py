@@ -136,7 +136,7 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
     )
     action.add_argument("--chain", choices=("on", "off"), help="keep the history of all commits; remembered [on]")
     action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
-    action.add_argument("--port", type=int, default=0, metavar="P", help="port for clients [any free port]")
+    action.add_argument("--port", type=int, default=0, metavar="P", help="client port of a new cluster [any free port]")
     action.add_argument(
         "--from-backup", type=Path, metavar="SRC", help="initialize the cluster from a cluster backup taken with `faunadb backup`"
     )
@@ -172,6 +172,8 @@ def _up(args: argparse.Namespace) -> int:
                 f"the number of shards of the cluster in {args.data} is {cluster.shards}, not {args.shards}",
                 "omit --shards to start it, or give another directory with --data",
             )
+        if args.port not in (0, cluster.port):
+            print(f"warning: --port applies only to a new cluster; this one keeps the port {cluster.port}", file=sys.stderr)
     password = given or (new_password() if is_new else "")
     if password and not given:
         print(f"root's password is {password}  (shown once; change it with SET PASSWORD)", flush=True)
