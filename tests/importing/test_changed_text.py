@@ -142,3 +142,11 @@ def test_commas_in_a_single_column_of_a_tsv_file_are_text(importer: Importer) ->
     importer.clear()
     importer.run(importer.file("t.tsv", "name\nDoe, J\nRoe, K\nPoe\n"))
     assert importer.texts() == [("Doe, J",), ("Roe, K",), ("Poe",)]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "latin1", "utf-16"])
+def test_recoded_text_in_a_binary_column_is_reported(importer: Importer, encoding: str) -> None:
+    importer.clear("CREATE TABLE t (a INT, b BLOB)")
+    told = importer.run(importer.file("t.csv", "a,b\n1,ÿ\n".encode(encoding)), "--encoding", encoding).told
+    assert ("stored as UTF-8" in told) == (encoding != "utf-8")
+    assert importer.texts("SELECT HEX(b) FROM x.t") == [("C3BF",)]

@@ -350,3 +350,12 @@ def test_an_unknown_check_function_and_general1400_are_reported(importer: Import
     told = mysql_dump(importer, ["`c` text COLLATE utf8mb4_general1400_as_ci", *checks], "('1')").told
     assert "the check `a`" in told and "replaced by utf8mb4_uca1400_as_ci" in told
     assert "CONSTRAINT `b`" in importer.texts("SHOW CREATE TABLE x.t")[0][1]
+
+
+@pytest.mark.parametrize(
+    ("element", "is_reported"),
+    [("`g` date GENERATED ALWAYS AS (cast(`c` as date))", True), ("CHECK (hour(`c`) < 9)", True), ("KEY `k` (`c`)", False)],
+)
+def test_expressions_on_a_timestamp_are_reported(importer: Importer, element: str, is_reported: bool) -> None:
+    outcome = mysql_dump(importer, ["`c` timestamp NULL", element], "('2020-01-01')")
+    assert not outcome.refused and ("TIMESTAMP `c` in UTC" in outcome.told) == is_reported

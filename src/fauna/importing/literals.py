@@ -18,6 +18,7 @@ from typing import Final
 from fauna.catalog.literals import quote_plain
 from fauna.exporting.delimited import single_precision, text_of
 from fauna.exporting.exact import unescaped
+from fauna.exporting.snapshot import short_float
 from fauna.importing import dates, numbers
 from fauna.importing.cells import Code, JsonString, Number, Text
 from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
@@ -158,9 +159,7 @@ def _changed_float(cell: str, literal: str) -> str | None:
     """Also find a number that is neither the stored value nor its shortest form, such as 1234567.12 for 1234567.125."""
     value = float(literal)
     stored = single_precision(value)
-    forms = (float(f"{stored:.{digits}g}") for digits in range(_FLOAT_DIGITS, 10))
-    shortest = next((each for each in forms if abs(each) <= FLOAT_MAX and single_precision(each) == stored), stored)
-    return _changed_number(cell, literal) if value in (stored, shortest) else repr(stored)
+    return _changed_number(cell, literal) if value in (stored, float(short_float(repr(stored)))) else repr(stored)
 
 
 def changed_time(cell: str, literal: str) -> str | None:

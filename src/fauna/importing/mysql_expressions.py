@@ -21,6 +21,8 @@ _EXPRESSION: Final = re.compile(
 _TYPE_IN_UTF8MB4: Final = re.compile(
     r"(?:(?<=\))|(?<=char)|(?<=text))\s+(?:charset|character\s+set)\s+utf8mb4\b(?!\s+(?:collate|binary)\b)", re.IGNORECASE
 )
+_TIMESTAMP_COLUMN: Final = re.compile(r"^\s*(`_*`) timestamp\b", re.MULTILINE)
+_COMPUTED_LINE: Final = re.compile(r"^.*(?:\b(?:ALWAYS AS|CHECK) \(|\bKEY .*[(,]\().*", re.MULTILINE)
 _NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
     r"\bregexp_substr\s*\(": "REGEXP_SUBSTR returns '' instead of NULL if nothing matches",
@@ -50,6 +52,19 @@ def difference_notes(definition: str) -> list[str]:
     if any(_COMPARED_AFTER.match(mask, end) or mask.endswith(("= ", "< ", "> "), 0, start) for start, end in _extractions(mask)):
         found.append('a comparison with JSON_EXTRACT ignores the JSON type, so that "9" equals 9')
     return [f"may give different results than in MySQL: here {effect}" for effect in found]
+
+
+def time_zone_notes(table: str) -> list[str]:
+    """Report the TIMESTAMP columns in generated columns, checks and indexes, which the source converts in each session's zone."""
+    mask = masked(table)
+    computed = "".join(table[slice(*found.span())] for found in _COMPUTED_LINE.finditer(mask)).lower()
+    columns = [table[slice(*found.span(1))] for found in _TIMESTAMP_COLUMN.finditer(mask)]
+    names = listed(name for name in columns if name.lower() in computed)
+    note = (
+        f"its generated columns, checks and indexes convert the TIMESTAMP {names} in UTC, and a single FaunaDB server does so "
+        "for later rows too; there, ALTER TABLE … TIME_ZONE = 'Europe/Berlin' computes them again in another zone"
+    )
+    return [note] if names else []
 
 
 def is_other_dialect(version: str) -> bool:

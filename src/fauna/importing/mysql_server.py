@@ -38,6 +38,7 @@ from fauna.importing.mysql_expressions import (
     dialect_notes,
     difference_notes,
     has_expressions,
+    time_zone_notes,
     with_default_collation,
     with_json_columns,
     with_json_types,
@@ -227,7 +228,9 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
         )  # fmt: skip
     definition = with_explicit_null(_with_collations(link, old, definition))
     report.notes += [f"{name}: {note}" for note in dropped_default_notes(definition) if not old.is_mariadb]
-    report.notes += [f"{name}: {note}" for note in full_text_notes(definition) if not old.is_faunadb]
+    report.notes += [
+        f"{name}: {note}" for note in full_text_notes(definition) + time_zone_notes(definition) if not old.is_faunadb
+    ]
     if not old.is_mariadb and is_faunadb(link):
         definition = with_json_columns(definition)
     if _changes_default_collation(link, old):

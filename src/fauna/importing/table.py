@@ -20,7 +20,7 @@ from fauna.importing.cells import Cells, LineRange, Notices
 from fauna.importing.column_plans import ColumnPlan
 from fauna.importing.columns import FORMULA_TEXT, AmbiguousInput, Column, Conventions, only_dashes
 from fauna.importing.json_rows import NoRows
-from fauna.importing.literals import Inexact
+from fauna.importing.literals import Inexact, family
 from fauna.importing.report import Report, Table
 from fauna.importing.session_zone import UTC_ZONE, SessionZone, set_zone, zone_of
 from fauna.importing.table_source import SourceOptions, TableSource, opened
@@ -165,11 +165,20 @@ def import_table(
         *(note for each in decisions for note in each.notes),
         *notices.notes(),
         *rows.respelled,
+        *_encoding_notes(source, decisions),
     ]
     margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_margin]
     notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
+
+
+def _encoding_notes(source: TableSource, plans: list[ColumnPlan]) -> Iterator[str]:
+    """Report the binary columns that do not get the file's own bytes, because its text is decoded first."""
+    if not re.match(r"(?i)utf.?8|ascii", source.recognised.get("encoding", "utf-8")):
+        for plan in plans:
+            if family(plan.sql_type) == "binary":
+                yield f"{plan.name}: text is stored as UTF-8, not as the file's bytes; write binary values as 0x… to keep them"
 
 
 def _ways_out(source: TableSource, plans: list[ColumnPlan]) -> str:
@@ -315,7 +324,7 @@ def _seen(source: TableSource, options: TableOptions, bad: Told, notices: Notice
     count, last = 0, (0, list[str | None]())
     for line, cells in source.rows(bad, notices):
         if not count and options.sums is None and only_dashes(cells):
-            raise _no_row(source, line, "this row has only dashes and may be a row of units")
+            raise _no_row(source, line, "this row has only dashes or markers such as NULL, and may be a row of units")
         for column, cell in zip(columns, cells, strict=True):
             if cell is not None:
                 column.see(line, cell)

@@ -11,7 +11,7 @@ from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter
 from fauna.importing.dump import syntax
-from fauna.importing.mysql_expressions import generated_columns, listed
+from fauna.importing.mysql_expressions import generated_columns, listed, time_zone_notes
 
 _WITHOUT_OPTIONS: Final = (
     "the dump has no table options, or no column or key options, so character sets, collations, comments, AUTO_INCREMENT, "
@@ -139,5 +139,6 @@ def _server_notes(definition: str, *, from_mysql_8: bool) -> Iterator[str]:
     for charset in dict.fromkeys(syntax.LEGACY_CHARSET.findall(mask)):
         yield f"a dump changes any {charset} codes that have no Unicode character; an import from the running server counts them"
     yield from full_text_notes(definition)
+    yield from time_zone_notes(definition)
     if from_mysql_8 and syntax.GEOMETRY.search(mask) and "SRID" not in mask:
         yield f"for any values with a spatial reference system, {FLAT_GEOMETRY}"
