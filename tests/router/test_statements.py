@@ -100,3 +100,25 @@ def test_a_client_is_served_after_a_command_that_waits_for_the_server(client: py
 )  # fmt: skip
 def test_a_float_default_keeps_its_digits(client: pymysql.Connection, column: str, exact: float) -> None:
     assert run(client, f"CREATE TABLE t (f {column})", "INSERT INTO t VALUES ()", "SELECT f + 0e0 FROM t") == ((exact,),)
+
+
+@pytest.mark.parametrize(
+    ("literal", "stored"),
+    [
+        ("_latin1 x'e9'", "E9"), ("_latin1'é'", "C3A9"), ("_latin1 0x275c62", "275C62"), (r"_latin1'\n'", "0A"), ("_latin1'a'", "61"),
+        ("_binary'é'", "C3A9"), ("_ucs2 x'0041'", "0041"), ("_utf8mb4 x'f09f9880275c'", "F09F9880275C"),
+    ],
+)  # fmt: skip
+def test_a_literal_with_an_introducer_keeps_its_bytes_in_a_table(client: pymysql.Connection, literal: str, stored: str) -> None:
+    value = f"CONCAT(s, HEX({literal}))"
+    run(
+        client,
+        f"CREATE TABLE t (s TEXT, d TEXT DEFAULT ({value}), g TEXT AS ({value}) STORED, CHECK ({value} = '{stored}')) CHARSET utf8mb4",
+    )
+    assert run(client, "INSERT INTO t (s) VALUES ('')", "SELECT d, g FROM t") == ((stored, stored),)
+
+
+def test_a_cast_in_a_view_keeps_its_collation(client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (s TEXT)", "INSERT INTO t VALUES ('a')")
+    view = "CREATE VIEW v AS SELECT CAST(s AS CHAR CHARSET utf8mb4 COLLATE utf8mb4_bin) = 'A' FROM t"
+    assert run(client, view, "SELECT * FROM v") == ((0,),)

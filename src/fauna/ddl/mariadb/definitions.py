@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from fauna.catalog.charsets import charset_of
+from fauna.catalog.charsets import charset_of, find_charset
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.expressions import names_in
 from fauna.catalog.foreign_keys import definition_text
@@ -41,6 +41,7 @@ _STORAGE_OPTIONS: Final = frozenset({
     "KEY_BLOCK_SIZE", "PAGE_COMPRESSED", "PAGE_COMPRESSION_LEVEL", "ENCRYPTED", "ENCRYPTION_KEY_ID", "STATS_AUTO_RECALC",
     "STATS_PERSISTENT", "STATS_SAMPLE_PAGES",
 })  # fmt: skip
+_NEEDS_ESCAPE: Final = re.compile(rb"[^ -~]|['\\]")
 _WORD: Final = re.compile(r"\w+", re.ASCII)
 _KEY_WORDS: Final = {"UNIQUE": "UNIQUE KEY", "FULLTEXT": "FULLTEXT KEY", "SPATIAL": "SPATIAL KEY", "INDEX": "KEY"}
 # The sizes of `access.secrets.value_ciphers`: the most that a cipher adds, and the prefix that equal values share.
@@ -64,6 +65,31 @@ def expression(text: str) -> str:
         if word.key == "COLLATE" and str(name.value).lower() in SUBSTITUTE_COLLATIONS:
             text = text[: name.start] + server_collation(str(name.value).lower()) + text[name.end :]
     return text
+
+
+def table_expression(text: str) -> str:
+    """Return a default, check or generation expression in a form that survives in MariaDB's table definition.
+
+    MariaDB stores `_latin1 x'E9'` as `_latin1'\\xE9'`, and reads that as the three characters xE9."""
+    tokens = tokenize(text)
+    for word, value in reversed(list(zip(tokens, tokens[1:], strict=False))):
+        if word.key.startswith("_") and find_charset(word.key[1:].lower()) and not value.key and value.end > value.start:
+            literal = parse_expression(text[word.start : value.end])
+            if isinstance(literal, ast.Literal) and (other := _without_introducer(literal)):
+                text = text[: word.start] + other + text[value.end :]
+    return expression(text)
+
+
+def _without_introducer(literal: ast.Literal) -> str | None:
+    """Return another spelling of a literal, if it has a byte that needs an escape."""
+    data = literal.value if isinstance(literal.value, bytes) else str(literal.value).encode("utf-8", "surrogateescape")
+    if not _NEEDS_ESCAPE.search(data):
+        return None
+    if literal.charset == "binary":
+        return f"x'{data.hex()}'"
+    if str(literal.charset).startswith("utf8"):
+        return quote_text(data.decode("utf-8", "replace"))
+    return f"convert(x'{data.hex()}' using {literal.charset})"
 
 
 def charset_clause(collation: str) -> str:
@@ -99,14 +125,14 @@ def column_definition(table: Table, column: Column, zone: str) -> str:
     """Return what follows a column's name.  `zone` is the time zone in which MariaDB reads a TIMESTAMP's default."""
     words = [column_type(column)]
     if column.generated:
-        words.append(f"GENERATED ALWAYS AS ({expression(column.generated)}) {'STORED' if column.stored else 'VIRTUAL'}")
+        words.append(f"GENERATED ALWAYS AS ({table_expression(column.generated)}) {'STORED' if column.stored else 'VIRTUAL'}")
     else:
         words += ["NULL" if column.nullable else "NOT NULL", *_default(table, column, zone)]
         words += [f"ON UPDATE {on_update_text(column)}"] if column.on_update_now else []
         words += ["AUTO_INCREMENT"] if column.auto_increment else []
     words += ["INVISIBLE"] if column.invisible and not column.is_encrypted else []
     words += [f"COMMENT {quote_text(column.comment)}"] if column.comment else []
-    own = [expression(check.text) for check in server_checks(table) if check.column.lower() == column.name.lower()]
+    own = [table_expression(check.text) for check in server_checks(table) if check.column.lower() == column.name.lower()]
     own += [HASH_CHECK.format(quote_name(column.name))] if column.is_hashed else []
     if own:
         words.append(f"CHECK ({own[0] if len(own) == 1 else ' and '.join([f'({each})' for each in own])})")
@@ -118,7 +144,7 @@ def _default(table: Table, column: Column, zone: str) -> list[str]:
         return []
     if column.default_expr:
         _must_not_ask_session(column)
-        return [f"DEFAULT ({expression(column.default_expr)})"]
+        return [f"DEFAULT ({table_expression(column.default_expr)})"]
     if column.sql_type.kind is Kind.TIMESTAMP:
         return [f"DEFAULT {in_time_zone(column, zone).default_text}"]
     if isinstance(column.default, bytes) and column.sql_type.kind in BYTES:
@@ -178,7 +204,7 @@ def foreign_key_definition(table: Table, key: ForeignKey) -> str:
 
 
 def check_definition(check: Check) -> str:
-    return f"CONSTRAINT {quote_name(check.name)} CHECK ({expression(check.text)})"
+    return f"CONSTRAINT {quote_name(check.name)} CHECK ({table_expression(check.text)})"
 
 
 # ── whole objects ──

@@ -34,6 +34,8 @@ def may_copy(view: View) -> bool:
             return False
         if isinstance(node, _OF_THE_QUERY_NODE) or isinstance(node, ast.TableName) and is_reserved(node.schema or ""):
             return False
+        if isinstance(node, ast.Cast) and (node.to.collation or node.to.binary):  # MariaDB stores a cast without its collation
+            return False
     return True
 
 
