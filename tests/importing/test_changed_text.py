@@ -150,3 +150,23 @@ def test_recoded_text_in_a_binary_column_is_reported(importer: Importer, encodin
     told = importer.run(importer.file("t.csv", "a,b\n1,ÿ\n".encode(encoding)), "--encoding", encoding).told
     assert ("stored as UTF-8" in told) == (encoding != "utf-8")
     assert importer.texts("SELECT HEX(b) FROM x.t") == [("C3BF",)]
+
+
+def test_a_header_that_is_shorter_than_its_rows_is_reported(importer: Importer) -> None:
+    importer.clear()
+    assert "row labels" in importer.run(importer.file("t.csv", "price,qty\n0,10,5\n1,20,6\n"), "--header-line", "1").told
+
+
+@pytest.mark.parametrize(
+    ("cells", "is_reported"),
+    [
+        (['"Heroes"', '5" disk'], True),
+        (['say "hi"', '"Heroes"'], True),
+        (['"5"" disk"', '"a"'], False),
+        (['5" disk', "a"], False),
+    ],
+)
+def test_quotes_that_may_be_text_are_reported(importer: Importer, cells: list[str], is_reported: bool) -> None:
+    importer.clear()
+    told = importer.run(importer.file("t.tsv", "id\tv\n" + "".join(f"1\t{cell}\n" for cell in cells))).told
+    assert ("--no-quotes" in told) == is_reported

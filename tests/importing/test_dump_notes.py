@@ -359,3 +359,13 @@ def test_an_unknown_check_function_and_general1400_are_reported(importer: Import
 def test_expressions_on_a_timestamp_are_reported(importer: Importer, element: str, is_reported: bool) -> None:
     outcome = mysql_dump(importer, ["`c` timestamp NULL", element], "('2020-01-01')")
     assert not outcome.refused and ("TIMESTAMP `c` in UTC" in outcome.told) == is_reported
+
+
+def test_json_table_columns_from_mariadb_11_have_the_databases_collation(importer: Importer) -> None:
+    importer.clear("ALTER DATABASE x COLLATE utf8mb4_bin")
+    view = """SELECT DISTINCT a FROM JSON_TABLE('["a","A"]', '$[*]' COLUMNS (`a` varchar(9) PATH '$')) j"""
+    script = f"""-- Server version 11.8.3-MariaDB
+        CREATE VIEW v AS {view}; CREATE TABLE t (a TEXT); INSERT INTO t SELECT * FROM v;
+        CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DELETE FROM t;"""
+    assert "event_scheduler" in importer.run(importer.file("t.sql", script)).told
+    assert sorted(importer.texts()) == [("A",), ("a",)]

@@ -163,6 +163,15 @@ def missing_definer_notes(link: Link, definers: Collection[str]) -> Iterator[str
                 yield f"the definer {definer} does not exist; views and programs that run as it fail until you create it"
 
 
+def scheduler_notes(link: Link, databases: Collection[str]) -> list[str]:
+    """Report enabled events that will not run.  MySQL's scheduler is on by default, but FaunaDB's and MariaDB's are off."""
+    query = (
+        f"SELECT 1 FROM information_schema.events WHERE event_schema IN ({', '.join(map(quote_for_any_mode, databases))}) "
+        "AND status = 'ENABLED' AND @@global.event_scheduler <> 'ON' LIMIT 1"
+    )
+    return ["the events do not run until the target's event_scheduler is ON"] if list(link.run(query).rows) else []
+
+
 def _schema_rows(link: Link, tables: Collection[tuple[str, str]], view: str, columns: str, where: str) -> Iterator[list[str]]:
     """Yield the database, table and `columns` of the distinct rows that a view of information_schema has for these tables."""
     for database in sorted({database for database, _ in tables}):

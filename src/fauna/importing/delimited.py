@@ -42,6 +42,7 @@ _TRIMMED: Final = "spaces around unquoted cells are removed"
 _UNESCAPED: Final = "backslashes in quotes are read as escapes; --backslashes keep leaves them in the text"
 _BARE_KEPT: Final = "backslashes outside quotes stay in the text; --backslashes escape reads them as escapes"
 _CONTROLS: Final = r"\n, \t and the like are read as control characters; --backslashes keep leaves them in the text"
+_MIXED_QUOTES: Final = "quotes around cells are removed, although unquoted cells also contain quotes; --no-quotes keeps them all"
 _SPANS_LINES: Final = "a quoted cell spans several lines; --no-quotes reads quotes as ordinary characters"
 
 
@@ -77,6 +78,7 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
         next(numbered, None)
     blank = 0  # the first of the blank lines before this one, which count only if a row follows
     is_wide = False
+    quoting = _Quoting(form, notices)
     for number, line in numbered:
         if line.isspace() and form.delimiter not in line:
             blank = blank or number
@@ -90,6 +92,7 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
             blank = 0
         if '"' in line and form.quotes or form.backslashes == "escape" and "\\" in line:
             row = _simple(line, form) or _cell_by_cell(line, number, numbered, form, name, notices)
+            quoting.see(number, line, row)
             yield number if last == number else LineRange(number, last), row
         else:
             cells = [_plain(cell, number, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
@@ -99,6 +102,24 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
                 notices.add(EMPTY_ROWS, number, line.strip())
     if blank and not is_wide:  # in a single column they may be NULLs
         notices.add(EMPTY_ROWS, blank, "")
+
+
+class _Quoting:
+    """The detector of a file that has quotes both around cells and inside unquoted ones, so that all may belong to the text."""
+
+    def __init__(self, form: Format, notices: Notices) -> None:
+        self._cell = re.compile(rf'(?:^|{re.escape(form.delimiter)}) *"{_CONTENT[form.backslashes].pattern}"?')
+        self._notices = notices
+        self._has_quoting = form.quotes
+        self._has_quoted = self._has_bare = False
+
+    def see(self, number: int, line: str, row: Cells | Malformed) -> None:
+        if not self._has_quoting or isinstance(row, Malformed):
+            return
+        self._has_quoted = self._has_quoted or self._cell.search(line) is not None
+        self._has_bare = self._has_bare or '"' in "".join(filter(None, row)) and '"' in self._cell.sub("", line)
+        if self._has_quoted and self._has_bare:
+            self._notices.add(_MIXED_QUOTES, number, line.strip())
 
 
 def _simple(line: str, form: Format) -> Cells | None:

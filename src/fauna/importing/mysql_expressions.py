@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from fauna.exporting.sql_text import group_end, masked, replaced
@@ -23,6 +23,7 @@ _TYPE_IN_UTF8MB4: Final = re.compile(
 )
 _TIMESTAMP_COLUMN: Final = re.compile(r"^\s*(`_*`) timestamp\b", re.MULTILINE)
 _COMPUTED_LINE: Final = re.compile(r"^.*(?:\b(?:ALWAYS AS|CHECK) \(|\bKEY .*[(,]\().*", re.MULTILINE)
+_JSON_TABLE_TEXT: Final = re.compile(r"(?:char\s*\(\d+\)|text)(?=\s+path\s+')", re.IGNORECASE)
 _NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
     r"\bregexp_substr\s*\(": "REGEXP_SUBSTR returns '' instead of NULL if nothing matches",
@@ -80,9 +81,14 @@ def default_collation(version: str) -> str:
     return "utf8mb4_0900_ai_ci" if release >= (8, 0) else ""
 
 
-def with_default_collation(definition: str, version: str) -> str:
-    """Spell out the source's collation for the casts, parameters and variables that name only utf8mb4."""
+def with_default_collation(definition: str, version: str, of_database: Callable[[], str | None]) -> str:
+    """Spell out the source's collation for the casts, parameters and variables that name only utf8mb4.
+
+    of_database  returns the database's collation, which MariaDB 11 gives to the columns of JSON_TABLE
+    """
     collation = default_collation(version)
+    if collation and "MariaDB" in version:
+        definition = replaced(definition, _JSON_TABLE_TEXT, lambda found: f"{found[0]} collate {of_database()}")
     return replaced(definition, _TYPE_IN_UTF8MB4, lambda found: f"{found[0]} collate {collation}") if collation else definition
 
 

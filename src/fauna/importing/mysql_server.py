@@ -31,6 +31,7 @@ from fauna.importing.definitions import (
     nullable_counter,
     pass_through_notes,
     run_in_dependency_order,
+    scheduler_notes,
     with_explicit_null,
 )
 from fauna.importing.empty_database import Databases
@@ -168,6 +169,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         progress(1.0, "comparing the views")
         report.notes += view_notes(link, old, views)
     created = {(report.database, name) for name in tables}
+    report.notes += scheduler_notes(link, [report.database])
     report.notes += missing_parent_notes(link, created)
     if is_faunadb(link):
         [version] = old.strings("SELECT VERSION()")
@@ -201,7 +203,9 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
 
 
 def _with_collations(link: Link, old: Snapshot, definition: str) -> str:
-    return with_default_collation(definition, old.strings("SELECT VERSION()")[0]) if is_faunadb(link) else definition
+    return (
+        with_default_collation(definition, old.strings("SELECT VERSION()")[0], old.collation) if is_faunadb(link) else definition
+    )
 
 
 def _changes_default_collation(link: Link, old: Snapshot) -> bool:

@@ -17,6 +17,10 @@ from fauna.importing.text_file import TextFile, text_file
 from fauna.link.exceptions import InterfaceError
 
 SAMPLE_ROWS: Final = 200
+_SHORT_HEADER: Final = (
+    "rows have more cells than the header, whose names go to the first columns; if the first column holds row labels, as R and "
+    "pandas can write them, the columns are shifted: add a name for it to the header"
+)
 Told = Callable[[int, str], None]
 Read = Callable[[Notices], Iterator[tuple[int, Cells | Malformed]]]
 
@@ -112,6 +116,8 @@ class TableSource:
                 notices.add('every cell is quoted, so "" is read as NULL', line, "")
             if fenced and layout.is_fence(cells):
                 continue
+            if header_cells < width and any(cells[header_cells:width]):
+                notices.add(_SHORT_HEADER, line, " | ".join(filter(None, cells)))
             if len(cells) != width:
                 if self.cut_short:
                     cells = cells + [None] * (width - len(cells))

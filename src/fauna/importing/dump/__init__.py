@@ -15,6 +15,7 @@ from fauna.importing.definitions import (
     missing_definer_notes,
     missing_parent_notes,
     pass_through_notes,
+    scheduler_notes,
     unreadable_column_notes,
 )
 from fauna.importing.dump import sequence_tables
@@ -83,6 +84,8 @@ def _closing_notes(run: Script) -> Iterator[str]:
             "the dump's accounts are loaded; check them with SHOW GRANTS, because _ and % in a grant's database name are "
             "wildcards here, and an account with an unsupported authentication plugin cannot log in"
         )
+    if run.has_programs:
+        yield from scheduler_notes(run.link, {run.database, *run.databases.names})
     yield from missing_definer_notes(run.link, run.definers)
     yield from run.databases.kept_collations()
     yield from pass_through_notes(run.link, run.counts.created)

@@ -219,7 +219,8 @@ class Script:
             text = with_json_columns(text)
         if syntax.SET.match(piece.sql):  # fractional seconds are truncated here by default
             text = re.sub(r",?\bTIME_TRUNCATE_FRACTIONAL\b", "", text)
-        return replace(piece, sql=with_default_collation(text, self.origin.version).encode("utf-8", "surrogateescape"))
+        text = with_default_collation(text, self.origin.version, partial(value_of, self.link, "SELECT @@collation_database"))
+        return replace(piece, sql=text.encode("utf-8", "surrogateescape"))
 
     def _adapted(self, piece: Piece, splitter: Splitter) -> Piece:
         """Return the statement with the target database in place of the dump's, and with MySQL's JSON types in a view."""
