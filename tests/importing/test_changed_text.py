@@ -170,3 +170,17 @@ def test_quotes_that_may_be_text_are_reported(importer: Importer, cells: list[st
     importer.clear()
     told = importer.run(importer.file("t.tsv", "id\tv\n" + "".join(f"1\t{cell}\n" for cell in cells))).told
     assert ("--no-quotes" in told) == is_reported
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("lines", [("город", "Москва", "Казань"), ("都市", "東京", "大阪")])
+def test_utf16_without_a_byte_order_mark(importer: Importer, encoding: str, lines: tuple[str, ...]) -> None:
+    importer.clear()
+    importer.run(importer.file("t.csv", "\n".join(lines).encode(encoding)))
+    assert importer.texts() == [(line,) for line in lines[1:]]
+
+
+def test_narrower_rows_are_not_skipped_as_titles(importer: Importer) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", "n,v\n" + "1,2\n" * 12 + "1,2,3\n" * 40))
+    assert outcome.refused and "--skip-lines 1-13" in outcome.told

@@ -369,3 +369,20 @@ def test_json_table_columns_from_mariadb_11_have_the_databases_collation(importe
         CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DELETE FROM t;"""
     assert "event_scheduler" in importer.run(importer.file("t.sql", script)).told
     assert sorted(importer.texts()) == [("A",), ("a",)]
+
+
+def test_ordinary_rounding_in_a_generated_column_is_not_reported(importer: Importer) -> None:
+    outcome = mysql_dump(importer, ["`c` decimal(8,2)", "`g` decimal(8,2) GENERATED ALWAYS AS (`c` * 1.19) STORED"], "(9.99)")
+    assert "to fit" not in outcome.told and importer.texts() == [("9.99", "11.89")]
+
+
+def test_the_implicit_default_of_on_update_is_reported(importer: Importer) -> None:
+    assert "the zero date" in mysql_dump(importer, ["`c` datetime NOT NULL ON UPDATE CURRENT_TIMESTAMP"], "('2020-01-01')").told
+
+
+@pytest.mark.parametrize(("query", "is_reported"), [("t", True), ("`a` as (select 1), `t` (`n`)", True), ("other", False)])
+def test_a_with_query_that_has_a_tables_name_is_reported(importer: Importer, query: str, is_reported: bool) -> None:
+    importer.clear()
+    script = shown_table("text") + f"CREATE VIEW v AS with {query} as (select 1) select 1 from t;"
+    outcome = importer.run(importer.file("t.sql", script))
+    assert not outcome.refused and ("WITH query" in outcome.told) == is_reported

@@ -19,6 +19,7 @@ from tests.importing.test_notations import values, workbook
     [
         (b"<v>7<", b"<v>x<", "the cell A2 has an invalid value"),
         (b'r="A2"', b'r="A2" s="99"', "the cell A2 has a style"),
+        (b't="n"><v>7</v>', b't="str"><f>A1</f>', "no calculated value"),
         (b'"gray125"', b'"x"', "styles are damaged"),
     ],
 )
@@ -94,3 +95,8 @@ def test_a_format_changes_no_number_without_a_note(importer: Importer, number_fo
     importer.clear()
     assert told in importer.run(workbook(importer, (1234, number_format))).told
     assert values(importer) == [stored]
+
+
+def test_a_long_number_that_the_writer_has_shortened_is_reported(importer: Importer) -> None:
+    importer.clear()
+    assert "16 digits" in importer.run(workbook(importer, (1234567890123456789, "General"))).told

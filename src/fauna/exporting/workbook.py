@@ -80,7 +80,7 @@ class Workbook:
 
     def _sheet_name(self, table: str) -> str:
         name = base = re.sub(r"[\[\]:*?/\\\x00-\x1f]|\A'|'\Z", "_", table[:_NAME_CHARS])
-        taken, again = {each.lower() for each in self._names}, 1
+        taken, again = {each.lower() for each in self._names} | {"history"}, 1  # Excel reserves that name
         while name.lower() in taken:
             again += 1
             name = f"{base[: _NAME_CHARS - 6]}_{again}"

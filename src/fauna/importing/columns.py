@@ -34,8 +34,8 @@ _ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
 # Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555.123.456, 10.100.100.200, 12E3.
 _LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+")
 _EXPONENT_CODE: Final = re.compile(r"[0-9]+[Ee][0-9]+")
-# Excel writes a whole number of 12 or more digits to CSV with only the first six, and LibreOffice a longer one with 15.
-_SHORTENED: Final = re.compile(r"[1-9][.,](?:[0-9]{1,5}E\+0?1[1-4]|[0-9]{1,14}E\+0?(?:1[5-9]|2[0-9]))")
+# Excel writes a whole number of 12 or more digits to CSV with only the first six, and other programs a longer one with up to 16.
+_SHORTENED: Final = re.compile(r"[1-9][.,](?:[0-9]{1,5}E\+0?1[1-4]|[0-9]{1,15}E\+0?(?:1[5-9]|2[0-9]))")
 _YEAR_VERSION: Final = re.compile(r"[0-9]{4}\.(?:[0-9]\.[0-9]+|[0-9]+\.[0-9])")
 _ISO_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9:.]+(?:Z|[+-][0-9:]+)?)?")
 

@@ -24,7 +24,11 @@ NOT_SUPPORTED: Final = 1235
 UNKNOWN_COLLATION: Final = 1273
 INVISIBLE_WITHOUT_DEFAULT: Final = 4108
 # The notes on an event whose time has passed and on a function with a built-in's name, with the advice to append.
-_INEFFECTIVE: Final = {1544: "", 1588: "", 1585: "; calls reach the built-in function unless they name the database"}
+_INEFFECTIVE: Final = {
+    1544: "; its definition is kept",
+    1588: "",
+    1585: "; calls reach the built-in function unless they name the database",
+}
 FLAT_GEOMETRY: Final = (
     "the stored bytes are the same, but the target computes on a plane: distances are in degrees instead of metres, and "
     "texts such as POINT(x y) have the longitude first"
@@ -64,6 +68,7 @@ _NULLABLE_COUNTER: Final = re.compile(r"""(?m)^  (`_*`|"_*"|\w+) [a-z](?:(?!NOT 
 _WITHOUT_DEFAULT: Final = re.compile(
     r"(?mi)^  (`_*`) (?!\w*(?:text|blob)\b|.*\b(?:NOT NULL|DEFAULT|AUTO_INCREMENT|AS)\b)(?=.*\n)"
 )
+_ONLY_ON_UPDATE: Final = re.compile(r"(?m)^  (`_*`) \S+ NOT NULL ON UPDATE ")
 Run = Callable[[str], object]
 
 
@@ -111,11 +116,12 @@ def with_explicit_null(definition: str) -> str:
 
 
 def dropped_default_notes(definition: str) -> list[str]:
-    """Report the nullable columns in MySQL's SHOW CREATE TABLE that DROP DEFAULT has left without a default."""
+    """Report the columns in MySQL's SHOW CREATE TABLE that have no default there, but get an implicit one."""
     return [
-        f"the column {definition[slice(*found.span(1))]} has no default in the source, but DEFAULT NULL here, "
+        f"the column {definition[slice(*found.span(1))]} has no default in the source, but {default} here, "
         "so an INSERT may omit it"
-        for found in _WITHOUT_DEFAULT.finditer(masked(definition))
+        for pattern, default in ((_WITHOUT_DEFAULT, "DEFAULT NULL"), (_ONLY_ON_UPDATE, "the zero date"))
+        for found in pattern.finditer(masked(definition))
     ]
 
 

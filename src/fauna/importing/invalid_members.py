@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from typing import Final
+from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
 from fauna.errors import SqlError
@@ -19,14 +19,22 @@ from fauna.parser import ast, parse, parse_flags_of
 _OF_COLUMN: Final = re.compile(r"for column (?:`[^`]*`\.)*['`](.+)['`] at row (\d+)\Z")
 
 
+class ServerWarning(NamedTuple):
+    """A row of SHOW WARNINGS."""
+
+    level: str
+    number: int
+    message: str
+
+
 def are_in_table(source: Snapshot, table: str, columns: Iterable[Column]) -> bool:
     tests = " OR ".join(f"{quote_name(column.name)} + 0 = 0" for column in columns if column.data_type == "enum")
     return bool(tests and source.strings(f"SELECT 1 FROM {quote_name(table)} WHERE {tests} LIMIT 1"))
 
 
-def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> tuple[list[tuple[int, str]], dict[str, str]]:
+def other_warnings(link: Link, sql: bytes, warnings: list[ServerWarning]) -> tuple[list[ServerWarning], dict[str, str]]:
     """Return the warnings of an INSERT on its own values, except a '' for an ENUM, and the first one of each generated column."""
-    if not any(_OF_COLUMN.search(message) for _, message in warnings):
+    if not any(_OF_COLUMN.search(each.message) for each in warnings):
         return warnings, {}
     try:
         statement = parse(sql.decode("utf-8", "surrogateescape"), parse_flags_of(value_of(link, "SELECT @@sql_mode") or ""))
@@ -46,10 +54,11 @@ def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> t
     }
     generated = {as_text(row[0]).lower() for row in columns if is_generated(as_text(row[5]))}
     given, computed = [], dict[str, str]()
-    for number, message in warnings:
-        found = _OF_COLUMN.search(message)
+    for each in warnings:
+        found = _OF_COLUMN.search(each.message)
         if found and found[1].lower() in generated:
-            computed.setdefault(found[1], message)
+            if each.level != "Note":  # a note is ordinary rounding, which strict mode also allows
+                computed.setdefault(found[1], each.message)
         elif not found or (found[1].lower(), found[2]) not in empty:
-            given.append((number, message))
+            given.append(each)
     return given, computed

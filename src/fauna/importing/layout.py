@@ -106,6 +106,8 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
         found = named([_COMMENT.sub("", given[0] or "", 1), *given[1:]], line, first, above, fenced)
         renamed = f"{given[0]!r} is {found.names[0]}"
         return replace(found, renamed=(renamed, *found.renamed), written=(str(given[0]), *found.written[1:]))
+    if header is None:
+        rows.check_titles(top)
     width = max(filled(row) for _, row in full[top:])
     if width > 1 or header is False:  # a last column that is empty so far may have values later
         width = max(width, min(len(row) for _, row in full[top:]))
@@ -140,6 +142,20 @@ class _Rows:
         while top and not self._is_certain_header(top) and self._belongs(top - 1):
             top -= 1
         return top
+
+    def check_titles(self, top: int) -> None:
+        """Refuse to skip lines above a table without a header if they look like its header and narrower rows."""
+        above = self._rows[:top]
+        if (
+            top > 2
+            and self._lines[top] - self._lines[0] == top
+            and all(_count(row) > 1 and not _is_comment(row) for row in above)
+        ):
+            first, last = self._lines[0], self._lines[top - 1]
+            raise InterfaceError(
+                0, f"{self._name}: lines {first}-{last} have fewer cells than the rows below them; give all rows the same "
+                f"number of cells, or leave these out with --skip-lines {first}-{last}"
+            )  # fmt: skip
 
     def _is_dense(self, cells: Cells) -> bool:
         return _count(cells) * 2 > self.usual - self.left and not _is_comment(cells)

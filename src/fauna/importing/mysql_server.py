@@ -12,6 +12,7 @@ from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, is_faunadb, is_generated, is_mariadb
+from fauna.exporting.sql_text import shadowed_table_notes
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
@@ -180,7 +181,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
 
 def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> dict[str, str]:
     """Create the views; return the source's definitions of those that the target accepts."""
-    views = old.views(names, report.left_out)
+    views, objects = old.views(names, report.left_out), old.objects()
 
     def create(name: str) -> str:
         text, notes = with_database_renamed(_with_collations(link, old, views[name]), old.database, report.database)
@@ -194,6 +195,7 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
         report.left_out += [f"the view {name}: {what}" for what in lost]
         if _changes_default_collation(link, old):
             notes += default_collation_notes(text) + difference_notes(text)
+        notes += [] if old.is_faunadb else shadowed_table_notes(text, objects)
         report.notes += [f"the view {name}: {note}" for note in notes]
         return ""
 

@@ -112,8 +112,8 @@ def _parser(source: Any, strings: Any) -> Any:
                 cell["value"] = text
             elif isinstance(cell["value"], float):
                 cell["value"] = _exact(cell["value"], element.findtext(VALUE_TAG, "").strip())
-            elif cell["value"] is None and cell["data_type"] == "n" and formula is not None:
-                cell["data_type"] = UNCALCULATED  # an empty string result has no value either, but is typed as text
+            elif cell["value"] is None and formula is not None and (cell["data_type"] == "n" or len(element) == 1):
+                cell["data_type"] = UNCALCULATED  # an empty string result is typed as text and has an empty value element
             return cell
 
     return Parser(source, strings, data_only=True)

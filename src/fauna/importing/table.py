@@ -41,7 +41,7 @@ BAD_SHOWN: Final = 5
 PARTIAL_CHARS: Final = 50
 BAD_KEPT: Final = 1000
 _SUM: Final = re.compile(
-    r"(?:grand |sub)?totals?\b|sum\b|gesamt|summe\b|total |totale?\b|итого|合计|总计|總計|合計", re.IGNORECASE
+    r"(?:grand |sub)?totals?\b|sum\b|gesamt|ergebnis\b|summe\b|total |totale?\b|итого|合计|总计|總計|合計", re.IGNORECASE
 )
 _ABOUT_COLUMNS: Final = frozenset({1060, 1064, 1071, 1074, 1117, 1118, 1166, 1170, 4161})
 Told = Callable[[int, str], None]

@@ -86,10 +86,21 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
                 return TextFile(path, name, marked, "" if marked == "utf-8-sig" else "from its byte-order mark")
         if b"\0" in head[:2] and len(head) > 1:
             return TextFile(path, name, "utf-16-be" if head[0] == 0 else "utf-16-le", "by its zero bytes")
+        if wide := _utf16_by_line_ends(head):
+            return TextFile(path, name, wide, "by its zero bytes")
         if head.isascii() and b"\x1b$B" in head:
             doubt = "escape sequences are read as ISO-2022-JP; --encoding utf-8 keeps them as they are"
             return TextFile(path, name, "iso2022_jp_ext", "by its escape sequences", (doubt,))
         return TextFile(path, name, *_by_content(content, name))
+
+
+def _utf16_by_line_ends(head: bytes) -> str | None:
+    """Recognise UTF-16 that has no byte-order mark and begins with a character outside Latin-1."""
+    first = head.partition(b"\n")[0].translate(None, b"\t\r").decode("utf-8", "surrogateescape")
+    if b"\0" not in head or first.isprintable():
+        return None
+    texts = {codec: head.decode(codec, "replace") for codec in ("utf-16-le", "utf-16-be")}
+    return next((codec for codec, text in texts.items() if text.count("\n") * 2 > head.count(b"\n")), None)
 
 
 class _Sample:

@@ -29,6 +29,7 @@ _CONTENT_TYPES_BYTES: Final = 1 << 20
 _FIRST_CUSTOM_FORMAT: Final = 164
 _NOISE_DIGITS: Final = 12
 _NOISE_BELOW: Final = 1e9  # the 16th digit of a larger number may be a microsecond or a cent
+_IDENTIFIER_BELOW: Final = 1e30
 _RELATIONSHIPS_BYTES: Final = 1 << 26
 _ATTACHMENTS: Final = {
     b'/comments"': "the comments on cells",
@@ -324,6 +325,8 @@ def _exact_number(value: float, line: int, notices: Notices) -> Number:
         return Number(value)
     if isinstance(value, LongNumber):
         return Number(value.written)
+    if 1 << 53 < abs(value) < _IDENTIFIER_BELOW:
+        notices.add("the workbook has only about 16 digits of long numbers; the others are stored as zeros", line, repr(value))
     shown = f"{value:.15g}"
     if float(shown) == value:
         return Number(shown)

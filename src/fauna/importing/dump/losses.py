@@ -41,6 +41,11 @@ class DumpOrigin:
     with_timestamps: list[str] = field(default_factory=list)
     omissions: list[str] = field(default_factory=list)  # the comments on what the dump program has left out
 
+    @property
+    def is_other_server(self) -> bool:
+        """Tell whether the dump's definitions were printed by MySQL or MariaDB."""
+        return bool(self.version) and "FaunaDB" not in self.version
+
     def see_line(self, line: bytes) -> None:
         if server := syntax.SERVER.match(line):
             self.version, self.from_mysql_8 = server[1].decode(), bool(syntax.MYSQL_8.match(line))
@@ -82,7 +87,7 @@ class DumpOrigin:
             notes.append("its AUTO_INCREMENT column allows NULL, but any NULL in the dump gets a number")
         if creates and self.version and not self.is_export:
             notes += _row_notes(text)
-            notes += [] if "FaunaDB" in self.version else _server_notes(text, from_mysql_8=self.from_mysql_8)
+            notes += _server_notes(text, from_mysql_8=self.from_mysql_8) if self.is_other_server else []
         return notes
 
     def closing_notes(self, rows: Mapping[str, int]) -> Iterator[str]:

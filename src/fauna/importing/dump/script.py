@@ -11,7 +11,7 @@ from typing import Final
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_faunadb, is_mariadb
-from fauna.exporting.sql_text import masked
+from fauna.exporting.sql_text import masked, shadowed_table_notes
 from fauna.importing.definitions import (
     NOT_SUPPORTED,
     TABLE_EXISTS,
@@ -234,6 +234,8 @@ class Script:
             self.has_programs |= program["kind"].upper() != b"VIEW"
             if self.database:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
+                if program["kind"].upper() == b"VIEW" and "with " in text and self.origin.is_other_server:
+                    notes += shadowed_table_notes(text, {name for _, name in self.counts.created} | set(self.computing))
                 self.report.notes += [f"line {piece.line}: {name_in(program)}: {note}" for note in notes]
             if self.origin.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
                 text = with_json_types(text)
@@ -328,7 +330,7 @@ class Script:
         answer = self._run_text(sql)
         if answer.warnings and (answer.affected_rows or self.counts.rows.get(table)):
             self.warnings.check(sql.encode("utf-8", "surrogateescape"), answer)
-        elif creates and answer.warnings and any(number == TABLE_EXISTS for number, _ in last_warnings(self.link)):
+        elif creates and answer.warnings and any(each.number == TABLE_EXISTS for each in last_warnings(self.link)):
             self.report.notes.append(f"{table[1]}: the table already exists, and keeps its definition instead of the dump's")
         elif creates:
             self.counts.created.add(table)
@@ -437,7 +439,7 @@ def _other_encoding(piece: Piece, problem: Error) -> str:
     if b"_binary '" in piece.sql or problem.errno in _INVALID_NUMBER_OR_DATE:
         return ""
     try:
-        piece.sql.decode("utf-8")
+        piece.sql.decode("utf-8", "surrogatepass")  # MariaDB accepts encoded surrogates
         return ""
     except UnicodeDecodeError:
         lines = [line for line in piece.sql.splitlines() if not line.isascii()]

@@ -11,6 +11,7 @@ from fauna.importing import invalid_members
 from fauna.importing.dump.row_counts import TableName
 from fauna.importing.dump.syntax import first_words
 from fauna.importing.empty_database import SYSTEM_DATABASE
+from fauna.importing.invalid_members import ServerWarning
 from fauna.importing.report import Report
 from fauna.importing.target import as_text
 from fauna.link.exceptions import Error
@@ -39,17 +40,17 @@ class Warnings:
         table  the target of an INSERT, whose other warnings are reported
         """
         warnings = last_warnings(self.link)
-        changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
+        changed = [each for each in warnings if each.number in _CHANGED_VALUES]
         if len(warnings) == answer.warnings:  # otherwise a warning that is not listed may be of a changed value
             changed, computed = invalid_members.other_warnings(self.link, sql, changed)
             for column, message in computed.items():  # the source may have converted the value in the same way
                 effect = "so it may be wrong, and updates of such rows fail in strict mode; change its type or expression"
                 self._report_once(table, column, f"the generated column {column} was changed to fit, {effect}: {message}", sql)
         if changed and self.skip_bad:  # the statement has run, and cannot be left out any more
-            self.report.notes.append(f"values were changed to fit their columns: {changed[0][1]} ({first_words(sql)})")
+            self.report.notes.append(f"values were changed to fit their columns: {changed[0].message} ({first_words(sql)})")
         elif changed:
-            raise Error(*changed[0])
-        others = [each for each in warnings if table and each[0] not in _HANDLED]
+            raise Error(changed[0].number, changed[0].message)
+        others = [(each.number, each.message) for each in warnings if table and each.number not in _HANDLED]
         if _has_unknown_warnings(answer, warnings):
             doubt = (
                 "values may have been changed to fit their columns, because the statement has more warnings than the server "
@@ -74,14 +75,17 @@ def list_all_warnings(link: Link) -> None:
             link.run(f"SET {setting}")
 
 
-def last_warnings(link: Link) -> list[tuple[int, str]]:
+def last_warnings(link: Link) -> list[ServerWarning]:
     """Return the last statement's warnings.  The LIMIT overrides sql_select_limit."""
-    return [(int(number), as_text(message)) for _, number, message in link.run("SHOW WARNINGS LIMIT 65535").rows]
+    return [
+        ServerWarning(as_text(level), int(number), as_text(message))
+        for level, number, message in link.run("SHOW WARNINGS LIMIT 65535").rows
+    ]
 
 
-def _has_unknown_warnings(answer: Answer, warnings: list[tuple[int, str]]) -> bool:
+def _has_unknown_warnings(answer: Answer, warnings: list[ServerWarning]) -> bool:
     """Tell whether the server has omitted warnings from the list, other than one for each row that IGNORE has skipped."""
     counts = re.search(r"(?:Duplicates: (\d+) +)?Warnings: (\d+)", answer.info)  # the protocol's own count has 16 bits
     duplicates, total = map(int, counts.groups("0")) if counts else (0, answer.warnings)
-    skipped = sum(number in _SKIPPED_ROWS for number, _ in warnings)
+    skipped = sum(each.number in _SKIPPED_ROWS for each in warnings)
     return total - len(warnings) > (max(duplicates - skipped, 0) if skipped else 0)
