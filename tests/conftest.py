@@ -13,6 +13,7 @@ import functools
 import gc
 import itertools
 import os
+import signal
 import socket
 import sys
 from collections.abc import Callable, Iterator
@@ -121,6 +122,8 @@ def pytest_configure(config: pytest.Config) -> None:
     old = stale()
     if old:
         raise pytest.UsageError(f"compiled before {old[0].name} changed: run `make install` (or tools/compile.py --remove)")
+    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in a script's background job; children would ignore Ctrl-C too
+        signal.signal(signal.SIGINT, signal.default_int_handler)
     os.environ.setdefault("FAUNADB_CLUSTER_CHAIN", "off")  # a test that needs ledgers gives --chain on
     paths = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     if STARTUP not in paths:
