@@ -136,7 +136,7 @@ def test_every_column_attribute_arrives(
         expected = [*expected, "stamped: the history", "versioned: the history"]
     assert len(lost) == len(expected) and all(what in "\n".join(lost) for what in expected), lost
     notes = [note for note in report["notes"] if "has no transactions" not in note]
-    expected = ["now follow the rules of MariaDB 10.11"]
+    expected = ["now follow the rules of MariaDB 10.11", "event_scheduler is ON"]
     if way != "live":
         expected.append("were computed again")
         if source.name == "mariadb118":
