@@ -184,3 +184,10 @@ def test_narrower_rows_are_not_skipped_as_titles(importer: Importer) -> None:
     importer.clear()
     outcome = importer.run(importer.file("t.csv", "n,v\n" + "1,2\n" * 12 + "1,2,3\n" * 40))
     assert outcome.refused and "--skip-lines 1-13" in outcome.told
+
+
+def test_an_exact_column_name_wins_and_joined_digits_are_reported(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (price INT, q11 INT, q2_1 INT)")
+    told = importer.run(importer.file("t.csv", "price %,price,q1_1,q2 1\n1,2,3,4\n")).told
+    assert "does not have them: price %" in told and "'q1_1' is imported into 'q11'" in told and "q2" not in told
+    assert importer.texts() == [("2", "3", "4")]

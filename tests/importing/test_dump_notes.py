@@ -386,3 +386,9 @@ def test_a_with_query_that_has_a_tables_name_is_reported(importer: Importer, que
     script = shown_table("text") + f"CREATE VIEW v AS with {query} as (select 1) select 1 from t;"
     outcome = importer.run(importer.file("t.sql", script))
     assert not outcome.refused and ("WITH query" in outcome.told) == is_reported
+
+
+def test_a_spatial_index_on_a_generated_column_is_omitted(importer: Importer) -> None:
+    elements = ["`c` int", "`p` point GENERATED ALWAYS AS (point(`c`,`c`)) STORED NOT NULL", "SPATIAL KEY `k` (`p`)"]
+    assert "SPATIAL KEY `k`" in mysql_dump(importer, elements, "(3)").told
+    assert importer.texts("SELECT ST_X(p) FROM x.t") == [("3",)]

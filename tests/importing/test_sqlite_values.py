@@ -69,3 +69,9 @@ def test_narrowed_keys_and_date_arithmetic_in_a_sqlite_file_are_reported(importe
     script = "CREATE TABLE t (a VARCHAR(700), b VARCHAR(700), s DATE, e DATE, PRIMARY KEY (a, b), CHECK (e - s <= 1))"
     told = importer.run(sqlite_file(importer, script)).told
     assert "a VARCHAR(384)" in told and "may accept different rows" in told
+
+
+def test_a_negative_zero_is_reported(importer: Importer) -> None:
+    importer.clear()
+    told = importer.run(sqlite_file(importer, "CREATE TABLE t (a, b); INSERT INTO t VALUES (-0.0, 0.0)")).told
+    assert "t.a: -0" in told and "t.b: -0" not in told

@@ -141,6 +141,7 @@ class Snapshot:
         link.run(f"SET sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, {ALL_ROWS}")
         with contextlib.suppress(Error):  # MySQL has no history
             link.run("SET system_versioning_asof = DEFAULT")
+        link.run("SET sql_big_selects = 1")  # overrides the server's max_join_size
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
         if not self.is_faunadb:  # a query of information_schema that times out returns a partial result

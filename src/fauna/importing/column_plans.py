@@ -155,9 +155,10 @@ def without(column: Column) -> ColumnPlan:
 
 
 def places(names: Sequence[str], known: Sequence[ExistingColumn]) -> dict[str, ExistingColumn]:
-    """Match names to a table's columns, ignoring letter case, spaces and underscores."""
-    by_name = {_key(each.name): each for each in known} | {each.name.lower(): each for each in known}
-    found = {name: by_name.get(name.lower()) or by_name.get(_key(name)) for name in names}
+    """Match names to a table's columns, ignoring letter case.  The remaining columns also match without spaces and symbols."""
+    by_name, given = {each.name.lower(): each for each in known}, {name.lower() for name in names}
+    by_key = {key: each for each in known if each.name.lower() not in given and (key := _key(each.name))}
+    found = {name: by_name.get(name.lower()) or by_key.get(_key(name)) for name in names}
     return {name: each for name, each in found.items() if each is not None}
 
 
@@ -180,6 +181,7 @@ def unused_types(matched: dict[str, ExistingColumn], types: dict[str, str]) -> I
 
 
 def _without_spaces(name: str) -> str:
+    name = re.sub(r"(?<=\d)[\s_]+(?=\d)", "\0", name)  # q1_1 and q11 are different names
     return re.sub(r"\s+|(?<=[^\W_])_+(?=[^\W_])|(?<=[^\W\d])-(?=[^\W\d])", "", unicodedata.normalize("NFC", name)).lower()
 
 

@@ -112,7 +112,7 @@ def _parser(source: Any, strings: Any) -> Any:
                 cell["value"] = text
             elif isinstance(cell["value"], float):
                 cell["value"] = _exact(cell["value"], element.findtext(VALUE_TAG, "").strip())
-            elif cell["value"] is None and formula is not None and (cell["data_type"] == "n" or len(element) == 1):
+            elif cell["value"] is None and formula is not None and (cell["data_type"] == "n" or element.find(VALUE_TAG) is None):
                 cell["data_type"] = UNCALCULATED  # an empty string result is typed as text and has an empty value element
             return cell
 

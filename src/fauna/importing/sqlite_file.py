@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -75,6 +76,7 @@ def _bring(link: Link, file: SqliteFile, schema: Schema, report: Report, progres
 
         rows = _write(link, file, table, told)
         report.notes += _respelled_times(file, table)
+        report.notes += _negative_zeros(file, table)
         for column in table.columns:
             if column.generated:
                 schema.generate(table, column)
@@ -97,6 +99,13 @@ def _respelled_times(file: SqliteFile, table: sqlite_schema.Table) -> Iterator[s
                 if value is not None and (stored := changed_time(value, _literal(value, kind))):
                     yield f"{table.name}.{column.name}: {RESPELLED} ({value!r} as {stored})"
                     break
+
+
+def _negative_zeros(file: SqliteFile, table: sqlite_schema.Table) -> Iterator[str]:
+    for column in table.columns:
+        if column.facts.reals and column.facts.least <= 0 and family(column.sql_type) == "number":
+            if any(value == 0 and math.copysign(1, value) < 0 for (value,) in file.rows(table.name, [column.name])):
+                yield f"{table.name}.{column.name}: -0 is stored as 0"
 
 
 def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, str], report: Report) -> None:

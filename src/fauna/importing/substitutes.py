@@ -12,6 +12,7 @@ from typing import Final
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_name
 from fauna.exporting.sql_text import group_end, masked, replaced
+from fauna.importing.mysql_expressions import generated_columns
 from fauna.link.exceptions import Error
 
 CHARSET_REPLACED: Final = "the character set gb18030: utf8mb4 has the same characters, with other bytes and in another order"
@@ -39,6 +40,7 @@ _SEQUENCE_TYPE: Final = re.compile(r"CREATE SEQUENCE (`_*`)( as \w+(?: unsigned)
 _SEQUENCE_CALL: Final = re.compile(r"\b((?:next|last|set)val\()`_*`\.(`_*`)")
 _CHECK: Final = re.compile(rf",\s*\n\s*CONSTRAINT (`_*`) CHECK [^\n]*?{_ITEM_END}")
 _REFUSED_CHECK: Final = re.compile(r"'`(\w+)`\(\)' cannot be used in the CHECK clause of (`.*`)")
+_SPATIAL_KEY: Final = re.compile(rf",\s*\n\s*SPATIAL KEY `_*` \((`_*`)\)[^\n]*?{_ITEM_END}")
 _JSON_CAST: Final = re.compile(r"\bcast\((?=json_extract\()")
 _ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
 
@@ -168,6 +170,14 @@ def _generated_primary_key(definition: str) -> Substituted | None:
     return _spliced(definition, found, "UNIQUE", 1), "the primary key on a generated column: it is a unique key"
 
 
+def _generated_spatial_key(definition: str) -> Substituted | None:
+    generated = generated_columns(definition)
+    for found in _SPATIAL_KEY.finditer(masked(definition)):
+        if _part(definition, found, 1)[1:-1] in generated:
+            return _spliced(definition, found, ""), _part(definition, found).strip(", \n") + ", because its column is generated"
+    return None
+
+
 def _gb18030(definition: str) -> Substituted | None:
     if not re.search(r"\b(?:CREATE|ALTER) (?:TABLE|DATABASE)\b", masked(definition)):  # SET NAMES describes the dump's bytes
         return None
@@ -215,5 +225,6 @@ _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,
     r"'GENERATED ALWAYS AS ROW": _row_times,
     r"near 'as \w*int\b": _sequence_type,
+    r"SPATIAL index must be NOT NULL": _generated_spatial_key,
     r"Primary key cannot be defined upon a generated": _generated_primary_key,
 }
