@@ -207,6 +207,22 @@ def test_what_mysql_does_not_show(source: Server, target: Server, capsys: pytest
     assert target.query("SELECT my_row_id, e FROM unshown.t ORDER BY 1") == ((1, "👍"), (2, "👎"))
 
 
+def test_a_language_collation_is_replaced_in_programs_and_views(source: Server, target: Server, capsys) -> None:
+    collation = "utf8mb4_uca1400_swedish_ai_ci" if source.name == "mariadb118" else "utf8mb4_sv_0900_ai_ci"
+    name = f"swedish_{source.name}"
+    source.query(f"CREATE DATABASE {name} COLLATE {collation}")
+    with database.connect(uri=uri(source, name)) as db:
+        db.execute("CREATE FUNCTION f(x VARCHAR(9)) RETURNS VARCHAR(9) DETERMINISTIC RETURN x")
+        db.execute(f"CREATE VIEW v AS SELECT 'a' COLLATE {collation} AS a")
+        db.execute("SET GLOBAL max_join_size = 2")
+        try:
+            assert main(["import", uri(source, name), "--uri", uri(target, "")]) == 0
+        finally:
+            db.execute("SET GLOBAL max_join_size = DEFAULT, GLOBAL sql_big_selects = 1")
+    assert f"the function f: {collation} is replaced" in capsys.readouterr().err
+    assert target.query(f"SELECT {name}.f(a) FROM {name}.v") == (("a",),)
+
+
 def test_an_export_loads_there(source: Server, tmp_path: Path) -> None:
     with database.connect(path=tmp_path / "data") as db:
         sample.fill(db._link, "shop")

@@ -51,7 +51,7 @@ from fauna.importing.server_views import view_notes
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of
 from fauna.link.exceptions import Error, InterfaceError
-from fauna.link.interface import Link
+from fauna.link.interface import Answer, Link
 
 _TRANSACTIONAL: Final = frozenset({"innodb", "rocksdb", "tokudb", "ndbcluster", "xtradb", ""})
 _DUPLICATE_MEMBER: Final = 1291
@@ -189,7 +189,7 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
             text = with_json_types(text)
         try:
             lost = _set_collation(link, old.shown("VIEW", name, 3))
-            link.run(text)
+            lost += make(link.run, text)
         except Error as problem:
             return problem.message
         report.left_out += [f"the view {name}: {what}" for what in lost]
@@ -376,18 +376,25 @@ def _create_program(link: Link, program: Program) -> list[str]:
     lost = _set_collation(link, program.collation)
     current = value_of(link, "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = DATABASE()")
     if current == program.database_collation:
-        return lost + ineffective_program(link, link.run(program.text))
+        return lost + _make_program(link, program.text)
     alter = f"ALTER DATABASE {quote_name(value_of(link, 'SELECT DATABASE()') or '')} COLLATE"
     try:
         lost += make(link.run, f"{alter} {quote_plain(program.database_collation)}")
     except Error as problem:
-        lost += ineffective_program(link, link.run(program.text))
+        lost += _make_program(link, program.text)
         return [*lost, f"the collation {program.database_collation} of its variables: {problem.message}"]
     try:
-        lost += ineffective_program(link, link.run(program.text))
+        lost += _make_program(link, program.text)
     finally:
         link.run(f"{alter} {quote_plain(current or '')}")
     return lost
+
+
+def _make_program(link: Link, text: str) -> list[str]:
+    """Run CREATE, if necessary with other collations; return what was replaced or has no effect."""
+    answers: list[Answer] = []
+    replaced = make(lambda sql: answers.append(link.run(sql)), text)
+    return replaced + ineffective_program(link, answers[-1])
 
 
 def _set(link: Link, sql_mode: str, time_zone: str) -> None:
