@@ -191,3 +191,10 @@ def test_an_exact_column_name_wins_and_joined_digits_are_reported(importer: Impo
     told = importer.run(importer.file("t.csv", "price %,price,q1_1,q2 1\n1,2,3,4\n")).told
     assert "does not have them: price %" in told and "'q1_1' is imported into 'q11'" in told and "q2" not in told
     assert importer.texts() == [("2", "3", "4")]
+
+
+def test_the_closest_column_name_wins_and_an_ambiguous_one_stops(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (q1_11 INT, q11_1 INT, unit_price INT, `unit_price_%` INT)")
+    assert importer.run(importer.file("t.csv", "q111,unit price\n1,2\n")).refused
+    importer.run(importer.file("t.csv", "q1 11,unit price\n1,2\n"))
+    assert importer.texts() == [("1", None, "2", None)]

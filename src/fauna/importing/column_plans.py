@@ -155,11 +155,15 @@ def without(column: Column) -> ColumnPlan:
 
 
 def places(names: Sequence[str], known: Sequence[ExistingColumn]) -> dict[str, ExistingColumn]:
-    """Match names to a table's columns, ignoring letter case.  The remaining columns also match without spaces and symbols."""
-    by_name, given = {each.name.lower(): each for each in known}, {name.lower() for name in names}
-    by_key = {key: each for each in known if each.name.lower() not in given and (key := _key(each.name))}
-    found = {name: by_name.get(name.lower()) or by_key.get(_key(name)) for name in names}
-    return {name: each for name, each in found.items() if each is not None}
+    """Match names to a table's columns: first ignoring letter case, then spaces, then symbols.  An ambiguous name gets none."""
+    matched: dict[str, ExistingColumn] = {}
+    for key_of in (str.lower, _without_spaces, _key):
+        taken, free = set(matched.values()), dict[str, list[ExistingColumn]]()
+        for each in known:
+            if each not in taken and (key := key_of(each.name)):
+                free.setdefault(key, []).append(each)
+        matched |= {name: found[0] for name in names if name not in matched and len(found := free.get(key_of(name), [])) == 1}
+    return matched
 
 
 def inexact_matches(matched: dict[str, ExistingColumn]) -> list[str]:
