@@ -7,6 +7,7 @@ import pytest
 from fauna.cli import main
 from fauna.importing.dump import Options, import_dump
 from fauna.link.exceptions import Error
+from tests.harness import faunadb
 from tests.importing.importer import Importer, Outcome
 
 TABLE, ROW = "CREATE TABLE t (f FLOAT, g FLOAT(9, 2));\n", "INSERT INTO t VALUES (1, 2);\n"
@@ -392,3 +393,15 @@ def test_a_spatial_index_on_a_generated_column_is_omitted(importer: Importer) ->
     elements = ["`c` int", "`p` point GENERATED ALWAYS AS (point(`c`,`c`)) STORED NOT NULL", "SPATIAL KEY `k` (`p`)"]
     assert "SPATIAL KEY `k`" in mysql_dump(importer, elements, "(3)").told
     assert importer.texts("SELECT ST_X(p) FROM x.t") == [("3",)]
+
+
+def test_a_statement_above_the_packet_limit_undoes_the_import(tmp_path, capsys) -> None:
+    path = tmp_path / "t.sql"
+    path.write_text(f"CREATE TABLE t (a LONGTEXT); INSERT INTO t VALUES ('{'x' * (2 << 20)}'); INSERT INTO t VALUES ('y');")
+    with faunadb.start() as server:
+        server.query("SET GLOBAL max_allowed_packet = 1048576")
+        command = ["import", str(path), "--uri", f"mysql://root:{server.password}@127.0.0.1:{server.port}", "--into", "large"]
+        assert main(command) == 1 and "max_allowed_packet" in capsys.readouterr().err
+        assert not server.query("SHOW DATABASES LIKE 'large'")
+        assert main([*command, "--skip-bad"]) == 0
+        assert server.query("SELECT a FROM large.t") == (("y",),)

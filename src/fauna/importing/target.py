@@ -104,7 +104,7 @@ def insert(
         if len(row[1]) >= STATEMENT_CHARS:  # it gets a statement of its own
             count += _write(link, head, batch, refused) if batch else 0
             batch, size = [], 0
-            if problem := _too_large(link, f"{head} ({row[1]})"):
+            if problem := too_large(link, "the row", f"{head} ({row[1]})".encode("utf-8", "surrogateescape")):
                 _refuse(RefusedRow(row[0], problem), refused)
                 continue
         batch.append(row)
@@ -118,12 +118,12 @@ def insert(
     yield count
 
 
-def _too_large(link: Link, sql: str) -> Error | None:
-    """Return the error for a statement at which the server would close the connection."""
-    size, limit = len(sql.encode("utf-8", "surrogateescape")), int(value_of(link, "SELECT @@max_allowed_packet") or 0)
+def too_large(link: Link, what: str, sql: bytes) -> Error | None:
+    """Return the error for a statement at which the server would close the connection.  `what` names it in the message."""
+    size, limit = len(sql), int(value_of(link, "SELECT @@max_allowed_packet LIMIT 1") or 0)
     if size < limit or not isinstance(link, ServerLink):
         return None
-    return Error(_PACKET_TOO_LARGE, f"the row takes {size:,} bytes as SQL; raise the server's max_allowed_packet of {limit:,}")
+    return Error(_PACKET_TOO_LARGE, f"{what} takes {size:,} bytes as SQL; raise the server's max_allowed_packet of {limit:,}")
 
 
 def _refuse(row: RefusedRow, refused: Callable[[RefusedRow], None] | None) -> None:

@@ -45,7 +45,7 @@ from fauna.importing.mysql_expressions import (
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report
 from fauna.importing.substitutes import CHARSET_REPLACED, lost_encryption, with_local_sequences
-from fauna.importing.target import value_of
+from fauna.importing.target import STATEMENT_CHARS, too_large, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
 
@@ -344,6 +344,8 @@ class Script:
         view = (self.database, name_in(program)) if program and program["kind"].upper() == b"VIEW" else None
         self.stand_ins -= {view}
         try:
+            if len(piece.sql) >= STATEMENT_CHARS and (refusal := too_large(self.link, "the statement", piece.sql)):
+                raise refusal  # without its connection, the import could not be undone
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
             if answer.warnings and (insert is not None or syntax.WRITES.match(piece.sql)):
                 self.warnings.check(piece.sql, answer, self._table_in(insert) if insert else None)
