@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Container
+from collections.abc import Callable
 from typing import Final
 
 _MYSQL_QUOTED: Final = re.compile(
@@ -13,7 +13,6 @@ _MYSQL_QUOTED: Final = re.compile(
 _QUOTED_WITHOUT_ESCAPES: Final = re.compile(
     r"""'(?:[^']++|''|(?!))*+'|"(?:[^"]++|""|(?!))*+"|""" + _MYSQL_QUOTED.pattern, re.DOTALL
 )
-_COMMON_TABLE: Final = re.compile(r"(?:\bwith (?:recursive )?|\), ?)(`_*`|[\w$]+) ?(?:\([`_, ]*\))? as \(")
 
 
 def masked(sql: str, quoted: re.Pattern[str] = _MYSQL_QUOTED) -> str:
@@ -48,13 +47,3 @@ def group_end(mask: str, start: int) -> int:
         if not depth:
             return found.end()
     return len(mask)
-
-
-def shadowed_table_notes(view: str, tables: Container[str]) -> list[str]:
-    """Report a WITH query that has a table's name.  MySQL and MariaDB print references to both in the same way."""
-    names = [view[slice(*found.span(1))].strip("`") for found in _COMMON_TABLE.finditer(masked(view))]
-    return [
-        f"references to the table {name} may now read its WITH query of that name, because the source omits the database's name"
-        for name in names
-        if name in tables
-    ]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
@@ -69,6 +69,7 @@ _WITHOUT_DEFAULT: Final = re.compile(
     r"(?mi)^  (`_*`) (?!\w*(?:text|blob)\b|.*\b(?:NOT NULL|DEFAULT|AUTO_INCREMENT|AS)\b)(?=.*\n)"
 )
 _ONLY_ON_UPDATE: Final = re.compile(r"(?m)^  (`_*`) \S+ NOT NULL ON UPDATE ")
+_COMMON_TABLE: Final = re.compile(r"(?:\bwith (?:recursive )?|\), ?)(`_*`|[\w$]+) ?(?:\([`_, ]*\))? as \(")
 Run = Callable[[str], object]
 
 
@@ -138,6 +139,16 @@ def duplicate_cause(problem: Error, table: str, left_out: Iterable[str]) -> str:
     found = [match[1] for each in left_out if (match := pattern.fullmatch(each))] if problem.errno == _DUPLICATE_ENTRY else []
     advice = ", which may find distinct values equal; give the column another collation in the source"
     return " and ".join(found) + advice if found else ""
+
+
+def shadowed_table_notes(view: str, tables: Container[str]) -> list[str]:
+    """Report a WITH query that has a table's name.  MySQL and MariaDB print references to both in the same way."""
+    names = [view[slice(*found.span(1))].strip("`") for found in _COMMON_TABLE.finditer(masked(view))]
+    return [
+        f"references to the table {name} may now read its WITH query of that name, because the source omits the database's name"
+        for name in names
+        if name in tables
+    ]
 
 
 def full_text_notes(definition: str) -> list[str]:

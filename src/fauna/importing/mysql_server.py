@@ -12,7 +12,6 @@ from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, is_faunadb, is_generated, is_mariadb
-from fauna.exporting.sql_text import shadowed_table_notes
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
@@ -33,6 +32,7 @@ from fauna.importing.definitions import (
     pass_through_notes,
     run_in_dependency_order,
     scheduler_notes,
+    shadowed_table_notes,
     with_explicit_null,
 )
 from fauna.importing.empty_database import Databases

@@ -141,7 +141,7 @@ def import_table(
     decisions, notes, key = _planned(source, seen.columns, known, options)
     _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:
-        bad.stop(name, _ways_out(source, decisions))
+        bad.stop(name, _suggested_options(source, decisions))
     if known:
         _require_empty(link, database, table, options)
     with transaction(link) if known else _made(link, database, table, decisions, key) as made:
@@ -181,7 +181,7 @@ def _encoding_notes(source: TableSource, plans: list[ColumnPlan]) -> Iterator[st
                 yield f"{plan.name}: text is stored as UTF-8, not as the file's bytes; write binary values as 0x… to keep them"
 
 
-def _ways_out(source: TableSource, plans: list[ColumnPlan]) -> str:
+def _suggested_options(source: TableSource, plans: list[ColumnPlan]) -> str:
     """Return the options that may help with a file's unreadable rows."""
     options = ["--skip-bad leaves these rows out"]
     if any(plan.slips for plan in plans):

@@ -83,7 +83,7 @@ class RowCounts:
             self.skipped[name_in(insert), "INSERT IGNORE has skipped because they break a key or check here"] += given - affected
         return affected
 
-    def remove_duplicates(self, table: TableName, answer: Answer) -> None:
+    def count_dropped_duplicates(self, table: TableName, answer: Answer) -> None:
         """Count the rows that ALTER IGNORE or CREATE … IGNORE SELECT has dropped."""
         if (duplicates := re.search(r"Duplicates: (\d+)", answer.info)) and int(duplicates[1]):
             self.skipped[table[1], "IGNORE has removed because they break a key"] += int(duplicates[1])

@@ -11,7 +11,7 @@ from typing import Final
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_faunadb, is_mariadb
-from fauna.exporting.sql_text import masked, shadowed_table_notes
+from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import (
     NOT_SUPPORTED,
     TABLE_EXISTS,
@@ -23,6 +23,7 @@ from fauna.importing.definitions import (
     ineffective_program,
     make,
     run_in_dependency_order,
+    shadowed_table_notes,
     with_explicit_null,
 )
 from fauna.importing.dump import sequence_tables, syntax
@@ -334,7 +335,7 @@ class Script:
             self.report.notes.append(f"{table[1]}: the table already exists, and keeps its definition instead of the dump's")
         elif creates:
             self.counts.created.add(table)
-        self.counts.remove_duplicates(table, answer)
+        self.counts.count_dropped_duplicates(table, answer)
 
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
         sets_mode = syntax.SET.match(piece.sql) and not syntax.WRITES.match(piece.sql) and syntax.SQL_MODE.search(piece.sql)

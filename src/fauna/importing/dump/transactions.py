@@ -28,7 +28,7 @@ class Transactions:
     def before(self, piece: Piece) -> None:
         """Keep the transactions in which the import batches rows from changing what the script's ROLLBACK undoes."""
         if self.link.in_transaction and syntax.MAY_ROLL_BACK.match(piece.sql):
-            if not self._is_scripts():
+            if not self._in_script_transaction():
                 self.link.run("COMMIT")
             elif self.has_split and syntax.ROLLBACK.match(piece.sql):
                 why = f"the import cannot roll back a transaction of over {COMMIT_BYTES >> 20} MiB; use `faunadb sql`"
@@ -37,7 +37,7 @@ class Transactions:
             self.has_begun = self.has_written = self.has_split = False
             self.size = 0
 
-    def _is_scripts(self) -> bool:
+    def _in_script_transaction(self) -> bool:
         """Tell whether the open transaction is the script's, rather than a batch of the import."""
         return self.has_begun or value_of(self.link, "SELECT @@autocommit + 0") == "0"
 
@@ -62,7 +62,7 @@ class Transactions:
         """Commit the open transaction; return a note if the script has left writes uncommitted."""
         if not self.link.in_transaction:
             return []
-        is_unfinished = self.has_written and self._is_scripts()
+        is_unfinished = self.has_written and self._in_script_transaction()
         self.link.run("COMMIT")
         note = (
             "the script ends in an open transaction, which the import has committed although a server would roll it "
