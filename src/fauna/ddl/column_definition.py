@@ -73,6 +73,9 @@ def define_column(definition: ast.ColumnDef, number: int, table_collation: str, 
         if sql_type.kind not in (Kind.DATETIME, Kind.TIMESTAMP):
             raise error("INVALID_ON_UPDATE", definition.name)
         column = replace(column, on_update_now=True)
+        if definition.default is None and not column.nullable:
+            zero = "0000-00-00 00:00:00" + ("." + "0" * sql_type.scale if sql_type.scale else "")
+            return replace(column, has_default=True, default=zero, default_text=f"'{zero}'")
     return with_default(column, definition.default, context)
 
 
@@ -103,9 +106,6 @@ def with_default(column: Column, default: ast.Expr | None, context: DdlContext) 
 def _without_default(column: Column) -> Column:
     if column.nullable:
         return replace(column, has_default=True, default=None, default_expr="", default_text="NULL")
-    if column.on_update_now:
-        zero = "0000-00-00 00:00:00" + ("." + "0" * column.sql_type.scale if column.sql_type.scale else "")
-        return replace(column, has_default=True, default=zero, default_expr="", default_text=f"'{zero}'")
     return replace(column, has_default=False, default=None, default_expr="", default_text="")
 
 
