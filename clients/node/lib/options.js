@@ -29,7 +29,7 @@ function read(options) {
   // mysql2 would ignore the Python package's option, and connect without encryption.
   const tls = rest.tls ?? new URLSearchParams(rest.uri?.split('?')[1]).get('tls');
   if (tls && !['off', 'prefer'].includes(tls) && !rest.ssl) throw new TypeError("tls is not supported: use mysql2's option ssl");
-  for (const name of Object.keys(rest)) if (rest[name] === undefined) delete rest[name];
+  for (const name of Object.keys(rest)) if (rest[name] === undefined || rest[name] === null) delete rest[name];
   return { pool: { ...DEFAULTS, ...rest }, acquireTimeout };
 }
 

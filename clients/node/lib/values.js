@@ -21,7 +21,7 @@ const isText = (column) => /char\b|text\b|^enum\b|^set\b/.test(column.type);
  */
 function forColumn(column, value) {
   if (column.format === 'json' && typeof value === 'boolean') return String(value);
-  if (isText(column) && (typeof value === 'number' || typeof value === 'bigint')) return String(value);
+  if (isText(column) && (Number.isFinite(value) || typeof value === 'bigint')) return String(value);
   if (/blob|binary|^bit/.test(column.type) && value?.type === 'Buffer') return Buffer.from(value); // after JSON.stringify
   if (Array.isArray(value) || isPlain(value)) return JSON.stringify(value);
   const ownForm = value !== null && typeof value === 'object' && !(value instanceof Date) && !ArrayBuffer.isView(value);

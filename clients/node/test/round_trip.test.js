@@ -301,3 +301,12 @@ test('a key that hides an empty member is not duplicated', async () => {
   await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row, n: 1 })));
   assert.deepEqual(await selected('SELECT s + 0, n FROM t'), [[3, 1]]);
 });
+
+test('NaN is refused for a text column too', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, v TEXT)');
+  await assert.rejects(db.write.table('t', [{ id: 1, v: NaN }]), TypeError);
+});
+
+test('an option that is null has its default', () => {
+  assert.equal(require('../lib/options').read({ dateStrings: null }).pool.dateStrings, true);
+});
