@@ -198,3 +198,17 @@ def test_the_closest_column_name_wins_and_an_ambiguous_one_stops(importer: Impor
     assert importer.run(importer.file("t.csv", "q111,unit price\n1,2\n")).refused
     importer.run(importer.file("t.csv", "q1 11,unit price\n1,2\n"))
     assert importer.texts() == [("1", None, "2", None)]
+
+
+def test_dates_that_are_equal_in_every_order_need_no_option(importer: Importer) -> None:
+    importer.clear()
+    importer.run(importer.file("t.csv", "k;v\nx;01/01/2024\ny;02/02/2025\n"))
+    assert importer.texts() == [("x", "2024-01-01"), ("y", "2025-02-02")]
+    importer.clear()
+    assert "line 3: 01/02/2024 can be" in importer.run(importer.file("t.csv", "k;v\nx;01/01/2024\ny;01/02/2024\n")).told
+
+
+def test_a_group_of_thousands_has_no_trailing_zeros(importer: Importer) -> None:
+    importer.clear()
+    assert "trailing zeros" not in importer.run(importer.file("t.csv", "k;v\nx;2,500\ny;3.5\n")).told
+    assert importer.texts() == [("x", "2500.0"), ("y", "3.5")]

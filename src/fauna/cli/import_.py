@@ -243,7 +243,7 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
 def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: Told) -> Report:
     marks, orders = dict(args.decimal), dict(args.dates)
     if not 1000 <= args.first_year <= 9900:
-        raise StartError(f"--first-year must be a four-digit year, not {args.first_year}")
+        raise StartError(f"--first-year must be a year from 1000 to 9900, not {args.first_year}")
     if args.header_line is not None and args.header_line < 1:
         raise StartError("--header-line must be at least 1; use --no-header if the file has no header")
     if args.header_line and args.header is False:

@@ -241,8 +241,8 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
         yield f"true and false are stored as 1 and 0 ({column.kinds['truth']})"
     if column.code.count:
         yield f"leading zeros are removed from the numbers, with any text that their format adds ({column.code})"
-    if column.has_uneven_zeros:
-        yield f"values that differ only in trailing zeros, such as 3.1 and 3.10, become equal numbers ({column.padded})"
+    if column.uneven_zeros:
+        yield f"values that differ only in trailing zeros, such as 3.1 and 3.10, become equal numbers ({column.uneven_zeros})"
     if column.negative_zero.count:
         yield f"-0 is stored as 0 ({column.negative_zero})"
 

@@ -29,7 +29,7 @@ _KINDS: Final = ("number", "date", "time", "truth", "text")
 _FEW: Final = 5  # one value in so many may be a typing error
 _ERROR: Final = re.compile(r"#(?:DIV/0|N/A|NAME\?|NULL|NUM|REF|VALUE|SPILL|CALC)[!?]?")
 _LEADING_ZERO: Final = re.compile(r"[-+]?(0[0-9]+)(?:[.,]([0-9]+))?")
-_FRACTION: Final = re.compile(r"[0-9]+[.,]([0-9]+)")
+_FRACTION: Final = re.compile(r"[0-9]+([.,])([0-9]+)")
 _ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
 # Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555.123.456, 10.100.100.200, 12E3.
 _LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+")
@@ -86,11 +86,13 @@ class Notation:
 
     orders     the field orders in which all of these dates are valid
     day_first  some date begins with a number that cannot be a month
+    ambiguous  the dates whose value depends on the order
     """
 
     orders: frozenset[str] = frozenset(dates.ORDERS)
     day_first: bool = False
     seen: Occurrences = field(default_factory=Occurrences)
+    ambiguous: Occurrences = field(default_factory=Occurrences)
 
 
 @dataclass(slots=True)
@@ -134,8 +136,8 @@ class Column:
     spellings: dict[str, str] = field(default_factory=dict)  # of fractions, by their digits without trailing zeros
     serial: str = ""  # the first one that may be a spreadsheet's day
     shortened: Occurrences = field(default_factory=Occurrences)  # 1.23457E+15
-    scales: set[int] = field(default_factory=set)  # the lengths of the fractions
-    padded: Occurrences = field(default_factory=Occurrences)  # 1.10
+    scales: dict[str, set[int]] = field(default_factory=dict)  # the lengths of the fractions, by mark
+    padded: dict[str, Occurrences] = field(default_factory=dict)  # 1.10, by mark
     respelled: Occurrences = field(default_factory=Occurrences)  # 1.10 beside 1.1
 
     # Dates and times.
@@ -228,9 +230,10 @@ class Column:
         if not form.startswith("either"):
             self._measure(line, value, numbers.number(value, numbers.MARKS.get(form, ".")))
         if fraction := _FRACTION.fullmatch(value):
-            self.scales.add(len(fraction[1]))
-            if value[-1] == "0" and fraction[1].strip("0"):
-                self.padded.add(line, value)
+            mark, digits = fraction.groups()
+            self.scales.setdefault(mark, set()).add(len(digits))
+            if digits[-1] == "0" and digits.strip("0"):
+                self.padded.setdefault(mark, Occurrences()).add(line, value)
         if form in ("point", "either_point") and len(self.spellings) < RECENT_MAX and value.replace(".", "").isdigit():
             shortest = value.rstrip("0")
             if shortest[-1] != "." and self.spellings.setdefault(shortest, value) != value:
@@ -310,8 +313,10 @@ class Column:
             notation.orders &= frozenset(moment.orders)
             notation.day_first = notation.day_first or moment.proves_day_first
             notation.seen.add(line, value)
+            if moment.is_ambiguous:
+                notation.ambiguous.add(line, value)
+                self.open_dates.add(line, value)
         if len(moment.orders) > 1:
-            self.open_dates.add(line, value)
             self.open_orders &= frozenset(moment.orders)
         elif moment.orders[0]:
             self.orders.setdefault(moment.orders[0], Occurrences()).add(line, value)
@@ -323,9 +328,9 @@ class Column:
         return sum(seen.count for seen in self.kinds.values()) + self.error.count + self.documents.count
 
     @property
-    def has_uneven_zeros(self) -> bool:
-        """Return whether trailing zeros may have a meaning, as in 3.9 and 3.10, because they pad to no common length."""
-        return bool(self.padded.count) and len(self.scales) > 1
+    def uneven_zeros(self) -> Occurrences | None:
+        """Return the values whose trailing zeros may have a meaning, as in 3.9 and 3.10, because they pad to no common length."""
+        return next((seen for mark, seen in self.padded.items() if len(self.scales[mark]) > 1), None)
 
     def kind(self) -> str:
         """Return the kind of most values, or 'text' if too many are of another kind."""

@@ -60,6 +60,11 @@ class ParsedDate:
         self.orders = tuple(order for order in self._possible() if self._date(order, FIRST_YEAR) is not None)
 
     @property
+    def is_ambiguous(self) -> bool:
+        """Return whether the valid orders give different dates, which they do not for 01/01/2024."""
+        return len(self.orders) > 1 and len({self._date(order, FIRST_YEAR) for order in self.orders}) > 1
+
+    @property
     def proves_day_first(self) -> bool:
         """Return whether the first of three numbers cannot be the month."""
         return bool(self.mark) and int(self._match["a"]) > 12

@@ -78,8 +78,8 @@ def _doubts_about_numbers(column: Column, given: Conventions, convert: str) -> I
         yield f"because some values look like identifiers ({column.exponent_code}){convert}"
     if column.respelled.count:
         yield f"because different values would become equal numbers ({column.respelled}){convert}"
-    if column.has_uneven_zeros and _NAMED_AS_VERSION.search(column.name):
-        yield f"because its values look like versions ({column.padded}){convert}"
+    if column.uneven_zeros and _NAMED_AS_VERSION.search(column.name):
+        yield f"because its values look like versions ({column.uneven_zeros}){convert}"
     if column.beyond_double.count and not _fits_decimal(column.whole, column.fraction):
         yield f"because no numeric type keeps all digits ({column.beyond_double}){convert}"
     if mark is not None and len(shown) == 1 and mark not in shown and column.name.lower() not in given.marks:
@@ -204,8 +204,8 @@ def order_of(column: Column, given: Conventions) -> str:
             f"correct them, or {as_text(column)}"
         )
     for notation in column.notations.values():  # 05.03.2024 is no evidence about 1/2/2024
-        if len(notation.orders) > 1:
-            raise _which_order(column, notation.seen.line, notation.seen.value, notation.orders)
+        if len(notation.orders) > 1 and notation.ambiguous.count:
+            raise _which_order(column, notation.ambiguous.line, notation.ambiguous.value, notation.orders)
     if column.orders or not column.open_dates.count:
         return next(iter(column.orders), "dmy")
     if len(column.open_orders) == 1:
