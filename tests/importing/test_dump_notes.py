@@ -405,3 +405,22 @@ def test_a_statement_above_the_packet_limit_undoes_the_import(tmp_path, capsys) 
         assert not server.query("SHOW DATABASES LIKE 'large'")
         assert main([*command, "--skip-bad"]) == 0
         assert server.query("SELECT a FROM large.t") == (("y",),)
+
+
+def test_a_parameter_named_offset(importer: Importer) -> None:
+    importer.clear()
+    script = """CREATE TABLE t (a INT); INSERT INTO t VALUES (1), (2), (3);
+        CREATE FUNCTION f(offset INT) RETURNS TEXT RETURN (SELECT CONCAT('offset', a) FROM t ORDER BY a LIMIT 1 OFFSET offset);
+        CREATE FUNCTION g(Offset INT) RETURNS INT RETURN (SELECT a FROM t ORDER BY a LIMIT offset, 1);"""
+    assert "reserved word" in importer.run(importer.file("t.sql", script)).told
+    assert importer.texts("SELECT x.f(1), x.g(2)") == [("offset2", "3")]
+
+
+def test_a_mariadb_comment_in_a_program_of_mysql_is_not_run(importer: Importer) -> None:
+    importer.clear()
+    script = """-- Server version 8.4.2
+        CREATE TABLE t (a TEXT);
+        /*!50003 CREATE*/ /*!50003 TRIGGER `g` BEFORE INSERT ON t FOR EACH ROW SET new.a = CONCAT('/*M!' /*M! , 'c' */) */;
+        INSERT INTO t VALUES ('');"""
+    importer.run(importer.file("t.sql", script))
+    assert importer.texts() == [("/*M!",)]

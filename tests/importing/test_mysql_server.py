@@ -249,3 +249,12 @@ def test_an_export_keeps_row_start(mariadb_server: Server, tmp_path: Path, capsy
     assert main(["import", file, "--path", str(tmp_path / "data"), "--into", "stamped"]) == 0
     with database.connect(path=tmp_path / "data", database="stamped") as here:
         assert here.query("SELECT UNIX_TIMESTAMP(born) FROM t")[0][0] == 1000000000
+
+
+def test_a_generated_column_that_divides_by_zero(source: Server, tmp_path: Path) -> None:
+    with database.connect(uri=uri(source, "old_shop")) as db:
+        db.execute("CREATE TABLE ratio (a INT, b INT, r DOUBLE AS (a / b) STORED)")
+        db.execute("INSERT IGNORE INTO ratio (a, b) VALUES (1, 0), (4, 2), (5, 0)")
+    assert main(["import", uri(source, "old_shop"), "--path", str(tmp_path / "data")]) == 0
+    with database.connect(path=tmp_path / "data") as here:
+        assert list(here._link.run("SELECT * FROM old_shop.ratio").rows) == [(1, 0, None), (4, 2, 2), (5, 0, None)]

@@ -219,6 +219,8 @@ class Snapshot:
                 charset = find_charset(row[2].decode())
                 found = found if charset is None or charset.codec == "utf-8" else found.decode(charset.codec, "replace")
         except Error as problem:
+            if what == "TABLE" and problem.errno in _DENIED:
+                raise Error(problem.errno, f"{problem.message}; grant the source account SELECT on the whole table") from None
             if what not in (*_GRANTS, "FUNCTION", "PROCEDURE") or problem.errno not in _DENIED:
                 raise
             found = None

@@ -24,6 +24,7 @@ _TYPE_IN_UTF8MB4: Final = re.compile(
 _TIMESTAMP_COLUMN: Final = re.compile(r"^\s*(`_*`) timestamp\b", re.MULTILINE)
 _COMPUTED_LINE: Final = re.compile(r"^.*(?:\b(?:ALWAYS AS|CHECK) \(|\bKEY .*[(,]\().*", re.MULTILINE)
 _JSON_TABLE_TEXT: Final = re.compile(r"(?:char\s*\(\d+\)|text)(?=\s+path\s+')", re.IGNORECASE)
+_MARIADB_COMMENT: Final = re.compile(r"/\*M!")
 _NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
     r"\bregexp_substr\s*\(": "REGEXP_SUBSTR returns '' instead of NULL if nothing matches",
@@ -39,6 +40,11 @@ def with_json_types(view: str) -> str:
     for at, text in sorted(insertions, reverse=True):
         view = view[:at] + text + view[at:]
     return view
+
+
+def with_plain_comments(program: str) -> str:
+    """Keep `/*M! … */` in a program of MySQL a comment, which MariaDB and FaunaDB would run."""
+    return replaced(program, _MARIADB_COMMENT, lambda found: "/* M!")
 
 
 def with_json_columns(table: str) -> str:

@@ -44,6 +44,7 @@ from fauna.importing.mysql_expressions import (
     with_default_collation,
     with_json_columns,
     with_json_types,
+    with_plain_comments,
 )
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
@@ -61,6 +62,7 @@ _UNREAD_MEMBERS: Final = (
 )
 _UNDONE: Final = "nothing is imported"
 _KEPT: Final = "with --add, the tables and rows that were already copied remain"
+_DIVISION_BY_ZERO: Final = 1365
 _INVALID_GEOMETRY: Final = 1416
 _CHANGED: Final = 1412  # a table was altered after the snapshot began
 
@@ -270,25 +272,49 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
     table, read = Table(name), Checksums(columns)
     head = f"INSERT INTO {quote_name(name)} ({', '.join(quote_name(column.name) for column in stored)}) VALUES"
     set_modes(link, strict=not invalid_members.are_in_table(old, name, stored))
+    retried: list[RefusedRow] = []
+
+    def leave_strict_mode(row: RefusedRow) -> None:
+        """Accept a row whose generated column or check raises a warning.  The checksums find any changed value."""
+        if retried or not row.sql or len(stored) == len(columns) and row.problem.errno != _DIVISION_BY_ZERO:
+            raise row
+        set_modes(link, strict=False)
+        try:
+            link.run(row.sql)
+        except Error:
+            raise row from None
+        retried.append(row)
+
     try:
         with old.rows(name, columns) as rows:
-            for table.rows in insert(link, head, literals(read.passing(rows), stored)):
+            for inserted in insert(link, head, literals(read.passing(rows), stored), leave_strict_mode):
+                table.rows = inserted + len(retried)
                 progress(table.rows)
     except RefusedRow as row:
-        is_deep = any(each.data_type == "json" and f"`{name}.{each.name}` failed" in row.problem.message for each in stored)
-        reason = row.problem.message + " (a JSON column allows 31 levels of nesting; make it LONGTEXT in the source)" * is_deep
-        if row.problem.errno == _INVALID_GEOMETRY:
-            reason += " (ADD COLUMN … NOT NULL leaves values of length 0, which no INSERT accepts; replace them in the source)"
-        if cause := duplicate_cause(row.problem, name, report.left_out):
-            reason += f" ({cause})"
-        raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {reason}; {_UNDONE}") from None
+        raise _refusal(row, name, stored, report) from None
     set_modes(link, backslash_escapes=True)
     count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows
     written = _written(link, name, columns)
+    if retried and written.differing(read):
+        raise _refusal(retried[0], name, stored, report)
     _verify(written, read, count, name, report)
+    report.notes += [
+        f"{name}, row {row.place}: {row.problem.message}; such rows are copied exactly, but strict mode may refuse to update them"
+        for row in retried
+    ]
     report.notes += [f"{name}.{column}: -0 is stored as 0" for column in sorted(read.negative_zeros - written.negative_zeros)]
     table.verified = True
     return table
+
+
+def _refusal(row: RefusedRow, table: str, stored: list[Column], report: Report) -> InterfaceError:
+    is_deep = any(each.data_type == "json" and f"`{table}.{each.name}` failed" in row.problem.message for each in stored)
+    reason = row.problem.message + " (a JSON column allows 31 levels of nesting; make it LONGTEXT in the source)" * is_deep
+    if row.problem.errno == _INVALID_GEOMETRY:
+        reason += " (ADD COLUMN … NOT NULL leaves values of length 0, which no INSERT accepts; replace them in the source)"
+    if cause := duplicate_cause(row.problem, table, report.left_out):
+        reason += f" ({cause})"
+    return InterfaceError(0, f"{report.source}, {table}, row {row.place}: {reason}; {_UNDONE}")
 
 
 def _columns(link: Link, old: Snapshot, table: str) -> list[Column]:
@@ -356,6 +382,7 @@ def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
             _with_collations(link, old, program.text), old.database, report.database, backslash_escapes=program.backslash_escapes
         )
         if not old.is_mariadb and is_mariadb(link):
+            text = with_plain_comments(text)
             notes += difference_notes(text)
         if "??" in text and not program.collation.startswith("utf8mb4"):
             notes.append("the source may show characters outside its creator's character set as ?; a dump keeps them")

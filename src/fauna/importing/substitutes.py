@@ -11,7 +11,7 @@ from typing import Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_name
-from fauna.exporting.sql_text import group_end, masked, replaced
+from fauna.exporting.sql_text import group_end, masked, masked_program, replaced
 from fauna.importing.mysql_expressions import generated_columns
 from fauna.link.exceptions import Error
 
@@ -42,6 +42,7 @@ _CHECK: Final = re.compile(rf",\s*\n\s*CONSTRAINT (`_*`) CHECK [^\n]*?{_ITEM_END
 _REFUSED_CHECK: Final = re.compile(r"'`(\w+)`\(\)' cannot be used in the CHECK clause of (`.*`)")
 _SPATIAL_KEY: Final = re.compile(rf",\s*\n\s*SPATIAL KEY `_*` \((`_*`)\)[^\n]*?{_ITEM_END}")
 _JSON_CAST: Final = re.compile(r"\bcast\((?=json_extract\()")
+_OFFSET: Final = re.compile(r"(?is)(\bLIMIT\s+[\w`]+\s+OFFSET\b)|(?<![\w$@.])offset(?![\w$])")
 _ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
 
 Substituted = tuple[str, str]
@@ -110,6 +111,17 @@ def _json_cast(definition: str) -> Substituted | None:
             told = f'the JSON type of {value[:80]}: values such as true and "7" convert and compare differently'
             return definition[: found.start()] + value + definition[group_end(mask, found.start()) :], told
     return None
+
+
+def _offset_name(definition: str) -> Substituted | None:
+    """Quote the name `offset`, which MySQL does not reserve.  The keyword occurs only in LIMIT … OFFSET."""
+
+    def quoted(found: re.Match[str]) -> str:
+        return re.sub(r"(?i)(?<=\s)offset(?=\s)" if found[1] else r".+", r"`\g<0>`", _part(definition, found))
+
+    if masked(definition) != masked_program(definition, backslash_escapes=False):  # its strings depend on the sql_mode
+        return None
+    return replaced(definition, _OFFSET, quoted), "the unquoted spelling of the name offset, which is a reserved word here"
 
 
 def _newer_uuid(definition: str) -> Substituted | None:
@@ -220,6 +232,7 @@ _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"(?:character set|collation): 'gb18030": _gb18030,
     r"Invalid default value": _unassigned_default,
     r"near 'json\)|data type: 'json'": _json_cast,
+    r"(?i)near 'offset\b": _offset_name,
     r"uuid_v[47]": _newer_uuid,
     r"'PERIOD FOR'|'WITHOUT OVERLAPS": _period,
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,

@@ -59,12 +59,13 @@ def make_database(link: Link, database: str) -> bool:
 
 
 class RefusedRow(Exception):
-    """The server's refusal of one row."""
+    """The server's refusal of one row.  `sql` is the statement that the server refused, if one was sent."""
 
-    def __init__(self, place: int, problem: Error) -> None:
+    def __init__(self, place: int, problem: Error, sql: str = "") -> None:
         super().__init__(f"line {place}: {problem.message}")
         self.place = place
         self.problem = problem
+        self.sql = sql
 
 
 @contextmanager
@@ -134,15 +135,16 @@ def _refuse(row: RefusedRow, refused: Callable[[RefusedRow], None] | None) -> No
 
 def _write(link: Link, head: str, batch: list[Row], refused: Callable[[RefusedRow], None] | None) -> int:
     held = link.in_transaction
+    sql = f"{head} ({'),('.join([row for _, row in batch])})"
     try:
-        _insert(link, f"{head} ({'),('.join([row for _, row in batch])})", attempts=1 if held else ATTEMPTS)
+        _insert(link, sql, attempts=1 if held else ATTEMPTS)
         return len(batch)
     except Error as problem:
         if problem.retryable or not link.open or held and not link.in_transaction:
             raise
         why = problem
     if len(batch) == 1:
-        _refuse(RefusedRow(batch[0][0], why), refused)
+        _refuse(RefusedRow(batch[0][0], why, sql), refused)
         return 0
     half = len(batch) // 2  # a failed statement has inserted nothing
     return _write(link, head, batch[:half], refused) + _write(link, head, batch[half:], refused)

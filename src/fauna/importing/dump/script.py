@@ -14,6 +14,7 @@ from fauna.exporting.snapshot import is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import (
     NOT_SUPPORTED,
+    SYNTAX_ERROR,
     TABLE_EXISTS,
     UNKNOWN_COLLATION,
     creation_failure,
@@ -42,6 +43,7 @@ from fauna.importing.mysql_expressions import (
     with_default_collation,
     with_json_columns,
     with_json_types,
+    with_plain_comments,
 )
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report
@@ -52,6 +54,7 @@ from fauna.link.interface import Answer, Link
 
 UNKNOWN_CHARSET: Final = 1115
 NO_SUCH_TABLE: Final = 1146
+_ADAPTABLE: Final = frozenset({NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET})
 _VIEW_SETTINGS: Final = ("sql_mode", "character_set_client", "collation_connection")
 _INVALID_NUMBER_OR_DATE: Final = frozenset({1264, 1292})
 
@@ -240,6 +243,8 @@ class Script:
                 self.report.notes += [f"line {piece.line}: {name_in(program)}: {note}" for note in notes]
             if self.origin.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
                 text = with_json_types(text)
+            if self.origin.from_mysql_8:
+                text = with_plain_comments(text)
             sql = text.encode("utf-8", "surrogateescape")
         return replace(piece, sql=sql)
 
@@ -355,9 +360,10 @@ class Script:
                     f"line {piece.line}: {summary(piece)}: {why}" for why in ineffective_program(self.link, answer)
                 ]
         except Error as problem:
+            is_adaptable = problem.errno in _ADAPTABLE or program and problem.errno == SYNTAX_ERROR
             if view and (self.stand_ins or self.postponed) and self.link.open:
                 self.postponed.append((self._view_context(), piece))
-            elif problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET) or not self._made_without(piece):
+            elif not is_adaptable or not self._made_without(piece):
                 self._failed(problem, piece)
                 if sets_mode:
                     self.refused_mode = problem
