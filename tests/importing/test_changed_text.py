@@ -212,3 +212,19 @@ def test_a_group_of_thousands_has_no_trailing_zeros(importer: Importer) -> None:
     importer.clear()
     assert "trailing zeros" not in importer.run(importer.file("t.csv", "k;v\nx;2,500\ny;3.5\n")).told
     assert importer.texts() == [("x", "2500.0"), ("y", "3.5")]
+
+
+def test_a_header_that_may_be_a_row_is_reported(importer: Importer) -> None:
+    importer.clear()
+    assert "'1990' may be a value" in importer.run(importer.file("t.csv", "Bob,1990\nAl,85\nCy,70\n")).told
+
+
+def test_a_refusal_names_the_convention_that_was_given(importer: Importer) -> None:
+    importer.clear()
+    assert "mark of --decimal" in importer.run(importer.file("t.csv", "a;b\n1.5;2\n1.234,5;3\n"), "--decimal", ",").told
+
+
+def test_the_exact_spelling_of_a_name_takes_precedence(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (name TEXT)")
+    assert "'Name' is name_2" in importer.run(importer.file("t.csv", "Name,name\nwrong,right\n")).told
+    assert importer.texts() == [("right",)]

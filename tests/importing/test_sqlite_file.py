@@ -119,7 +119,8 @@ def test_keys_keep_their_meaning(importer: Importer) -> None:
         *(f"{table}: its keys limit the length" for table in ("Parent", "child", "wide", "cased")),
     ):
         assert each in told
-    assert len(told.splitlines()) == 9
+    assert "by_mail uses LOWER()" in told and "long is shortened" in told
+    assert len(told.splitlines()) == 11
     importer.db.execute("INSERT INTO child (p) VALUES (1)")
     for sql in ("child (p) VALUES (3)", "Parent (mail) VALUES ('A@B')", "Parent (name) VALUES ('NOEL')", "cased VALUES ('é')"):
         with pytest.raises(database.IntegrityError):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.importing.importer import Importer
 from tests.importing.test_notations import sqlite_file
 
@@ -75,3 +77,19 @@ def test_a_negative_zero_is_reported(importer: Importer) -> None:
     importer.clear()
     told = importer.run(sqlite_file(importer, "CREATE TABLE t (a, b); INSERT INTO t VALUES (-0.0, 0.0)")).told
     assert "t.a: -0" in told and "t.b: -0" not in told
+
+
+@pytest.mark.parametrize(
+    ("script", "told"),
+    [
+        (f"CREATE TABLE t (a INT); CREATE INDEX {'x' * 80} ON t (a)", f"is renamed to `{'x' * 64}`"),
+        ("CREATE TABLE t (a VARCHAR(700), b VARCHAR(700)); CREATE INDEX i ON t (a, b)", "is shortened to (`a`(384)"),
+        ("CREATE TABLE t (a TEXT); CREATE INDEX i ON t (a COLLATE NOCASE)", "its order follows"),
+        ("CREATE TABLE t (a TEXT); CREATE UNIQUE INDEX i ON t (a COLLATE NOCASE)", "uses LOWER()"),
+        ("CREATE TABLE t (a INT, b INT, PRIMARY KEY (a, b DESC))", "DESC in the primary key"),
+        ("CREATE TABLE t (a TEXT); INSERT INTO t VALUES (hex(zeroblob(900))); CREATE INDEX i ON t (a)", "is shortened"),
+    ],
+)
+def test_a_changed_index_is_reported(importer: Importer, script: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(sqlite_file(importer, script)).told

@@ -7,7 +7,9 @@ from pathlib import Path
 
 import pytest
 from openpyxl import Workbook
+from openpyxl.formatting.rule import CellIsRule
 from openpyxl.styles.numbers import BUILTIN_FORMATS
+from openpyxl.worksheet.datavalidation import DataValidation
 from openpyxl.worksheet.hyperlink import Hyperlink
 
 from tests.importing.importer import Importer
@@ -100,3 +102,15 @@ def test_a_format_changes_no_number_without_a_note(importer: Importer, number_fo
 def test_a_long_number_that_the_writer_has_shortened_is_reported(importer: Importer) -> None:
     importer.clear()
     assert "16 digits" in importer.run(workbook(importer, (1234567890123456789, "General"))).told
+
+
+def test_conditional_formats_and_validation_rules_are_reported(importer: Importer) -> None:
+    book, path = Workbook(), importer.directory / "t.xlsx"
+    for row in (("k", "v"), ("x", 7)):
+        book.active.append(row)
+    book.active.conditional_formatting.add("B2", CellIsRule("greaterThan", ["3"]))
+    book.active.add_data_validation(DataValidation("whole", sqref="B2"))
+    book.save(path)
+    importer.clear()
+    told = importer.run(path).told
+    assert "conditional formats" in told and "validation rules" in told

@@ -39,7 +39,9 @@ class Form:
 
 def lines(columns: Sequence[Column], rows: Iterable[Sequence[Any]], form: Form) -> Iterator[str]:
     """Yield the header record, then one record per row.  A record spans several lines if a value does."""
-    special = re.compile(rf'["\r\n{re.escape(form.delimiter)}]|{_INNER_FORMULA}|\A\s|\s\Z|\A\Z|\A{re.escape(NULL)}\Z|\A#|\A`')
+    special = re.compile(
+        rf'["\r\n{re.escape(form.delimiter)}]|{_INNER_FORMULA}|\A\s|\s\Z|\A\Z|\A{re.escape(NULL)}\Z|\A(?:#|`|(?i:sep=))'
+    )
     writers = [_writer(column, form, special) for column in columns]
     yield form.delimiter.join([_cell(column.name, form, special) for column in columns]) + "\r\n"
     for row in rows:

@@ -17,7 +17,7 @@ from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
 
 TABLE_EXISTS: Final = 1050
-_DUPLICATE_ENTRY: Final = 1062
+DUPLICATE_ENTRY: Final = 1062
 SYNTAX_ERROR: Final = 1064
 _NO_SUCH_GRANT: Final = 1141
 NOT_SUPPORTED: Final = 1235
@@ -136,7 +136,7 @@ def creation_failure(table: str, problem: Error) -> str:
 def duplicate_cause(problem: Error, table: str, left_out: Iterable[str]) -> str:
     """Explain a duplicate key by a collation that the report lists as replaced in this table; otherwise return ''."""
     pattern = re.compile(rf"(?:line \d+: )?{re.escape(table)}: (\w+ is replaced by \w+)")
-    found = [match[1] for each in left_out if (match := pattern.fullmatch(each))] if problem.errno == _DUPLICATE_ENTRY else []
+    found = [match[1] for each in left_out if (match := pattern.fullmatch(each))] if problem.errno == DUPLICATE_ENTRY else []
     advice = ", which may find distinct values equal; give the column another collation in the source"
     return " and ".join(found) + advice if found else ""
 

@@ -45,7 +45,7 @@ def _reasons_for_text(column: Column, kind: str, given: Conventions) -> Iterator
         yield f"as the file declares ({column.declared}){convert}"
     code = column.code if column.code.count or column.signed else column.plus
     if code.count and found.count:
-        yield f"because some values are codes: they begin with a zero or a plus sign, or are addresses ({code})"
+        yield f"because some values are codes: they begin with a zero or a plus sign, are addresses or have other digits ({code})"
     if kind == "text" and found.count:
         others = [seen for seen in (*column.slips("number"), column.documents) if seen.count]
         other = column.kinds["text"] if column.kinds["text"].count else next(iter(others), None)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -29,6 +29,7 @@ class Layout:
     fenced   the table is inside a Markdown code fence
     renamed  the names that had to be changed, each as `old is new`
     written  the names exactly as the file has them
+    dubious  a name in a detected header that may be a value instead, such as a year
     """
 
     names: tuple[str, ...]
@@ -38,10 +39,22 @@ class Layout:
     fenced: bool = False
     renamed: tuple[str, ...] = ()
     written: tuple[str, ...] = ()
+    dubious: str = ""
 
     @property
     def width(self) -> int:
         return len(self.names)
+
+    def preferring(self, wanted: Collection[str]) -> Layout:
+        """Give a wanted name to the column that spells it exactly, instead of an earlier one with another letter case."""
+        names, renamed = list(self.names), list(self.renamed)
+        places = {name.lower(): place for place, name in enumerate(names)}
+        for place, written in enumerate(self.written):
+            other, change = places.get(written.lower(), place), _renaming(written, names[place])
+            if written in wanted and written not in names and other != place and change in renamed:
+                renamed[renamed.index(change)] = _renaming(names[other], names[place])
+                names[place], names[other] = written, names[place]
+        return replace(self, names=tuple(names), renamed=tuple(renamed))
 
     def notes(self) -> list[str]:
         more = f" and {len(self.above) - 3:,} more" if len(self.above) > 3 else ""
@@ -53,7 +66,11 @@ class Layout:
             f"without a comment sign: {'; '.join(self.renamed)}; options use the new names and ignore letter case"
         )
         fences = f"lines that begin with {_FENCE} are left out as Markdown code fences"
-        return [note for note, given in ((above, self.above), (renamed, self.renamed), (fences, self.fenced)) if given]
+        dubious = (
+            f"line {self.header} is read as the header, but {self.dubious!r} may be a value; --no-header imports it as a row"
+        )
+        notes = {above: self.above, renamed: self.renamed, fences: self.fenced, dubious: self.dubious}
+        return [note for note, applies in notes.items() if applies]
 
 
 Numbered = Sequence[tuple[int, Cells | Malformed]]
@@ -102,7 +119,8 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
         width = max(filled(cells), rows.usual, min(len(cells), max(filled(row) for _, row in full[top:])))
         given = [*cells, *[None] * width][:width]
         if not _is_comment(given):
-            return named(given, line, first, above, fenced)
+            dubious = next((cell for cell in given if header is None and cell and _shape(cell)), "")
+            return replace(named(given, line, first, above, fenced), dubious=dubious)
         found = named([_COMMENT.sub("", given[0] or "", 1), *given[1:]], line, first, above, fenced)
         renamed = f"{given[0]!r} is {found.names[0]}"
         return replace(found, renamed=(renamed, *found.renamed), written=(str(given[0]), *found.written[1:]))
@@ -272,8 +290,12 @@ def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] 
         taken.add(name.lower())
         names.append(name)
         if name != (written := cell or given):
-            renamed.append(f"{written[:80]!r} is {name}")
+            renamed.append(_renaming(written, name))
     return Layout(tuple(names), header, first, above, fenced, tuple(renamed), tuple(str(cell or "") for cell in cells))
+
+
+def _renaming(written: str, name: str) -> str:
+    return f"{written[:80]!r} is {name}"
 
 
 def _why(cells: Cells | Malformed) -> str:

@@ -13,6 +13,7 @@ import apsw
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.importing import dates, numbers
 from fauna.importing.column_plans import RESPELLED
+from fauna.importing.definitions import DUPLICATE_ENTRY
 from fauna.importing.empty_database import Databases
 from fauna.importing.literals import changed_time, family
 from fauna.importing.report import Report, Table
@@ -23,8 +24,6 @@ from fauna.importing.sqlite.schema import Column, Schema, run_in_dialect
 from fauna.importing.target import RefusedRow, Row, insert, orphan_notes, set_modes
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
-
-_DUPLICATE: Final = 1062
 
 _MADE_BY_MODULE: Final = re.compile(r"""CREATE TABLE (?:'(?:[^']|'')+'|"(?:[^"]|"")+")\(""")
 
@@ -127,7 +126,7 @@ def _write(link: Link, file: SqliteFile, table: sqlite_schema.Table, progress: C
         for count in insert(link, head, _literals(file, table.name, columns)):
             progress(count)
     except RefusedRow as row:
-        cause = " (key values that differ in SQLite are equal in the column's type here)" * (row.problem.errno == _DUPLICATE)
+        cause = " (key values that differ in SQLite are equal in the column's type here)" * (row.problem.errno == DUPLICATE_ENTRY)
         raise InterfaceError(0, f"{table.name}, row {row.place}: {row.problem.message}{cause}; nothing is imported") from None
     return count
 

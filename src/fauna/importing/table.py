@@ -130,13 +130,14 @@ def import_table(
             raise
         _require_empty(link, database, table, options)
         return Report(name, "a table", database, {"form": "JSON"}, [Table(table)])
+    zone = zone_of(link)
+    set_modes(link)
+    known = _columns_of(link, database, table)
+    source = replace(source, layout=source.layout.preferring({each.name for each in known}))
     ignored = options.skipped_columns
     source = replace(source, ignored=frozenset(at for at, each in enumerate(source.layout.names) if each.lower() in ignored))
     bad, notices = _Bad(), Notices(source.layout.header + 1 if source.layout.header else source.layout.first)
     seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
-    zone = zone_of(link)
-    set_modes(link)
-    known = _columns_of(link, database, table)
     source = _name_columns(source, seen.columns, [each.name for each in known], options)
     decisions, notes, key = _planned(source, seen.columns, known, options)
     _report_slips(decisions, bad)
@@ -393,7 +394,8 @@ def _known_columns(
         )
     if not taken:
         hint = (
-            "; use --header to treat the first row as the header; --no-header matches the columns by position, if the file "
+            "; use --header to treat the first row as the header, or --header-line N if it is shorter than the rows; "
+            "--no-header matches the columns by position, if the file "
             f"has all {len(known)}"
         )
         raise AmbiguousInput(
@@ -529,9 +531,16 @@ class _Rows:
                 self._stop_watching(place)
                 values.append(inexact.literal)
             except ValueError:
-                self._refuse(line, column, cell, "has no such value", "")
+                self._refuse(line, column, cell, "has no such value", self._convention_hint(column))
                 return None
         return values
+
+    def _convention_hint(self, column: ColumnPlan) -> str:
+        """Name the option that decides how the column's cells are read, if the user gave it."""
+        given, kind = self.options.conventions, family(column.sql_type)
+        if kind == "number" and (given.mark or given.marks):
+            return "check the decimal mark of --decimal; "
+        return "check the order of --dates; " if kind == "date" and (given.order or given.orders) else ""
 
     def _refuse(self, line: int, column: ColumnPlan, cell: str | None, why: str, hint: str) -> None:
         self.bad(line, f"{column.name} is {(cell or '')[:40]!r}, and {column.sql_type} {why}")

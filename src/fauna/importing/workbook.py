@@ -35,7 +35,11 @@ _ATTACHMENTS: Final = {
     b'/comments"': "the comments on cells",
     b'/drawing"': "pictures, charts and text boxes",
 }
-_HYPERLINK: Final = re.compile(rb"hyperlink\s[^<>]{0,200}?\bref=")
+_IN_SHEET: Final = {  # content without a relationship, such as a link to another cell
+    "the targets of hyperlinks": re.compile(rb"hyperlink\s[^<>]{0,200}?\bref="),
+    "conditional formats, with any units that they show": re.compile(rb"cfRule\s[^<>]{0,200}?\btype="),
+    "data validation rules": re.compile(rb"dataValidations>"),
+}
 _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"|calcOnSave="(?:0|false)"')
 _UNSAVED: Final = "a formula has no calculated value; open the file in a spreadsheet program and save it again"
 _DAY_MILLISECONDS: Final = 86_400_000
@@ -94,7 +98,7 @@ class Sheet:
             self.name: str = sheet or next((each for each in visible if _has_rows(each, 2, 2)), visible[0]).title
             self.others = [f"{each.title!r}{'' if each in visible else ' (hidden)'}" for each in used if each.title != self.name]
             self.attachments = _attachments(path, book[self.name]) + [
-                f"the sheet {each.title!r}, which has only drawings, comments or formulas without saved results"
+                f"the sheet {each.title!r}, which has only drawings, comments, rules or formulas without saved results"
                 for each in (*book.worksheets, *book.chartsheets)
                 if each not in used and (each in book.chartsheets or _attachments(path, each) or _has_formulas(each))
             ]
@@ -180,18 +184,17 @@ def _attachments(path: Path, sheet: Any) -> list[str]:
             with archive.open(name) as file:
                 relationships = file.read(_RELATIONSHIPS_BYTES)
         with archive.open(str(part)) as file:
-            links = ["the targets of hyperlinks"] * _has_hyperlinks(file)
-    return links + [what for kind, what in _ATTACHMENTS.items() if b"/relationships" + kind in relationships]
+            inside = _content_in(file)
+    return inside + [what for kind, what in _ATTACHMENTS.items() if b"/relationships" + kind in relationships]
 
 
-def _has_hyperlinks(sheet: IO[bytes]) -> bool:
-    """Search a sheet's XML, because a link to another cell has no relationship."""
-    tail = b""
+def _content_in(sheet: IO[bytes]) -> list[str]:
+    """Return the kinds of `_IN_SHEET` that a sheet's XML contains."""
+    found, text = set[str](), b""
     while piece := sheet.read(1 << 20):
-        if _HYPERLINK.search(tail + piece):
-            return True
-        tail = piece[-256:]
-    return False
+        text = text[-256:] + piece
+        found.update(what for what, pattern in _IN_SHEET.items() if pattern.search(text))
+    return sorted(found)
 
 
 def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:

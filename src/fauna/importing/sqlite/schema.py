@@ -11,6 +11,7 @@ from typing import Any, Final
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.importing import keys
 from fauna.importing.definitions import make
+from fauna.importing.layout import NAME_CHARS_MAX
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
 from fauna.importing.sqlite import expressions
@@ -312,22 +313,33 @@ class Schema:
             for column, collation in zip(columns, index.collations, strict=True)
         ]
         for column, collation in zip(columns, index.collations, strict=True):
-            if index.unique and column.is_text and collation not in (column.collation, "NOCASE"):
-                effect = f"uniqueness follows the column's collation, {column.collation}"
+            if column.is_text and collation != column.collation and not (index.unique and collation == "NOCASE"):
+                effect = f"{'uniqueness' if index.unique else 'its order'} follows the column's collation, {column.collation}"
                 self._report.left_out.append(
                     f"{table.name}.{column.name}: COLLATE {collation} in the index {index.name}; {effect}"
                 )
         if index.primary and table.key and not any(lowered):
+            if index.descending:
+                self._report.left_out.append(f"{table.name}: DESC in the primary key")
             return
-        label = "" if index.name.startswith("sqlite_autoindex_") else quote_name(index.name[:64])
+        label = "" if index.name.startswith("sqlite_autoindex_") else quote_name(index.name[:NAME_CHARS_MAX])
+        changes = [f"is renamed to {label}"] if label and len(index.name) > NAME_CHARS_MAX else []
+        if any(lowered):
+            changes.append("uses LOWER() instead of COLLATE NOCASE")
         parts = [
             (f"(LOWER({quote_name(each.name)}))" if low else quote_name(each.name)) + " DESC" * (each.name in index.descending)
             for each, low in zip(columns, lowered, strict=True)
         ]
         problem = self._alter(table, f"ADD {'UNIQUE ' * index.unique}KEY {label} ({', '.join(parts)})")
         if problem is not None and problem.errno in _KEY_TOO_LONG and not index.unique:
-            problem = self._alter(table, f"ADD KEY {label} ({', '.join(_prefix(column, len(columns)) for column in columns)})")
-        if problem is not None:
+            prefixes = ", ".join(_prefix(column, len(columns)) for column in columns)
+            changes.append(f"is shortened to ({prefixes}), to fit the key size limit")
+            problem = self._alter(table, f"ADD KEY {label} ({prefixes})")
+        elif not index.unique and len(columns) == 1 and (prefix := _prefix(columns[0], 1)).endswith(")"):
+            changes.append(f"is shortened to ({prefix}), to fit the key size limit")  # by the server
+        if problem is None:
+            self._report.notes += [f"{table.name}: the index {index.name} {change}" for change in changes]
+        else:
             self._report.left_out.append(f"{table.name}: the {'unique ' * index.unique}index {index.name}: {problem.message}")
 
     def add_foreign_keys(self, table: Table, tables: list[Table]) -> None:
