@@ -228,3 +228,14 @@ def test_the_exact_spelling_of_a_name_takes_precedence(importer: Importer) -> No
     importer.clear("CREATE TABLE t (name TEXT)")
     assert "'Name' is name_2" in importer.run(importer.file("t.csv", "Name,name\nwrong,right\n")).told
     assert importer.texts() == [("right",)]
+
+
+def test_an_unnamed_last_column_with_a_late_value(importer: Importer) -> None:
+    importer.clear()
+    importer.run(importer.file("t.csv", "a,b,\n" + "1,2,\n" * 300 + "3,4,x\n"))
+    assert importer.texts()[-1] == ("3", "4", "x")
+
+
+def test_html_is_refused(importer: Importer) -> None:
+    importer.clear()
+    assert "HTML" in importer.run(importer.file("t.xls", "<html><table><tr><td>1,2</td></tr></table>")).told

@@ -28,6 +28,7 @@ ALL_ROWS: Final = "sql_select_limit = 18446744073709551615"
 """The assignment that overrides a server's global limit on the rows of a query."""
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
+NOT_SUPPORTED: Final = 1235
 _DENIED: Final = frozenset({1142, 1143, 1227, 1305, 1370})  # MariaDB denies that a hidden routine exists
 _LOCK_ATTEMPTS: Final = 10
 _NO_SUCH_TABLE, _LOCK_TIMEOUT, _DEADLOCK = 1146, 1205, 1213
@@ -108,6 +109,15 @@ def is_faunadb(link: Link) -> bool:
 def is_cluster(link: Link) -> bool:
     """Tell a FaunaDB cluster from a single server, which has the same version."""
     return is_faunadb(link) and any(row[1] == "ON" for row in link.run("SHOW VARIABLES LIKE 'query_node'").rows)
+
+
+def is_pass_through_only(link: Link, table: str) -> bool:
+    """Tell whether only the MariaDB servers of a cluster support the definition of a table, whose name is quoted."""
+    try:
+        link.run(f"SELECT @probe FROM {table} LIMIT 1")  # a user variable prevents pass-through
+    except Error as problem:
+        return problem.errno == NOT_SUPPORTED
+    return False
 
 
 def sequence_position(link: Link, name: str) -> str:
@@ -268,7 +278,9 @@ class Snapshot:
     def table_definition(self, table: str, notes: list[str]) -> str:
         """Return a CREATE TABLE that the server's own kind and MySQL 8 accept; add what may be inexact to `notes`."""
         doubts: list[str] = []
-        shown = exact_table(self.link, table, self.shown("TABLE", table), doubts, exact_texts=self.is_faunadb)
+        shown = self.shown("TABLE", table)
+        is_exact = "?" not in shown or self.is_faunadb and not is_pass_through_only(self.link, quote_name(table))
+        shown = exact_table(self.link, table, shown, doubts, exact_texts=is_exact)
         notes += [f"{table}: {doubt}" for doubt in doubts]
         return portable_table(shown) if self.is_mariadb else shown
 

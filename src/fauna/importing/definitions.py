@@ -10,7 +10,7 @@ from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
 from fauna.catalog.number_table import numbers_of
 from fauna.exporting.portable import INVISIBLE_INDEX
-from fauna.exporting.snapshot import is_cluster, is_faunadb
+from fauna.exporting.snapshot import NOT_SUPPORTED, is_cluster, is_faunadb, is_pass_through_only
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.substitutes import substituted
 from fauna.link.exceptions import Error
@@ -20,7 +20,6 @@ TABLE_EXISTS: Final = 1050
 DUPLICATE_ENTRY: Final = 1062
 SYNTAX_ERROR: Final = 1064
 _NO_SUCH_GRANT: Final = 1141
-NOT_SUPPORTED: Final = 1235
 UNKNOWN_COLLATION: Final = 1273
 INVISIBLE_WITHOUT_DEFAULT: Final = 4108
 # The notes on an event whose time has passed and on a function with a built-in's name, with the advice to append.
@@ -222,15 +221,12 @@ def unreadable_column_notes(link: Link, tables: Collection[tuple[str, str]]) -> 
 def pass_through_notes(link: Link, tables: Collection[tuple[str, str]]) -> Iterator[str]:
     """Report the tables, given by database and name, that a cluster's MariaDB servers can use but its query nodes cannot."""
     for database, table in sorted(tables) if tables and is_cluster(link) else ():
-        try:
-            link.run(f"SELECT @probe FROM {quote_name(database, table)} LIMIT 1")  # a user variable prevents pass-through
-        except Error as problem:
-            if problem.errno == NOT_SUPPORTED:
-                yield (
-                    f"{table}: only MariaDB supports its definition, so statements that a query node must run, such as writes "
-                    "that fire triggers, fail with error 1235; if a character set or collation is the cause, "
-                    "use ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4"
-                )
+        if is_pass_through_only(link, quote_name(database, table)):
+            yield (
+                f"{table}: only MariaDB supports its definition, so statements that a query node must run, such as writes "
+                "that fire triggers, fail with error 1235; if a character set or collation is the cause, "
+                "use ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4"
+            )
 
 
 def _masked_lines(definition: str) -> Iterator[str]:

@@ -14,6 +14,7 @@ from fauna.link.exceptions import InterfaceError
 
 NAME_CHARS_MAX: Final = 64
 COLUMNS_MAX: Final = 4096
+_EMPTY_COLUMNS_MAX: Final = 16  # a spreadsheet may pad its rows to thousands of cells
 _FENCE: Final = "`" * 3
 _COMMENT: Final = re.compile(r"# (?!of )")
 
@@ -117,6 +118,8 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
     if header if header is not None else rows.are_names(top):
         first = next((below for below, _ in sample if below > line), line + 1)
         width = max(filled(cells), rows.usual, min(len(cells), max(filled(row) for _, row in full[top:])))
+        if width > 1:  # an unnamed last column that is empty so far may have values later
+            width = max(width, min(width + _EMPTY_COLUMNS_MAX, *(len(row) for _, row in full[top:])))
         given = [*cells, *[None] * width][:width]
         if not _is_comment(given):
             dubious = next((cell for cell in given if header is None and cell and _shape(cell)), "")

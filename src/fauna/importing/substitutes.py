@@ -42,6 +42,7 @@ _CHECK: Final = re.compile(rf",\s*\n\s*CONSTRAINT (`_*`) CHECK [^\n]*?{_ITEM_END
 _REFUSED_CHECK: Final = re.compile(r"'`(\w+)`\(\)' cannot be used in the CHECK clause of (`.*`)")
 _SPATIAL_KEY: Final = re.compile(rf",\s*\n\s*SPATIAL KEY `_*` \((`_*`)\)[^\n]*?{_ITEM_END}")
 _JSON_CAST: Final = re.compile(r"\bcast\((?=json_extract\()")
+_REGEXP_ARGUMENTS: Final = re.compile(r"(`_*`|\w+\([^()]*\)),(\w*'_*')")
 _OFFSET: Final = re.compile(r"(?is)(\bLIMIT\s+[\w`]+\s+OFFSET\b)|(?<![\w$@.])offset(?![\w$])")
 _ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
 
@@ -122,6 +123,17 @@ def _offset_name(definition: str) -> Substituted | None:
     if masked(definition) != masked_program(definition, backslash_escapes=False):  # its strings depend on the sql_mode
         return None
     return replaced(definition, _OFFSET, quoted), "the unquoted spelling of the name offset, which is a reserved word here"
+
+
+def _regexp_operator(definition: str) -> Substituted | None:
+    """Restore REGEXP with a literal pattern, which MySQL prints as a function that MariaDB lacks."""
+    mask = masked(definition)
+    for call in re.finditer(r"\bregexp_like\(", mask):
+        end = group_end(mask, call.start())
+        if found := _REGEXP_ARGUMENTS.fullmatch(mask, call.end(), end - 1):
+            test = f"({_part(definition, found, 1)} regexp {_part(definition, found, 2)})"
+            return definition[: call.start()] + test + definition[end:], f"regexp_like(): it is written as {test[:80]}"
+    return None
 
 
 def _newer_uuid(definition: str) -> Substituted | None:
@@ -233,6 +245,7 @@ _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"Invalid default value": _unassigned_default,
     r"near 'json\)|data type: 'json'": _json_cast,
     r"(?i)near 'offset\b": _offset_name,
+    r"regexp_like": _regexp_operator,
     r"uuid_v[47]": _newer_uuid,
     r"'PERIOD FOR'|'WITHOUT OVERLAPS": _period,
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,

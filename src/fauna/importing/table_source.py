@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -17,6 +18,7 @@ from fauna.importing.text_file import TextFile, text_file
 from fauna.link.exceptions import InterfaceError
 
 SAMPLE_ROWS: Final = 200
+_MARKUP: Final = re.compile(r"\s*<(?:\?xml|!doctype|html|table)\b", re.IGNORECASE)
 _SHORT_HEADER: Final = (
     "rows have more cells than the header, whose names go to the first columns; if the first column holds row labels, as R and "
     "pandas can write them, the columns are shifted: add a name for it to the header"
@@ -149,6 +151,10 @@ def opened(path: Path, name: str, options: SourceOptions) -> TableSource:
         source = _sheet(workbook.Sheet(path, name, options.sheet), name, options)
         return replace(source, notes=options.unused("a workbook", "--sheet"))
     file = text_file(path, name, options.encoding)
+    if options.delimiter is None and _MARKUP.match(next(iter(file.lines()), "")):
+        raise InterfaceError(
+            0, f"{name}: this is HTML or XML; save the table as CSV or .xlsx, or read it as text with --delimiter"
+        )
     source = _json(file, options) if options.delimiter is None and json_rows.is_json(file) else _delimited(file, options)
     encoding = {"encoding": f"{file.encoding} ({file.why})" if file.why else file.encoding}
     return replace(source, recognised=encoding | source.recognised, notes=(*source.notes, *file.doubts))

@@ -10,10 +10,9 @@ from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece, Splitter
-from fauna.exporting.snapshot import is_faunadb, is_mariadb
+from fauna.exporting.snapshot import NOT_SUPPORTED, is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import (
-    NOT_SUPPORTED,
     SYNTAX_ERROR,
     TABLE_EXISTS,
     UNKNOWN_COLLATION,

@@ -38,6 +38,7 @@ _ROW_KEY: Final = re.compile(
 _COUNTER: Final = re.compile(r"(?<=\n\) ENGINE=InnoDB) AUTO_INCREMENT=\d+")
 _COLUMN: Final = re.compile(rf"({_NAME}) (\w+(?:\((?:[^')]|'(?:[^'\\]|\\.)*')*\))?(?: unsigned)?)")
 _COLLATION: Final = re.compile(r" CHARACTER SET \w+ COLLATE \w+")
+_TABLE_COLLATION: Final = re.compile(r"\n\) ENGINE=\w+ DEFAULT CHARSET=\w+( COLLATE=\w+)")
 _VIEW: Final = re.compile(
     rf"CREATE ALGORITHM=(\w+) .*? VIEW (?:{_NAME}\.)?{_NAME} AS (.*?)(?: WITH (CASCADED|LOCAL) CHECK OPTION)?", re.DOTALL
 )
@@ -135,7 +136,8 @@ class Importer:
             kept = [[*_simpler(line)][-1] for line in columns]
         for line in [line for line in lines if not line.startswith("`")]:
             kept += [line] if made([*kept, line]) else []
-        table = made(kept, options) or made(kept)
+        collation = found[1] if (found := _TABLE_COLLATION.search(text)) else ""
+        table = made(kept, collation + options) or made(kept, options) or made(kept)
         assert table is not None
         if options and table.row_security == RowSecurity():
             log.warning("The row policies of %s cannot be read, so it shows no rows: %s", quote_name(*name), options)
