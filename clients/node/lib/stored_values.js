@@ -7,14 +7,13 @@ const ofRow = new WeakMap(); // row -> Map of lower-case column name -> original
 const ofValue = new WeakMap(); // object or array -> original; this survives a shallow copy of the row
 const origins = new WeakMap(); // row of a table without a primary key -> the table's origin
 
-const STORED_AS = { json: 'CHAR', geometry: 'BINARY' };
-
+const storedAs = (column) => (column.format === 'geometry' || /blob|binary/.test(column.type) ? 'BINARY' : 'CHAR');
 const alias = (at) => `fauna stored ${at}`;
 
 /** Builds the SELECT of whole rows, up to its WHERE.  Each row of the result must go through `remember`. */
 function selectRows(table) {
   const keys = table.primaryKey.filter((column) => column.invisible).map((column) => column.quoted);
-  const stored = table.parsed.map((column, at) => `CAST(${column.quoted} AS ${STORED_AS[column.format]}) AS \`${alias(at)}\``);
+  const stored = table.parsed.map((column, at) => `CAST(${column.quoted} AS ${storedAs(column)}) AS \`${alias(at)}\``);
   return `SELECT ${['*', ...keys, ...stored].join(', ')} FROM ${table.name}`;
 }
 
