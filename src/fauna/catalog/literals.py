@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from fauna.catalog.values import ESCAPES, text_of
@@ -12,6 +12,7 @@ _UNQUOTED: Final = INTEGERS | FLOATS | {Kind.DECIMAL, Kind.YEAR}
 
 NAME_MAX: Final = 64
 """The longest name, in characters."""
+_CHAIN_TERMS: Final = 100
 
 
 def quote_name(*parts: str) -> str:
@@ -86,3 +87,11 @@ def sqlite_name(name: str) -> str:
 def definer_clause(user: str, host: str, quote: Callable[[str], str] = quote_name) -> str:
     """Return DEFINER=…; a role has no host."""
     return f"DEFINER={quote(user)}@{quote(host)}" if host else f"DEFINER={quote(user)}"
+
+
+def chained(operator: str, terms: Iterable[str]) -> str:
+    """Join any number of terms by an associative operator.  Parentheses keep the expression within SQLite's depth limit."""
+    parts, separator = list(terms), f" {operator} "
+    while len(parts) > _CHAIN_TERMS:
+        parts = [f"({separator.join(parts[at : at + _CHAIN_TERMS])})" for at in range(0, len(parts), _CHAIN_TERMS)]
+    return separator.join(parts)

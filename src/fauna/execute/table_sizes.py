@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.bounded_cache import BoundedCache
+from fauna.catalog.literals import chained
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table
 from fauna.plan.fetch_order import TableEstimate
@@ -99,7 +100,7 @@ def _part(table: Table, read: Read) -> tuple[int, float]:
     if lowest is None:
         return 0, 0.0  # they are gone meanwhile
     span = int(highest) - int(lowest) + 1
-    values = " + ".join(f"coalesce(octet_length({column.physical}), 0)" for column in table.columns if not column.generated)
+    values = chained("+", [f"coalesce(octet_length({column.physical}), 0)" for column in table.columns if not column.generated])
     sample = f"SELECT rowid, {values or 0} FROM {name} WHERE rowid >= ?1 ORDER BY rowid LIMIT {_ROWS}"
     places = 1 if counted < _ROWS else _PLACES
     density, sizes = 0.0, []

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from fauna.catalog.literals import chained
 from fauna.catalog.schema import Index, ScriptLine, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.ddl.drop import with_new_id
@@ -92,5 +93,4 @@ def of_indexes(
 def _row_bytes(table: Table) -> str:
     stored = [column for column in table.columns if column.stored or not column.generated]
     sizes = [f"ifnull(octet_length({each.physical}), 0)" for each in stored if column_class(each) not in ("INTEGER", "REAL")]
-    groups = [f"({' + '.join(sizes[at : at + 100])})" for at in range(0, len(sizes), 100)]  # SQLite limits the depth
-    return " + ".join([str(8 * len(stored)), *groups])
+    return chained("+", [str(8 * len(stored)), *sizes])

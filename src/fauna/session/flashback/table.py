@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.lineage import lineage
+from fauna.catalog.literals import chained
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table, is_reserved
 from fauna.catalog.sqlite.encrypted_columns import key_columns
@@ -143,7 +144,7 @@ def _matching(table: Table, layout: Layout, time_us: int) -> tuple[str, str, str
     """Return the row id's column, and the conditions that version `v` is row `t` at that time and that it is unchanged."""
     key = table.rowid_column.physical if table.rowid_column is not None else "_rowid"
     valid = f"v.row_start <= {time_us} AND v.row_end > {time_us} AND v.{key} = t.{key}"
-    return key, valid, " AND ".join([f"v.{column} IS t.{column} COLLATE BINARY" for column in layout.columns])
+    return key, valid, chained("AND", [f"v.{column} IS t.{column} COLLATE BINARY" for column in layout.columns])
 
 
 def _differences(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> Iterator[Difference]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.catalog.foreign_keys import search_value
+from fauna.catalog.literals import chained
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.columns import column_collation, key_part_text
 from fauna.catalog.sqlite.encrypted_columns import assignments, differs, held, looked_for, referred
@@ -23,7 +24,7 @@ def deciding(sets: Sequence[tuple[Column, Typed]]) -> list[tuple[int, Column, Ty
 
 def update_row(statement: r.UpdateRow) -> str:
     table, sets = statement.table, statement.sets
-    tests = " OR ".join(differs(table, column, f"?{i + 2}") for i, column, _ in deciding(sets))
+    tests = chained("OR", [differs(table, column, f"?{i + 2}") for i, column, _ in deciding(sets)])
     settings = assignments(table, {column.physical: f"?{i + 2}" for i, (column, _) in enumerate(sets)})
     return f"UPDATE {table.physical} SET {settings} WHERE _rowid_ = ?1 AND um({tests or '0'})"
 
@@ -122,7 +123,7 @@ def read_identical(statement: r.ReadIdentical) -> str:
 
 def _identical(statement: r.DeleteDuplicates) -> str:
     table = statement.table
-    return " AND ".join([f"NOT {differs(table, column, f'?{i + 1}')}" for i, column in enumerate(statement.given)])
+    return chained("AND", [f"NOT {differs(table, column, f'?{i + 1}')}" for i, column in enumerate(statement.given)])
 
 
 def _same_key(statement: r.DeleteDuplicates) -> str:
@@ -149,7 +150,7 @@ def if_long(table: Table, alias: str) -> str:
     The condition reads only the lengths of values.
     """
     long = [column for column in table.columns if _may_be_long(column)]
-    sizes = " + ".join([f"ifnull(octet_length({alias}.{column.physical}), 0)" for column in long])
+    sizes = chained("+", [f"ifnull(octet_length({alias}.{column.physical}), 0)" for column in long])
     return f" AND ({sizes} < {_LONG_BYTES} OR fauna_long())" if sizes else ""
 
 

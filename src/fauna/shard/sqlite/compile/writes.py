@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from fauna.catalog.literals import chained
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
 from fauna.catalog.sqlite.encrypted_columns import assignments, differs, encrypted
@@ -72,7 +73,7 @@ def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
 def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
     """Write a condition that is true if an assignment would change the row."""
     tests = [differs(table, column, emitter.value(value), f"{alias}.") for _, column, value in deciding(sets)]
-    return " OR ".join(tests) or "0"
+    return chained("OR", tests) or "0"
 
 
 def _matched(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
