@@ -424,3 +424,32 @@ def test_a_mariadb_comment_in_a_program_of_mysql_is_not_run(importer: Importer) 
         INSERT INTO t VALUES ('');"""
     importer.run(importer.file("t.sql", script))
     assert importer.texts() == [("/*M!",)]
+
+
+@pytest.mark.parametrize(
+    ("options", "distinct"), [("DEFAULT CHARSET=utf8mb4", "2"), ("COLLATE utf8mb4_bin CHARSET=utf8mb4", "3")]
+)
+def test_a_table_that_a_program_creates_has_the_default_collation(importer: Importer, options: str, distinct: str) -> None:
+    importer.clear()
+    script = f"""-- Server version 8.4.2
+        CREATE PROCEDURE p() CREATE TABLE t (a VARCHAR(9)) {options};
+        CALL p(); INSERT INTO t VALUES ('ß'), ('s'), ('S');"""
+    importer.run(importer.file("t.sql", script))
+    assert importer.texts("SELECT COUNT(DISTINCT a) FROM x.t") == [(distinct,)]
+
+
+@pytest.mark.parametrize(
+    ("version", "value", "collation"),
+    [
+        ("11.8.2-MariaDB", "COLLATION(p)", "utf8mb3_uca1400_ai_ci"),
+        ("8.4.2", "COLLATION(p)", "utf8mb3_general_ci"),
+        ("8.4.2", "(SELECT COLLATION(a) FROM JSON_TABLE('1', '$' COLUMNS (a CHAR(9) PATH '$')) j)", "utf8mb4_unicode_ci"),
+    ],
+)
+def test_collations_that_a_program_implies(importer: Importer, version: str, value: str, collation: str) -> None:
+    importer.clear()
+    script = f"""-- Server version {version}
+        CREATE TABLE t (a INT); SET collation_connection = utf8mb4_unicode_ci;
+        CREATE FUNCTION f(p VARCHAR(9) CHARSET utf8) RETURNS TEXT RETURN {value};"""
+    importer.run(importer.file("t.sql", script))
+    assert importer.texts("SELECT x.f('')") == [(collation,)]

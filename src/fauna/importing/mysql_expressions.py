@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fauna.exporting.sql_text import group_end, masked, replaced
@@ -18,12 +18,8 @@ _EXPRESSION: Final = re.compile(
     r"\b(?:ALWAYS AS|CHECK|DEFAULT) \((?!json_valid\(`_*`\)\))|\bDEFAULT (?!current_timestamp)\w+\(|\bKEY [^\n]*[(,]\(",
     re.IGNORECASE,
 )
-_TYPE_IN_UTF8MB4: Final = re.compile(
-    r"(?:(?<=\))|(?<=char)|(?<=text))\s+(?:charset|character\s+set)\s+utf8mb4\b(?!\s+(?:collate|binary)\b)", re.IGNORECASE
-)
 _TIMESTAMP_COLUMN: Final = re.compile(r"^\s*(`_*`) timestamp\b", re.MULTILINE)
 _COMPUTED_LINE: Final = re.compile(r"^.*(?:\b(?:ALWAYS AS|CHECK) \(|\bKEY .*[(,]\().*", re.MULTILINE)
-_JSON_TABLE_TEXT: Final = re.compile(r"(?:char\s*\(\d+\)|text)(?=\s+path\s+')", re.IGNORECASE)
 _MARIADB_COMMENT: Final = re.compile(r"/\*M!")
 _NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
@@ -77,25 +73,6 @@ def time_zone_notes(table: str) -> list[str]:
 def is_other_dialect(version: str) -> bool:
     """Tell whether a server of this version evaluates some expressions differently from MariaDB 10."""
     return "MariaDB" not in version or not version.removeprefix("5.5.5-").startswith("10.")
-
-
-def default_collation(version: str) -> str:
-    """Return the collation that utf8mb4 implies on a server of this version, or '' if it is the same as here."""
-    release = tuple(map(int, re.findall(r"\d+", version.removeprefix("5.5.5-"))[:2]))
-    if "MariaDB" in version:
-        return "utf8mb4_uca1400_ai_ci" if release >= (11, 5) else ""
-    return "utf8mb4_0900_ai_ci" if release >= (8, 0) else ""
-
-
-def with_default_collation(definition: str, version: str, of_database: Callable[[], str | None]) -> str:
-    """Spell out the source's collation for the casts, parameters and variables that name only utf8mb4.
-
-    of_database  returns the database's collation, which MariaDB 11 gives to the columns of JSON_TABLE
-    """
-    collation = default_collation(version)
-    if collation and "MariaDB" in version:
-        definition = replaced(definition, _JSON_TABLE_TEXT, lambda found: f"{found[0]} collate {of_database()}")
-    return replaced(definition, _TYPE_IN_UTF8MB4, lambda found: f"{found[0]} collate {collation}") if collation else definition
 
 
 def generated_columns(table: str) -> list[str]:

@@ -15,6 +15,7 @@ from fauna.exporting.snapshot import Column, Snapshot, is_faunadb, is_generated,
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
+from fauna.importing.default_collations import with_default_collation
 from fauna.importing.definitions import (
     FLAT_GEOMETRY,
     TABLE_EXISTS,
@@ -41,7 +42,6 @@ from fauna.importing.mysql_expressions import (
     difference_notes,
     has_expressions,
     time_zone_notes,
-    with_default_collation,
     with_json_columns,
     with_json_types,
     with_plain_comments,
@@ -206,10 +206,13 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
     return {name: text for name, text in views.items() if name not in failed}
 
 
-def _with_collations(link: Link, old: Snapshot, definition: str) -> str:
-    return (
-        with_default_collation(definition, old.strings("SELECT VERSION()")[0], old.collation) if is_faunadb(link) else definition
+def _with_collations(link: Link, old: Snapshot, definition: str, program: Program | None = None) -> str:
+    if not is_faunadb(link):
+        return definition
+    scopes = (
+        {"database": program.database_collation, "connection": program.collation} if program else {"database": old.collation()}
     )
+    return with_default_collation(definition, old.strings("SELECT VERSION()")[0], scopes.get)
 
 
 def _changes_default_collation(link: Link, old: Snapshot) -> bool:
@@ -379,7 +382,10 @@ def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
     created = []
     for program in programs(old, report.left_out):
         text, notes = with_database_renamed(
-            _with_collations(link, old, program.text), old.database, report.database, backslash_escapes=program.backslash_escapes
+            _with_collations(link, old, program.text, program),
+            old.database,
+            report.database,
+            backslash_escapes=program.backslash_escapes,
         )
         if not old.is_mariadb and is_mariadb(link):
             text = with_plain_comments(text)

@@ -96,7 +96,7 @@ class DumpOrigin:
             yield "the dump lacks its closing comment: it may be truncated, and tables or rows may be missing"
         for comment in dict.fromkeys(self.omissions):
             yield f"the dump lacks a part of its source, according to its comment: {comment}"
-        if self.sections is not None and (absent := sorted({"routines", "events"} - self.sections)):
+        if self.sections is not None and not self.lacks_end and (absent := sorted({"routines", "events"} - self.sections)):
             yield f"the dump was made without --{' and --'.join(absent)}, so it lacks any {' and '.join(absent)} of the source"
         if self.version and self.charset not in ("", "utf8mb4"):
             yield (

@@ -12,6 +12,7 @@ from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import NOT_SUPPORTED, is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
+from fauna.importing.default_collations import default_collation, with_default_collation
 from fauna.importing.definitions import (
     SYNTAX_ERROR,
     TABLE_EXISTS,
@@ -36,10 +37,8 @@ from fauna.importing.dump.transactions import Transactions
 from fauna.importing.empty_database import Databases, holds_accounts
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.mysql_expressions import (
-    default_collation,
     difference_notes,
     has_expressions,
-    with_default_collation,
     with_json_columns,
     with_json_types,
     with_plain_comments,
@@ -222,7 +221,7 @@ class Script:
             text = with_json_columns(text)
         if syntax.SET.match(piece.sql):  # fractional seconds are truncated here by default
             text = re.sub(r",?\bTIME_TRUNCATE_FRACTIONAL\b", "", text)
-        text = with_default_collation(text, self.origin.version, partial(value_of, self.link, "SELECT @@collation_database"))
+        text = with_default_collation(text, self.origin.version, lambda scope: value_of(self.link, f"SELECT @@collation_{scope}"))
         return replace(piece, sql=text.encode("utf-8", "surrogateescape"))
 
     def _adapted(self, piece: Piece, splitter: Splitter) -> Piece:
