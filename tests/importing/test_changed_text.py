@@ -214,9 +214,10 @@ def test_a_group_of_thousands_has_no_trailing_zeros(importer: Importer) -> None:
     assert importer.texts() == [("x", "2500.0"), ("y", "3.5")]
 
 
-def test_a_header_that_may_be_a_row_is_reported(importer: Importer) -> None:
+@pytest.mark.parametrize("cell", ["1990", "n/a", "", "\\N"])
+def test_a_header_that_may_be_a_row_is_reported(importer: Importer, cell: str) -> None:
     importer.clear()
-    assert "'1990' may be a value" in importer.run(importer.file("t.csv", "Bob,1990\nAl,85\nCy,70\n")).told
+    assert "may be a value" in importer.run(importer.file("t.csv", f"Bob,{cell}\nAl,85\nCy,70\n")).told
 
 
 def test_a_refusal_names_the_convention_that_was_given(importer: Importer) -> None:
@@ -239,3 +240,20 @@ def test_an_unnamed_last_column_with_a_late_value(importer: Importer) -> None:
 def test_html_is_refused(importer: Importer) -> None:
     importer.clear()
     assert "HTML" in importer.run(importer.file("t.xls", "<html><table><tr><td>1,2</td></tr></table>")).told
+
+
+def test_an_export_to_sqlite_omits_a_foreign_key_to_another_database(importer: Importer, capfd) -> None:
+    importer.clear(
+        "CREATE DATABASE elsewhere", "CREATE TABLE elsewhere.p (id INT PRIMARY KEY)", "CREATE TABLE p (id INT PRIMARY KEY)",
+        "CREATE TABLE t (p INT, FOREIGN KEY (p) REFERENCES elsewhere.p (id) ON DELETE CASCADE)",
+    )  # fmt: skip
+    path = importer.directory / "keys.sqlite"
+    assert export(importer, "-o", str(path)) == 0
+    assert "elsewhere.p" in capfd.readouterr().err and b"REFERENCES" not in path.read_bytes()
+
+
+def test_an_export_of_one_view_reports_its_definer(importer: Importer, capfd) -> None:
+    importer.clear("CREATE DEFINER = ann VIEW v AS SELECT 1 a", "CREATE DEFINER = bob VIEW w AS SELECT 1 a")
+    assert export(importer, "v", "--format", "sql") == 0
+    told = capfd.readouterr().err
+    assert "ann@" in told and "bob@" not in told

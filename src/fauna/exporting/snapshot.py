@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 import struct
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Container, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -260,7 +260,7 @@ class Snapshot:
         """Return the DEFINER clause for a statement that is rebuilt: none, as in `definition`."""
         return ""
 
-    def lost_definers(self) -> list[str]:
+    def lost_definers(self, only_views: Container[str] | None = None) -> list[str]:
         """Report the objects that may gain privileges without their DEFINER clause: those that run as an account but root."""
         kinds = (
             ("view", "views", "table", "security_type"), ("routine", "routines", "routine", "security_type"),
@@ -273,6 +273,7 @@ class Snapshot:
                 f"SELECT {prefix}_name, definer FROM information_schema.{table} WHERE {prefix}_schema = "
                 f"{quote_for_any_mode(self.database)} AND {security} = 'DEFINER' AND definer NOT LIKE 'root@%' ORDER BY 1"
             ).rows
+            if only_views is None or kind == "view" and name in only_views
         ]
 
     def table_definition(self, table: str, notes: list[str]) -> str:

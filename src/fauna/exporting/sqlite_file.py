@@ -172,7 +172,7 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
     parts = _column_definitions(source, table, columns, counted, long, defaults, collations)
     if "PRIMARY" in keys and not counted:
         parts.append(f"PRIMARY KEY ({_names(keys['PRIMARY'][1])})")
-    parts += _foreign_keys(source, table)
+    parts += _foreign_keys(source, table, lost)
     file.execute(f"CREATE TABLE {_id(table)} ({', '.join(parts)})")
     _write_rows(source, file, table, columns, progress)
     for name, (unique, names) in keys.items():
@@ -276,17 +276,22 @@ def _keys(source: Snapshot, table: str, lost: list[str]) -> dict[str, tuple[bool
     return found
 
 
-def _foreign_keys(source: Snapshot, table: str) -> list[str]:
+def _foreign_keys(source: Snapshot, table: str, lost: list[str]) -> list[str]:
+    """Return the clauses of the foreign keys within the database, and add the others to `lost`."""
     keys: dict[str, list[tuple[Any, ...]]] = {}
     for row in source.link.run(
         "SELECT k.constraint_name, k.column_name, k.referenced_table_name, k.referenced_column_name, r.update_rule, "
-        "r.delete_rule FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r "
+        "r.delete_rule, k.referenced_table_schema "
+        "FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r "
         "ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name "
         f"WHERE k.table_schema = DATABASE() AND k.table_name = {quote_for_any_mode(table)} "
         "AND k.referenced_table_name IS NOT NULL "
         "ORDER BY k.constraint_name, k.ordinal_position"
     ).rows:
-        keys.setdefault(str(row[0]), []).append(row)
+        if row[6] == source.database:
+            keys.setdefault(str(row[0]), []).append(row)
+        else:
+            lost.append(f"{table}.{row[1]}: its foreign key to {row[6]}.{row[2]}, which is in another database")
     return [
         f"FOREIGN KEY ({_names(str(row[1]) for row in rows)}) REFERENCES {_id(str(rows[0][2]))} "
         f"({_names(str(row[3]) for row in rows)}) ON UPDATE {rows[0][4]} ON DELETE {rows[0][5]}"
@@ -295,20 +300,25 @@ def _foreign_keys(source: Snapshot, table: str) -> list[str]:
 
 
 def _write_rows(source: Snapshot, file: Any, table: str, columns: Sequence[Column], progress: Callable[[str, int], None]) -> None:
-    floats = [place for place, column in enumerate(columns) if column.data_type == "float"]
+    floats = {place for place, column in enumerate(columns) if column.is_floating}
     marks = ", ".join("?" * len(columns))
     count = 0
     with source.rows(table, list(columns)) as rows, file:
         for count, row in enumerate(rows, 1):
             if floats:
                 row = tuple(
-                    float_number(columns[place], value) if place in floats and value is not None else value
+                    _real(columns[place], value) if place in floats and value is not None else value
                     for place, value in enumerate(row)
                 )
             file.execute(f"INSERT INTO {_id(table)} VALUES ({marks})", row)
             if not count % 10_000:
                 progress(table, count)
     progress(table, count)
+
+
+def _real(column: Column, value: str) -> float:
+    """Convert a FLOAT or DOUBLE here, because some versions of SQLite parse its last digit inexactly."""
+    return float(float_number(column, value) if column.data_type == "float" else value)
 
 
 def _view(source: Snapshot, name: str) -> str:

@@ -58,7 +58,6 @@ def statements(
                     yield from _inserts(name, columns, found, progress)
     if tables is None:
         yield from _programs(source, left_out)
-        left_out += source.lost_definers()
     else:
         triggers = (
             f"SELECT trigger_name, event_object_table FROM information_schema.triggers WHERE {in_database('trigger_schema')}"
@@ -68,6 +67,7 @@ def statements(
             for name, table in source.link.run(triggers).rows
             if table in tables
         ]
+    left_out += source.lost_definers(tables)
     views = [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)]
     yield from _views(source.views(views, left_out))
     yield _TAIL

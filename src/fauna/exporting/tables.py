@@ -174,7 +174,7 @@ def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Fo
             left_out += source.inexact_values(table)
             with source.rows(table, columns) as rows:
                 sheet = book.add_sheet(table, columns, _counted(rows, table, told))
-            left_out += [f"the name {table}, which no sheet can have; its sheet is {sheet}"] * (sheet != table)
+            left_out += [f"the name {table}, which is taken or which no sheet can have; its sheet is {sheet}"] * (sheet != table)
     others = [] if tables else sorted(source.objects().keys() - set(_all_tables(source)))
     return left_out + book.left_out + [f"{name}, which is not a table; name it to export its rows" for name in others]
 

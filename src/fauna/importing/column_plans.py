@@ -13,7 +13,7 @@ from typing import Final
 from fauna.catalog.literals import quote_plain
 from fauna.importing import dates, inference, literals, numbers
 from fauna.importing.cells import Occurrences
-from fauna.importing.columns import Column, Conventions
+from fauna.importing.columns import TEXT_CHARS, Column, Conventions
 
 WORDS: Final = ("text", "number", "date", "time", "boolean")
 """The generic type names that --type accepts in addition to MySQL's types."""
@@ -234,7 +234,8 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
     for seen in (column.negated if units else column.styled, *forms, column.exponent_code):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
-                yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"
+                number = numbers.number(seen.value, mark)
+                yield f"{seen.value!r} is {number if len(number) < TEXT_CHARS else 'read as a number'} (line {seen.line})"
     if column.shortened.count:
         yield f"a spreadsheet may have shortened long numbers; their missing digits are stored as zeros ({column.shortened})"
     if column.kinds["truth"].count and (column.kinds["number"].count or not is_boolean):

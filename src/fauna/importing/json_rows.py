@@ -167,7 +167,7 @@ class Records:
                 raise InterfaceError(0, f"{self._file.name}: its objects have more than {NAMES_MAX:,} distinct member names")
         if not found:
             refusal = NoRows if self._loaded == [] and not self.left_out else InterfaceError
-            raise refusal(0, f"{self._file.name}: the file contains no objects")
+            raise refusal(0, f"{self._file.name}: the file contains no objects with members")
         if not _is_unicode("".join(found)):
             raise InterfaceError(
                 0, f"{self._file.name}: a member name contains half of a surrogate pair, which is not valid Unicode"

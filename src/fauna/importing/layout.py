@@ -10,6 +10,7 @@ from typing import Final
 
 from fauna.importing import dates, numbers
 from fauna.importing.cells import Cells, Document, Malformed
+from fauna.importing.columns import MISSING
 from fauna.link.exceptions import InterfaceError
 
 NAME_CHARS_MAX: Final = 64
@@ -122,7 +123,7 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
             width = max(width, min(width + _EMPTY_COLUMNS_MAX, *(len(row) for _, row in full[top:])))
         given = [*cells, *[None] * width][:width]
         if not _is_comment(given):
-            dubious = next((cell for cell in given if header is None and cell and _shape(cell)), "")
+            dubious = rows.dubious_name(top) if header is None else ""
             return replace(named(given, line, first, above, fenced), dubious=dubious)
         found = named([_COMMENT.sub("", given[0] or "", 1), *given[1:]], line, first, above, fenced)
         renamed = f"{given[0]!r} is {found.names[0]}"
@@ -227,6 +228,15 @@ class _Rows:
     def _below(self, index: int, place: int) -> list[str]:
         return [cell for row in self._rows[index + 1 :] if place < len(row) and (cell := row[place])]
 
+    def dubious_name(self, index: int) -> str:
+        """Return a cell of a header that may be a value: one like a year or NULL, or the first beside an empty cell."""
+        cells = self._rows[index]
+        found = [cell for cell in cells if cell and (_shape(cell) or cell.lower() in MISSING)]
+        has_gap = any(cell is None and self._below(index, place) for place, cell in enumerate(cells))
+        if cells[0] and has_gap and not self._is_certain_header(index):
+            found.append(cells[0])
+        return next(iter(found), "")
+
     def are_names(self, index: int) -> bool:
         cells = self._rows[index]
         if self._no_header or any(isinstance(cell, Document) for cell in cells):
@@ -292,8 +302,8 @@ def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] 
             name = f"{base[: NAME_CHARS_MAX - 5]}_{again}"
         taken.add(name.lower())
         names.append(name)
-        if name != (written := cell or given):
-            renamed.append(_renaming(written, name))
+        if name != (cell or given):
+            renamed.append(_renaming(cell or "", name))
     return Layout(tuple(names), header, first, above, fenced, tuple(renamed), tuple(str(cell or "") for cell in cells))
 
 
