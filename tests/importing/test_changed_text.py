@@ -257,3 +257,14 @@ def test_an_export_of_one_view_reports_its_definer(importer: Importer, capfd) ->
     assert export(importer, "v", "--format", "sql") == 0
     told = capfd.readouterr().err
     assert "ann@" in told and "bob@" not in told
+
+
+def test_spaces_around_a_name_are_reported(importer: Importer) -> None:
+    importer.clear()
+    assert "' EUR'" in importer.run(importer.file("t.csv", "Price, EUR\n1,5\n2,25\n")).told
+
+
+def test_type_is_not_recommended_for_an_existing_column(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (v DATE)")
+    told = importer.run(importer.file("t.csv", "v\n01/02/03\n")).told
+    assert "--dates" in told and "--type" not in told

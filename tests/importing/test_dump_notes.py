@@ -449,7 +449,7 @@ def test_a_table_that_a_program_creates_has_the_default_collation(importer: Impo
 def test_collations_that_a_program_implies(importer: Importer, version: str, value: str, collation: str) -> None:
     importer.clear()
     script = f"""-- Server version {version}
-        CREATE TABLE t (a INT); SET collation_connection = utf8mb4_unicode_ci;
+        CREATE TABLE t (a INT); INSERT INTO t VALUES (1); SET collation_connection = utf8mb4_unicode_ci;
         CREATE FUNCTION f(p VARCHAR(9) CHARSET utf8) RETURNS TEXT RETURN {value};"""
     importer.run(importer.file("t.sql", script))
     assert importer.texts("SELECT x.f('')") == [(collation,)]

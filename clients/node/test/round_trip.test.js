@@ -314,10 +314,10 @@ test('an option that is null has its default', () => {
 test('a binary column with a JSON check keeps its bytes', async () => {
   await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, k BLOB CHECK (json_valid(k)))');
   await db.execute("INSERT INTO t VALUES (1, x'22c3a922')");
-  const [[version]] = await selected('SELECT VERSION()');
+  const [{ version }] = await db.query('SELECT VERSION() AS version');
   if (!version.includes('FaunaDB')) await db.execute("INSERT INTO t VALUES (2, x'22e922')"); // only MariaDB accepts it
-  const before = await selected('SELECT HEX(k) FROM t ORDER BY id');
+  const before = await db.query('SELECT HEX(k) FROM t ORDER BY id');
   await db.write.table('t', await scanned(db, 't'));
   await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row })));
-  assert.deepEqual(await selected('SELECT HEX(k) FROM t ORDER BY id'), before);
+  assert.deepEqual(await db.query('SELECT HEX(k) FROM t ORDER BY id'), before);
 });

@@ -145,7 +145,7 @@ def into(column: Column, known: ExistingColumn, given: Conventions, *, formulas:
     nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
     if known.required and known.sql_type == "json":
         nothing = "'null'" if given.point else "NULL"  # only a JSON file can mean JSON null
-    found = _of_type(column, known.sql_type, given, formulas, told=told)
+    found = _of_type(replace(column, is_existing=True), known.sql_type, given, formulas, told=told)
     return replace(found, name=known.name, nothing=nothing, for_null=known.for_null)
 
 

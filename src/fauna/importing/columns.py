@@ -101,6 +101,7 @@ class Column:
 
     name: str
     is_unnamed: bool = False  # the name is a generated one
+    is_existing: bool = False  # the table has this column already, so --type cannot change its type
     kinds: dict[str, Occurrences] = field(default_factory=lambda: {kind: Occurrences() for kind in _KINDS})
     missing: Occurrences = field(default_factory=Occurrences)
     empty: Occurrences = field(default_factory=Occurrences)  # strings without a visible character, as opposed to empty cells

@@ -24,6 +24,8 @@ _NAMED_AS_DATE: Final = re.compile(
 
 
 def as_text(column: Column) -> str:
+    if column.is_existing:
+        return "a text column would take them as they are"
     return f"--type '{column.name}=text' imports them as text"
 
 

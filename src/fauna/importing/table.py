@@ -43,7 +43,7 @@ BAD_KEPT: Final = 1000
 _SUM: Final = re.compile(
     r"(?:grand |sub)?totals?\b|sum\b|gesamt|ergebnis\b|summe\b|total |totale?\b|итого|合计|总计|總計|合計", re.IGNORECASE
 )
-_ABOUT_COLUMNS: Final = frozenset({1060, 1064, 1071, 1074, 1117, 1118, 1166, 1170, 4161})
+_ABOUT_COLUMNS: Final = frozenset({1060, 1064, 1071, 1074, 1117, 1118, 1166, 1170, 1300, 4161})
 Told = Callable[[int, str], None]
 
 
@@ -136,7 +136,7 @@ def import_table(
     source = replace(source, layout=source.layout.preferring({each.name for each in known}))
     ignored = options.skipped_columns
     source = replace(source, ignored=frozenset(at for at, each in enumerate(source.layout.names) if each.lower() in ignored))
-    bad, notices = _Bad(), Notices(source.layout.header + 1 if source.layout.header else source.layout.first)
+    bad, notices = _Bad(), Notices(source.layout.header or source.layout.first)
     seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
     source = _name_columns(source, seen.columns, [each.name for each in known], options)
     decisions, notes, key = _planned(source, seen.columns, known, options)
