@@ -44,7 +44,12 @@ def test_cells(importer: Importer, sql_type: str, cell: str, stored: str, told: 
 
 
 @pytest.mark.parametrize(
-    ("text", "told"), [("a,b\n1,2\na,b\n3,4\n", ": 1 of its rows"), ("a,d\nx,31.01.24\ny,29.02.00\n", "2024-01-31 or a code")]
+    ("text", "told"),
+    [
+        ("n,2024-01-01\na,1\nb,2\nc,3\n", "--header reads"),
+        ("a,b\n1,2\na,b\n3,4\n", ": 1 of its rows"),
+        ("a,d\nx,31.01.24\ny,29.02.00\n", "2024-01-31 or a code"),
+    ],
 )
 def test_refusals(importer: Importer, text: str, told: str) -> None:
     importer.clear()
@@ -268,3 +273,9 @@ def test_type_is_not_recommended_for_an_existing_column(importer: Importer) -> N
     importer.clear("CREATE TABLE t (v DATE)")
     told = importer.run(importer.file("t.csv", "v\n01/02/03\n")).told
     assert "--dates" in told and "--type" not in told
+
+
+def test_mysqls_name_of_utf8(importer: Importer) -> None:
+    importer.clear()
+    importer.run(importer.file("t.csv", "v\né\n"), "--encoding", "utf8mb4")
+    assert importer.texts() == [("é",)]

@@ -453,3 +453,8 @@ def test_collations_that_a_program_implies(importer: Importer, version: str, val
         CREATE FUNCTION f(p VARCHAR(9) CHARSET utf8) RETURNS TEXT RETURN {value};"""
     importer.run(importer.file("t.sql", script))
     assert importer.texts("SELECT x.f('')") == [(collation,)]
+
+
+def test_invalid_json_is_named_as_a_cause(importer: Importer) -> None:
+    outcome = mysql_dump(importer, ["`c` json"], "('')")
+    assert outcome.refused and "invalid JSON" in outcome.told

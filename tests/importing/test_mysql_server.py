@@ -258,3 +258,11 @@ def test_a_generated_column_that_divides_by_zero(source: Server, tmp_path: Path)
     assert main(["import", uri(source, "old_shop"), "--path", str(tmp_path / "data")]) == 0
     with database.connect(path=tmp_path / "data") as here:
         assert list(here._link.run("SELECT * FROM old_shop.ratio").rows) == [(1, 0, None), (4, 2, 2), (5, 0, None)]
+
+
+def test_a_literal_that_mariadb_misprints_is_reported(mariadb_server: Server, tmp_path: Path, capsys) -> None:
+    mariadb_server.query("CREATE DATABASE misprinted")
+    mariadb_server.query("CREATE TABLE misprinted.t (b VARBINARY(9) DEFAULT (CONCAT(_binary x'ff', x'80')))")
+    code = main(["import", uri(mariadb_server, "misprinted"), "--path", str(tmp_path / "data")])
+    mariadb_server.query("DROP DATABASE misprinted")
+    assert code == 0 and "the literal _binary'xFF'" in capsys.readouterr().err

@@ -77,7 +77,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--round", action="store_true",
                         help="round or truncate values to fit an existing table's columns, instead of stopping")  # fmt: skip
     text = parser.add_argument_group("input format (detected unless given)")
-    text.add_argument("--encoding", metavar="NAME", help="character set: utf-8, cp1252, gb18030 …")
+    text.add_argument("--encoding", type=_codec_name, metavar="NAME", help="character set: utf-8, cp1252, gb18030 …")
     text.add_argument("--delimiter", metavar="CHAR", help="field separator: , ; | or tab")
     text.add_argument(
         "--header", action=argparse.BooleanOptionalAction, help="whether the file has a header row with column names"
@@ -337,3 +337,8 @@ def _tell(report: Report) -> None:
         print(f"note: {printable_lines(note)}", file=sys.stderr)
     for left_out in report.left_out:
         print(f"left out: {printable_lines(left_out)}", file=sys.stderr)
+
+
+def _codec_name(encoding: str) -> str:
+    """Accept MySQL's names of UTF-8 too."""
+    return "utf-8" if encoding.lower() in ("utf8mb3", "utf8mb4") else encoding

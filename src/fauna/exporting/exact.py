@@ -19,6 +19,8 @@ STRING: Final = re.compile(r"'_*'")
 """A string literal in masked text."""
 _COLUMN: Final = re.compile(r"\s+(?P<name>`_*`) (?P<type>\w+)(?P<size>\([^)]*\))?")
 _DEFAULT: Final = re.compile(r" DEFAULT ('_*'|-?[0-9.]+(?:e[-+]?\d+)?)(?=[ ,]|\Z)")
+_INTRODUCED: Final = re.compile(r"\b_[a-z]\w+'_*'")
+_PRINTED_BYTE: Final = re.compile(r"x(?:[0189A-F][0-9A-F]|7F)")
 _NOT_UTF8: Final = re.compile("[\udc80-\udcff]")
 _NARROW_CHARSET: Final = re.compile(r"(?:CHARACTER SET |CHARSET=)(?!utf8mb4|utf16|utf32|gb18030|binary)")
 _ESCAPES: Final = str.maketrans({"\\": "\\\\", "'": "''", "\0": r"\0", "\n": r"\n", "\r": r"\r"})
@@ -43,6 +45,16 @@ def decoded(definition: bytes) -> str:
         return f"{space}X'{value.encode('utf-8', 'surrogateescape').hex()}'"
 
     return replaced(text, STRING, literal).encode("utf-8", "surrogateescape").decode("utf-8", "replace")
+
+
+def misprinted_literals(definition: str) -> list[str]:
+    """Report the literals in a table's expressions that may have had a byte which MariaDB prints as text, such as xFF."""
+    literals = [definition[slice(*found.span())] for found in _INTRODUCED.finditer(masked(definition))]
+    return [
+        f"the literal {each[:40]} is copied as text, but MariaDB also prints a byte in that way; write bytes as x'…' alone"
+        for each in literals
+        if _PRINTED_BYTE.search(each)
+    ]
 
 
 def exact_table(link: Link, table: str, definition: str, doubts: list[str], *, exact_texts: bool) -> str:

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.exact import STRING, decoded, exact_table
+from fauna.exporting.exact import STRING, decoded, exact_table, misprinted_literals
 from fauna.exporting.portable import portable_table
 from fauna.exporting.sql_text import masked
 from fauna.link.exceptions import Error, InterfaceError
@@ -278,8 +278,8 @@ class Snapshot:
 
     def table_definition(self, table: str, notes: list[str]) -> str:
         """Return a CREATE TABLE that the server's own kind and MySQL 8 accept; add what may be inexact to `notes`."""
-        doubts: list[str] = []
         shown = self.shown("TABLE", table)
+        doubts = misprinted_literals(shown) if self.is_mariadb and not self.is_faunadb else []
         is_exact = "?" not in shown or self.is_faunadb and not is_pass_through_only(self.link, quote_name(table))
         shown = exact_table(self.link, table, shown, doubts, exact_texts=is_exact)
         notes += [f"{table}: {doubt}" for doubt in doubts]

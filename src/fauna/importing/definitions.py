@@ -18,6 +18,8 @@ from fauna.link.interface import Answer, Link
 
 TABLE_EXISTS: Final = 1050
 DUPLICATE_ENTRY: Final = 1062
+CHECK_FAILED: Final = 4025
+FAILED_CHECK_ADVICE: Final = "a row fails a CHECK, or a JSON column holds invalid JSON such as ''; correct the row in the source"
 SYNTAX_ERROR: Final = 1064
 _NO_SUCH_GRANT: Final = 1141
 UNKNOWN_COLLATION: Final = 1273

@@ -17,6 +17,8 @@ from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
 from fauna.importing.default_collations import with_default_collation
 from fauna.importing.definitions import (
+    CHECK_FAILED,
+    FAILED_CHECK_ADVICE,
     FLAT_GEOMETRY,
     TABLE_EXISTS,
     collation_notes,
@@ -313,6 +315,8 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
 def _refusal(row: RefusedRow, table: str, stored: list[Column], report: Report) -> InterfaceError:
     is_deep = any(each.data_type == "json" and f"`{table}.{each.name}` failed" in row.problem.message for each in stored)
     reason = row.problem.message + " (a JSON column allows 31 levels of nesting; make it LONGTEXT in the source)" * is_deep
+    if row.problem.errno == CHECK_FAILED and not is_deep:
+        reason += f" ({FAILED_CHECK_ADVICE})"
     if row.problem.errno == _INVALID_GEOMETRY:
         reason += " (ADD COLUMN … NOT NULL leaves values of length 0, which no INSERT accepts; replace them in the source)"
     if cause := duplicate_cause(row.problem, table, report.left_out):

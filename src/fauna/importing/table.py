@@ -185,6 +185,8 @@ def _encoding_notes(source: TableSource, plans: list[ColumnPlan]) -> Iterator[st
 def _suggested_options(source: TableSource, plans: list[ColumnPlan]) -> str:
     """Return the options that may help with a file's unreadable rows."""
     options = ["--skip-bad leaves these rows out"]
+    if not source.layout.header and not source.sparse:
+        options.append("--header reads the first row as column names")
     if any(plan.slips for plan in plans):
         options.append("--type COLUMN=text imports a column as text")
     elif not source.declares:

@@ -33,11 +33,13 @@ _IDENTIFIER_BELOW: Final = 1e30
 _RELATIONSHIPS_BYTES: Final = 1 << 26
 _ATTACHMENTS: Final = {
     b'/comments"': "the comments on cells",
+    b'/oleObject"': "embedded files",
     b'/drawing"': "pictures, charts and text boxes",
 }
 _IN_SHEET: Final = {  # content without a relationship, such as a link to another cell
     "the targets of hyperlinks": re.compile(rb"hyperlink\s[^<>]{0,200}?\bref="),
     "conditional formats, with any units that they show": re.compile(rb"cfRule\s[^<>]{0,200}?\btype="),
+    "sparklines": re.compile(rb"sparklineGroups>"),
     "data validation rules": re.compile(rb"dataValidations>"),
 }
 _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"|calcOnSave="(?:0|false)"')

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from fauna.catalog.literals import quote_name
+from fauna.exporting.exact import misprinted_literals
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter
 from fauna.importing.dump import syntax
@@ -143,6 +144,8 @@ def _server_notes(definition: str, *, from_mysql_8: bool) -> Iterator[str]:
         yield "a ? in its definition may stand for an emoji; an import from the running server reads exact defaults and members"
     for charset in dict.fromkeys(syntax.LEGACY_CHARSET.findall(mask)):
         yield f"a dump changes any {charset} codes that have no Unicode character; an import from the running server counts them"
+    if not from_mysql_8:
+        yield from misprinted_literals(definition)
     yield from full_text_notes(definition)
     yield from time_zone_notes(definition)
     if from_mysql_8 and syntax.GEOMETRY.search(mask) and "SRID" not in mask:

@@ -14,6 +14,8 @@ from fauna.exporting.snapshot import NOT_SUPPORTED, is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.importing.default_collations import default_collation, with_default_collation
 from fauna.importing.definitions import (
+    CHECK_FAILED,
+    FAILED_CHECK_ADVICE,
     SYNTAX_ERROR,
     TABLE_EXISTS,
     UNKNOWN_COLLATION,
@@ -431,6 +433,7 @@ class Script:
         hint = _other_encoding(piece, problem) or "--skip-bad skips statements that fail"
         if insert := syntax.INSERT.match(piece.sql):
             hint = duplicate_cause(problem, name_in(insert), self.report.left_out) or hint
+            hint = f"{FAILED_CHECK_ADVICE}; {hint}" if problem.errno == CHECK_FAILED else hint
         cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
         if problem.errno == NO_SUCH_TABLE and cause is not None:
             message = cause
