@@ -14,7 +14,7 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.client.database import MAIN
-from fauna.exporting.snapshot import is_generated, is_json_column
+from fauna.exporting.snapshot import is_generated, is_json_column, is_mariadb
 from fauna.importing import column_plans, keys
 from fauna.importing.cells import Cells, LineRange, Notices
 from fauna.importing.column_plans import ColumnPlan
@@ -167,11 +167,24 @@ def import_table(
         *notices.notes(),
         *rows.respelled,
         *_encoding_notes(source, decisions),
+        *([] if is_mariadb(link) else _mysql_notes(columns)),
     ]
     margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_margin]
     notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
     left_out = [*source.left_out, *rows.bad.listed()]
     return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
+
+
+def _mysql_notes(columns: list[tuple[str, str]]) -> Iterator[str]:
+    """Report what MySQL changes without a warning, given the names and types of the columns."""
+    for name, sql_type in columns:
+        if max(name) > "\uffff":
+            yield f"{name}: MySQL stores emoji and other four-byte characters of this name as ?"
+        if sql_type.lower().startswith("json"):
+            yield (
+                f"{name}: MySQL sorts JSON members, drops duplicate ones, and may change the digits of a number from the 16th "
+                "on; a text column keeps the documents as they are"
+            )
 
 
 def _encoding_notes(source: TableSource, plans: list[ColumnPlan]) -> Iterator[str]:
