@@ -235,3 +235,14 @@ def test_an_export_loads_there(source: Server, tmp_path: Path) -> None:
     source.query("INSERT INTO shop.d () VALUES ()")
     assert source.query("SELECT LENGTH(u), j, t FROM shop.d") == ((36, "[]", "y"),)
     assert source.query("SHOW COLUMNS FROM shop.d")[1][1] == ("longtext" if source.name == "mariadb118" else "json")
+
+
+def test_what_mysql_changes_in_a_file_is_reported(source: Server, tmp_path: Path, capsys) -> None:
+    if not source.name.startswith("mysql"):
+        pytest.skip("MariaDB keeps JSON as text, and refuses emoji in names")
+    path = tmp_path / "t.json"
+    path.write_text('[{"j": [94.52706955539223], "a😀": 1}]', encoding="utf-8")
+    address = f"mysql://root:{source.password}@{source.host}:{source.port}"
+    assert main(["import", str(path), "--uri", address, "--into", "from_file.t"]) == 0
+    told = capsys.readouterr().err
+    assert "j: MySQL sorts JSON members" in told and "this name as ?" in told
