@@ -317,7 +317,7 @@ def _write_rows(source: Snapshot, file: Any, table: str, columns: Sequence[Colum
 
 
 def _real(column: Column, value: str) -> float:
-    """Convert a FLOAT or DOUBLE here, because some versions of SQLite parse its last digit inexactly."""
+    """Convert a FLOAT or DOUBLE here, so that its last digit does not depend on how SQLite parses text."""
     return float(float_number(column, value) if column.data_type == "float" else value)
 
 
