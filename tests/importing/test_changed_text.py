@@ -279,3 +279,11 @@ def test_mysqls_name_of_utf8(importer: Importer) -> None:
     importer.clear()
     importer.run(importer.file("t.csv", "v\né\n"), "--encoding", "utf8mb4")
     assert importer.texts() == [("é",)]
+
+
+def test_a_decimal_comma_is_not_taken_for_the_delimiter(importer: Importer) -> None:
+    importer.clear()
+    path = importer.file("t.csv", "1,50\n2,05\n")
+    assert "--delimiter ';'" in importer.run(path, "--decimal", ",").told
+    importer.run(path, "--decimal", ",", "--delimiter", ";")
+    assert importer.texts() == [("1.50",), ("2.05",)]

@@ -240,6 +240,8 @@ def _planned(
     with _conventions(source, options) as given:
         _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
         _must_have_current_names(source, columns, [*options.types, *options.key, *options.conventions.column_names])
+        if given.mark == "," and options.delimiter is None and _may_be_one_column(source, columns):
+            raise AmbiguousInput("the comma may be the decimal mark (--delimiter ';') or separate two columns (--delimiter ,)")
         if known and options.key:
             raise AmbiguousInput("--primary-key applies only to a new table; use ALTER TABLE to add a key to an existing one")
         if known:
@@ -252,6 +254,12 @@ def _planned(
             )
         decisions, key = keys.laid_out(_new_columns(columns, options, given), columns, options.key)
         return decisions, [], key
+
+
+def _may_be_one_column(source: TableSource, columns: list[Column]) -> bool:
+    """Tell whether a file without a header has only lines such as 1,50, which were split at their commas."""
+    is_pair = len(columns) == 2 and not source.layout.header and source.recognised.get("delimiter") == "comma"
+    return is_pair and all(each.kinds["number"].count + each.code.count == each.count and not each.cents for each in columns)
 
 
 def _as_created(
