@@ -287,3 +287,10 @@ def test_a_decimal_comma_is_not_taken_for_the_delimiter(importer: Importer) -> N
     assert "--delimiter ';'" in importer.run(path, "--decimal", ",").told
     importer.run(path, "--decimal", ",", "--delimiter", ";")
     assert importer.texts() == [("1.50",), ("2.05",)]
+
+
+def test_symbols_of_windows_big5(importer: Importer) -> None:
+    importer.clear()
+    text = "我們今天下午在臺北市的學校開會～大家都可以來參加這個活動‧費用￥"
+    importer.run(importer.file("t.csv", f"k,v\nx,{text}\n".encode("cp950")))
+    assert importer.texts() == [("x", text)]

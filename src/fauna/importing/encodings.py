@@ -28,6 +28,7 @@ _WIDE: Final = {
     "cp949": ("euc_kr", range(0xB0, 0xC9)),
     "euc_jp": ("euc_jp", (0xA4, 0xA5, *range(0xB0, 0xD0))),
 }  # fmt: skip
+_WINDOWS_BIG5_SYMBOLS: Final = frozenset("‧﹑¯～⊕⊙∕﹨￥￠￡")
 _NARROW: Final = (
     "cp1252", "cp1250", "cp1251", "cp1253", "cp1254", "cp1255", "cp1256", "cp1257", "cp874", "koi8_r", "mac_roman",
     "cp850", "cp866",
@@ -55,6 +56,8 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
     found, certain = _common_readings(sample)
     if found and found[0] not in (*_LATIN, _LATIN_9) and _may_be_western(sample):
         return [*dict.fromkeys(["cp1252", *found])], False
+    if found and found[0] == "big5hkscs" and _is_windows_big5(sample):
+        return ["cp950", *found], certain
     if found and found[0] in _WIDE:
         return found, certain
     texts = {sample.decode(codec): codec for codec in reversed((*_NARROW, *_RARE)) if _looks_right(sample, codec)}
@@ -71,6 +74,13 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
         return [*dict.fromkeys(found + [each for each in rivals if sample.decode(each) != sample.decode(found[0])])], certain
     is_clear = len(better) == 1 and own >= _ENOUGH_WORDS and "cp1252" not in found  # which often holds several languages
     return [*dict.fromkeys(better + found)], is_clear
+
+
+def _is_windows_big5(sample: bytes) -> bool:
+    """Tell whether Windows' Big5 reads the sample differently from Hong Kong's, and only in symbols."""
+    windows, hong_kong = _decoded(sample, "cp950") or "", sample.decode("big5hkscs")
+    differing = {ours for ours, theirs in zip(windows, hong_kong, strict=False) if ours != theirs}
+    return bool(differing) and differing <= _WINDOWS_BIG5_SYMBOLS
 
 
 def _may_be_western(sample: bytes) -> bool:

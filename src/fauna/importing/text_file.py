@@ -162,6 +162,8 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
         doubts = [f"read as {found[0]}, but another character set is possible: {_options(sample, found)}"]
     else:  # the detection is a heuristic, so only the reader can confirm it
         doubts = [f"the character set {found[0]} is a guess; if {_shown(sample[0], found[0])!r} is garbled, use --encoding"]
+    if found[0] == "big5hkscs":
+        doubts.append("for a file from Windows in Taiwan, use --encoding cp950: big5hkscs reads symbols such as ～ differently")
     if valid:
         doubts.append(
             f"read as {found[0]}, but {valid:,} of the lines, first line {first_valid}, may be UTF-8 and are garbled if so"
