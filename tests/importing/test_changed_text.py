@@ -294,3 +294,9 @@ def test_symbols_of_windows_big5(importer: Importer) -> None:
     text = "我們今天下午在臺北市的學校開會～大家都可以來參加這個活動‧費用￥"
     importer.run(importer.file("t.csv", f"k,v\nx,{text}\n".encode("cp950")))
     assert importer.texts() == [("x", text)]
+
+
+def test_a_euro_sign_of_latin_9_stops_the_import(importer: Importer) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", "id,v\n1,Köln\n2,München\n3,5 €\n".encode("iso8859_15")))
+    assert outcome.refused and "iso8859_15 reads '3,5 €'" in outcome.told

@@ -100,8 +100,8 @@ def _common_readings(sample: bytes) -> tuple[list[str], bool]:
         like_words = not signs and all(word.islower() or word.istitle() for word in words)
         rivals = _wide_readings(sample) + _narrow_rivals(sample, words) if few and not like_words else []
         return [*rivals, best], not rivals
-    if best == "cp1252" and _CURRENCY_SIGN in sample and not _WINDOWS_ONLY.search(sample):
-        return [_LATIN_9, best], False
+    if _CURRENCY_SIGN in sample and not _WINDOWS_ONLY.search(sample):
+        return [*dict.fromkeys([_LATIN_9, "cp1252", best])], False
     texts = {text: codec for codec in reversed(_LATIN) if (text := _decoded(sample, codec)) and is_one_language(text, LATIN)}
     fitting = sorted(texts.values(), key=_LATIN.index)
     if "cp1252" in fitting and is_one_language(sample.decode("cp1252"), WESTERN) and (best == "cp1252" or few):
