@@ -261,7 +261,9 @@ class Snapshot:
         return ""
 
     def lost_definers(self, only_views: Container[str] | None = None) -> list[str]:
-        """Report the objects that may gain privileges without their DEFINER clause: those that run as an account but root."""
+        """Report the objects that may gain privileges without their DEFINER clause: those that run as an account but root.
+
+        only_views  limits the report to the views with these names"""
         kinds = (
             ("view", "views", "table", "security_type"), ("routine", "routines", "routine", "security_type"),
             ("trigger", "triggers", "trigger", "'DEFINER'"), ("event", "events", "event", "'DEFINER'"),

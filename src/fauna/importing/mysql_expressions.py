@@ -39,7 +39,7 @@ def with_json_types(view: str) -> str:
 
 
 def with_plain_comments(program: str) -> str:
-    """Keep `/*M! … */` in a program of MySQL a comment, which MariaDB and FaunaDB would run."""
+    """Turn `/*M! … */` into a plain comment: MySQL ignores its content, but MariaDB and FaunaDB would run it."""
     return replaced(program, _MARIADB_COMMENT, lambda found: "/* M!")
 
 

@@ -211,10 +211,13 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
 def _with_collations(link: Link, old: Snapshot, definition: str, program: Program | None = None) -> str:
     if not is_faunadb(link):
         return definition
-    scopes = (
-        {"database": program.database_collation, "connection": program.collation} if program else {"database": old.collation()}
-    )
-    return with_default_collation(definition, old.strings("SELECT VERSION()")[0], scopes.get)
+
+    def collation_of(scope: str) -> str | None:
+        if scope == "connection":
+            return program.collation if program else None
+        return program.database_collation if program else old.collation()
+
+    return with_default_collation(definition, old.strings("SELECT VERSION()")[0], collation_of)
 
 
 def _changes_default_collation(link: Link, old: Snapshot) -> bool:

@@ -121,8 +121,10 @@ def insert(
 
 def too_large(link: Link, what: str, sql: bytes) -> Error | None:
     """Return the error for a statement at which the server would close the connection.  `what` names it in the message."""
+    if not isinstance(link, ServerLink):
+        return None
     size, limit = len(sql), int(value_of(link, "SELECT @@max_allowed_packet LIMIT 1") or 0)
-    if size < limit or not isinstance(link, ServerLink):
+    if size < limit:
         return None
     return Error(_PACKET_TOO_LARGE, f"{what} takes {size:,} bytes as SQL; raise the server's max_allowed_packet of {limit:,}")
 

@@ -8,10 +8,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.literals import NAME_MAX, quote_name, quote_plain
 from fauna.importing import keys
 from fauna.importing.definitions import make
-from fauna.importing.layout import NAME_CHARS_MAX
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
 from fauna.importing.sqlite import expressions
@@ -322,8 +321,8 @@ class Schema:
             if index.descending:
                 self._report.left_out.append(f"{table.name}: DESC in the primary key")
             return
-        label = "" if index.name.startswith("sqlite_autoindex_") else quote_name(index.name[:NAME_CHARS_MAX])
-        changes = [f"is renamed to {label}"] if label and len(index.name) > NAME_CHARS_MAX else []
+        label = "" if index.name.startswith("sqlite_autoindex_") else quote_name(index.name[:NAME_MAX])
+        changes = [f"is renamed to {label}"] if label and len(index.name) > NAME_MAX else []
         if any(lowered):
             changes.append("uses LOWER() instead of COLLATE NOCASE")
         parts = [
