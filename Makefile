@@ -16,6 +16,7 @@ PYTEST := $(BIN)/python -m pytest
 PROCESSORS := $(shell getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
 PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 3 / 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder \
 	--max-worker-restart 0
+SHORT_TESTS := tools/fast_test_env.sh $(PYTEST) $(PARALLEL) -m "not long"
 # The tests start hundreds of servers: without bytecode each would compile all modules again.
 unexport PYTHONDONTWRITEBYTECODE
 QUICK := tests/unit tests/golden/test_scripts.py
@@ -38,10 +39,10 @@ serve: .venv/.sources ## run a server (DATA=directory PORT=number)
 	$(BIN)/faunadb serve --data $(DATA) --port $(PORT)
 
 test: .venv/.tests .venv/.compiled ## run every test except the long ones
-	$(PYTEST) $(PARALLEL) -m "not long" $(ARGS)
+	$(SHORT_TESTS) $(ARGS)
 
 test-quick: .venv/.tests .venv/.sources ## run the unit tests and golden scripts that are quick, without compiling
-	$(PYTEST) $(PARALLEL) -m "not long" --quick $(QUICK) $(ARGS)
+	$(SHORT_TESTS) --quick $(QUICK) $(ARGS)
 
 test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance suites, crashes, fuzzing, other server releases
 	tools/system_packages.sh containers
@@ -50,7 +51,7 @@ test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance s
 	PATH="$$PATH:$$(tools/deploy_tools.sh)" FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" $(PYTEST) $(ARGS)
 
 durations: .venv/.tests .venv/.compiled ## run the tests of `make test` and record how long they take
-	$(PYTEST) $(PARALLEL) -m "not long" --record-durations
+	$(SHORT_TESTS) --record-durations
 
 bench: .venv/.bench ## compare speed with MariaDB and write docs/benchmarks.md (ARGS=--quick: two minutes)
 	$(BIN)/python -m bench $(ARGS)

@@ -33,6 +33,7 @@ from tools.compile import stale
 pytest_plugins = ["tests.durations", "tests.watchdog"]
 
 LONG_MAX_S = 7200
+YOUNG_OBJECTS_MAX = 10_000  # with the default of 700, collections take a tenth of the time
 RSA_KEYS = 8
 STARTUP = str(Path(__file__).with_name("startup"))
 FORK_SERVER = pytest.StashKey[ForkServer]()
@@ -144,6 +145,7 @@ def pytest_collection_finish() -> None:
     """Exempt the collected tests from garbage collection, which would otherwise scan them again and again."""
     gc.collect()
     gc.freeze()
+    gc.set_threshold(YOUNG_OBJECTS_MAX)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

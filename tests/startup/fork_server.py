@@ -8,6 +8,7 @@ import ctypes
 import gc
 import importlib
 import io
+import itertools
 import json
 import os
 import runpy
@@ -25,13 +26,15 @@ PRELOADED = (
     "fauna.database",
     "fauna.client.embedded_link",
 )
+RSA_KEYS = 16
 REQUEST_BYTES_MAX = 1 << 17
 PR_SET_PDEATHSIG = 1
 
 
 def serve(channel):
     """Fork twice for each request. Return the request and its descriptors in the new process, and exit when the socket closes."""
-    while True:
+    server_keys = importlib.import_module("fauna.access.server_keys")
+    for key in itertools.cycle(server_keys.new_rsa_key() for _ in range(RSA_KEYS)):
         message, descriptors, _, _ = socket.recv_fds(channel, REQUEST_BYTES_MAX, 3)
         if not message:
             os._exit(0)
@@ -39,10 +42,17 @@ def serve(channel):
         if not intermediate:
             if os.fork():
                 os._exit(0)
+            use_once(server_keys, key)
             return json.loads(message), descriptors
         os.waitpid(intermediate, 0)
         for descriptor in descriptors:
             os.close(descriptor)
+
+
+def use_once(server_keys, key):
+    """Make `key` the first RSA key that this process generates, which would otherwise take a third of a server's start."""
+    keys = itertools.chain([key], iter(server_keys.new_rsa_key, None))
+    server_keys.new_rsa_key = keys.__next__
 
 
 def become(request, descriptors):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+import tempfile
 import textwrap
 from pathlib import Path
 
@@ -121,7 +122,7 @@ def test_not_writable(tmp_path: Path, existing: bool) -> None:
     for path in (data, *data.iterdir()):
         path.chmod(0o555 if path.is_dir() else 0o444)
     for parent in data.parents[:4]:
-        if parent != Path("/tmp"):  # noqa: S108
+        if Path(tempfile.gettempdir()) in parent.parents:
             parent.chmod(parent.stat().st_mode | 0o055)
     script = """
         import os, sys
