@@ -8,12 +8,12 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
+from fauna.catalog.literals import NAME_MAX
 from fauna.importing import dates, numbers
 from fauna.importing.cells import Cells, Document, Malformed
 from fauna.importing.columns import MISSING
 from fauna.link.exceptions import InterfaceError
 
-NAME_CHARS_MAX: Final = 64
 COLUMNS_MAX: Final = 4096
 _EMPTY_COLUMNS_MAX: Final = 16  # a spreadsheet may pad its rows to thousands of cells
 _FENCE: Final = "`" * 3
@@ -64,7 +64,7 @@ class Layout:
             f"lines above the table are left out: {'; '.join(self.above[:3])}{more}; --header-line N selects another header row"
         )
         renamed = (
-            f"columns were renamed, because names must be unique, singly spaced, at most {NAME_CHARS_MAX} characters long and "
+            f"columns were renamed, because names must be unique, singly spaced, at most {NAME_MAX} characters long and "
             f"without a comment sign: {'; '.join(self.renamed)}; options use the new names and ignore letter case"
         )
         fences = f"lines that begin with {_FENCE} are left out as Markdown code fences"
@@ -295,11 +295,11 @@ def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] 
     reserved = {name.lower() for name in spaced}  # a generated name must not displace one that the file has
     for number, (cell, own) in enumerate(zip(cells, spaced, strict=True), 1):
         given = own or f"column_{number}"
-        name = base = given[:NAME_CHARS_MAX].rstrip()
+        name = base = given[:NAME_MAX].rstrip()
         again = 1
         while name.lower() in taken or name != own and name.lower() in reserved:
             again += 1
-            name = f"{base[: NAME_CHARS_MAX - 5]}_{again}"
+            name = f"{base[: NAME_MAX - 5]}_{again}"
         taken.add(name.lower())
         names.append(name)
         if name != (cell or given):

@@ -14,6 +14,7 @@ from typing import Any, Final, Literal
 
 import apsw
 
+from fauna.catalog.literals import NAME_MAX
 from fauna.importing import dates, layout
 from fauna.importing.inference import SECOND_DIGITS
 from fauna.importing.sqlite.types import SCALES, ColumnStatistics, is_temporal
@@ -75,7 +76,7 @@ def _new_names(names: Sequence[str]) -> list[tuple[str, str]]:
     """Return each column name that MySQL refuses, with its replacement."""
     valid: dict[str, str] = {}
     for name in names:
-        if 0 < len(name) <= layout.NAME_CHARS_MAX and name[-1] not in string.whitespace:
+        if 0 < len(name) <= NAME_MAX and name[-1] not in string.whitespace:
             valid.setdefault(name.lower(), name)
     invalid = [name for name in names if valid.get(name.lower()) != name]
     return list(zip(invalid, layout.named([*valid.values(), *invalid]).names[len(valid) :], strict=True))
@@ -112,7 +113,7 @@ class SqliteFile:
         for table in tables:
             for old, new in _new_names([row[1] for row in self.run(f"PRAGMA table_xinfo({quoted(table)})")]):
                 changes.append(f"ALTER TABLE {quoted(table)} RENAME COLUMN {quoted(old)} TO {quoted(new)}")
-                rule = f"be unique, have 1 to {layout.NAME_CHARS_MAX} characters and not end with a space"
+                rule = f"be unique, have 1 to {NAME_MAX} characters and not end with a space"
                 notes.append(f"{table}: the column {old!r} is renamed to {new}, because a name must {rule}")
         if changes:
             copy = apsw.Connection("")

@@ -1,0 +1,139 @@
+"""Import of a tabular file in two passes: the first infers the column types, and the second writes the rows."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from fauna.catalog.literals import quote_name
+from fauna.client.database import MAIN
+from fauna.exporting.snapshot import is_mariadb
+from fauna.importing.cells import Notices
+from fauna.importing.column_plans import ColumnPlan
+from fauna.importing.json_rows import NoRows
+from fauna.importing.literals import family
+from fauna.importing.report import Report, Table
+from fauna.importing.session_zone import UTC_ZONE, SessionZone, set_zone, zone_of
+from fauna.importing.table.options import TableOptions
+from fauna.importing.table.planning import adapt_to_created, name_columns, plan_columns
+from fauna.importing.table.rows import BadRows, ConvertedRows, write_rows
+from fauna.importing.table.scan import scan_rows
+from fauna.importing.table.staging import existing_columns, new_table
+from fauna.importing.table_source import TableSource, opened
+from fauna.importing.target import (
+    has_transactions,
+    set_modes,
+    transaction,
+    value_of,
+)
+from fauna.link.exceptions import InterfaceError
+from fauna.link.interface import Link
+
+__all__ = ["TableOptions", "import_table"]
+
+
+def import_table(
+    link: Link, path: Path, name: str, into: tuple[str | None, str], options: TableOptions, progress: Callable[[float, str], None]
+) -> Report:
+    """Import `path` atomically into the table `into` (database, table), creating the table if necessary."""
+    database, table = into[0] or value_of(link, "SELECT DATABASE() LIMIT 1") or MAIN, into[1]
+    try:
+        source = opened(path, name, options.source())
+    except NoRows:
+        if not existing_columns(link, database, table):
+            raise
+        _require_empty(link, database, table, options)
+        return Report(name, "a table", database, {"form": "JSON"}, [Table(table)])
+    zone = zone_of(link)
+    set_modes(link)
+    known = existing_columns(link, database, table)
+    source = replace(source, layout=source.layout.preferring({each.name for each in known}))
+    ignored = options.skipped_columns
+    source = replace(source, ignored=frozenset(at for at, each in enumerate(source.layout.names) if each.lower() in ignored))
+    bad, notices = BadRows(), Notices(source.layout.header or source.layout.first)
+    seen = scan_rows(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
+    source = name_columns(source, seen.columns, [each.name for each in known], options)
+    decisions, notes, key = plan_columns(source, seen.columns, known, options)
+    _report_slips(decisions, bad)
+    if bad.count and not options.skip_bad:
+        bad.stop(name, _suggested_options(source, decisions))
+    if known:
+        _require_empty(link, database, table, options)
+    with transaction(link) if known else new_table(link, database, table, decisions, key) as made:
+        if made and options.types:
+            decisions = adapt_to_created(source, decisions, seen.columns, existing_columns(link, database, made), options)
+        rows = ConvertedRows(source, decisions, options, notices, SessionZone(link, zone if known else UTC_ZONE))
+        atomic = has_transactions(link, database, made or table)
+        try:
+            count = write_rows(link, quote_name(database, made or table), rows, seen.rows, progress, atomic=atomic)
+        except InterfaceError as problem:
+            if atomic or made:
+                raise
+            kept = f"the earlier rows stay, because {table} has no transactions"
+            raise InterfaceError(problem.errno, problem.message.replace("nothing is imported", kept)) from None
+    set_zone(link, zone)
+    columns = [(each.name, each.sql_type) for each in decisions if each.written]
+    notes = [
+        *source.notes,
+        *source.layout.notes(),
+        *notes,
+        *(note for each in decisions for note in each.notes),
+        *notices.notes(),
+        *rows.respelled,
+        *_encoding_notes(source, decisions),
+        *([] if is_mariadb(link) else _mysql_notes(columns)),
+    ]
+    margins = [str(number) for number, column in enumerate(seen.columns, 1) if column.is_margin]
+    notes += [f"columns without a name or a value are left out: {', '.join(margins)}"] if margins else []
+    left_out = [*source.left_out, *rows.bad.listed()]
+    return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
+
+
+def _mysql_notes(columns: list[tuple[str, str]]) -> Iterator[str]:
+    """Report what MySQL changes without a warning, given the names and types of the columns."""
+    for name, sql_type in columns:
+        if max(name) > "\uffff":
+            yield f"{name}: MySQL stores emoji and other four-byte characters of this name as ?"
+        if sql_type.lower().startswith("json"):
+            yield (
+                f"{name}: MySQL sorts JSON members, drops duplicate ones, and may change the digits of a number from the 16th "
+                "on; a text column keeps the documents as they are"
+            )
+
+
+def _encoding_notes(source: TableSource, plans: list[ColumnPlan]) -> Iterator[str]:
+    """Report the binary columns that do not get the file's own bytes, because its text is decoded first."""
+    if not re.match(r"(?i)utf.?8|ascii", source.recognised.get("encoding", "utf-8")):
+        for plan in plans:
+            if family(plan.sql_type) == "binary":
+                yield f"{plan.name}: text is stored as UTF-8, not as the file's bytes; write binary values as 0x… to keep them"
+
+
+def _suggested_options(source: TableSource, plans: list[ColumnPlan]) -> str:
+    """Return the options that may help with a file's unreadable rows."""
+    options = ["--skip-bad leaves these rows out"]
+    if not source.layout.header and not source.sparse:
+        options.append("--header reads the first row as column names")
+    if any(plan.slips for plan in plans):
+        options.append("--type COLUMN=text imports a column as text")
+    elif not source.declares:
+        options.append("--delimiter chooses another delimiter")
+    return ", ".join(options)
+
+
+def _require_empty(link: Link, database: str, table: str, options: TableOptions) -> None:
+    if not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, table)} LIMIT 1") is not None:
+        raise InterfaceError(0, f"{database}.{table} is not empty; use --add to append to it")
+
+
+def _report_slips(decisions: list[ColumnPlan], bad: BadRows) -> None:
+    reasons: dict[int, list[str]] = {}
+    for column in decisions:
+        for slip, why in column.slips:
+            more = f" ({slip.count - 1:,} more)" if slip.count > 1 else ""
+            reasons.setdefault(slip.line, []).append(f"{column.name} is {slip.value[:40]!r}, {why}{more}")
+            bad.is_complete &= not more
+    for line, found in sorted(reasons.items()):
+        bad(line, "; ".join(found))
