@@ -125,6 +125,7 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(f"compiled before {old[0].name} changed: run `make install` (or tools/compile.py --remove)")
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in a script's background job; children would ignore Ctrl-C too
         signal.signal(signal.SIGINT, signal.default_int_handler)
+    gc.set_threshold(YOUNG_OBJECTS_MAX)
     os.environ.setdefault("FAUNADB_CLUSTER_CHAIN", "off")  # a test that needs ledgers gives --chain on
     paths = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     if STARTUP not in paths:
@@ -145,7 +146,6 @@ def pytest_collection_finish() -> None:
     """Exempt the collected tests from garbage collection, which would otherwise scan them again and again."""
     gc.collect()
     gc.freeze()
-    gc.set_threshold(YOUNG_OBJECTS_MAX)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

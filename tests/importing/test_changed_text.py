@@ -300,3 +300,22 @@ def test_a_euro_sign_of_latin_9_stops_the_import(importer: Importer) -> None:
     importer.clear()
     outcome = importer.run(importer.file("t.csv", "id,v\n1,Köln\n2,München\n3,5 €\n".encode("iso8859_15")))
     assert outcome.refused and "iso8859_15 reads '3,5 €'" in outcome.told
+
+
+def test_a_guess_shows_the_symbols_of_later_lines(importer: Importer) -> None:
+    importer.clear()
+    assert "symbols '€½'" in importer.run(importer.file("t.csv", "id,v\n1,Köln\n2,München\n3,5 €\n4,½\n".encode("cp1252"))).told
+
+
+def test_a_first_row_of_null_markers_is_data(importer: Importer) -> None:
+    importer.clear()
+    importer.run(importer.file("t.csv", "country,risk\nNA,None\nDE,Low\n"))
+    assert importer.texts() == [("NA", "None"), ("DE", "Low")]
+
+
+@pytest.mark.parametrize("name", ["t.csv", "t.sql"])
+@pytest.mark.parametrize(("actual", "note"), [("cp1252", "--encoding cp1252"), ("utf-8", "may be UTF-8")])
+def test_a_given_encoding_that_does_not_fit(importer: Importer, name: str, actual: str, note: str) -> None:
+    importer.clear()
+    text = "k,v\nx,a €\n" if name == "t.csv" else "CREATE TABLE t (v TEXT); INSERT INTO t VALUES ('a €');"
+    assert note in importer.run(importer.file(name, text.encode(actual)), "--encoding", "latin1").told

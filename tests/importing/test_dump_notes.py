@@ -458,3 +458,18 @@ def test_collations_that_a_program_implies(importer: Importer, version: str, val
 def test_invalid_json_is_named_as_a_cause(importer: Importer) -> None:
     outcome = mysql_dump(importer, ["`c` json"], "('')")
     assert outcome.refused and "invalid JSON" in outcome.told
+
+
+def test_a_member_that_the_dump_has_lost(importer: Importer) -> None:
+    outcome = mysql_dump(importer, ["`c` enum('a?') NOT NULL"], "('a😀')")
+    assert outcome.refused and "import from the running server" in outcome.told
+
+
+def test_the_collation_of_mysql_metadata(importer: Importer) -> None:
+    outcome = mysql_dump(importer, ["`c` char(2) COLLATE utf8mb3_tolower_ci UNIQUE"], "('e'), ('é')")
+    assert not outcome.refused and "utf8mb3_tolower_ci is replaced" in outcome.told
+
+
+def test_a_functional_index_that_refuses_a_row(importer: Importer) -> None:
+    outcome = mysql_dump(importer, ["`c` varchar(9) NOT NULL", "KEY `k` ((cast(`c` as signed)))"], "('1.6')")
+    assert outcome.refused and "functional index" in outcome.told

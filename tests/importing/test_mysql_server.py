@@ -266,3 +266,17 @@ def test_a_literal_that_mariadb_misprints_is_reported(mariadb_server: Server, tm
     code = main(["import", uri(mariadb_server, "misprinted"), "--path", str(tmp_path / "data")])
     mariadb_server.query("DROP DATABASE misprinted")
     assert code == 0 and "the literal _binary'xFF'" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("completion", ["CHAIN", "RELEASE"])
+def test_the_completion_type_of_the_server(source: Server, tmp_path: Path, completion: str) -> None:
+    dump = str(tmp_path / "shop.sql")
+    source.query(f"SET GLOBAL completion_type = '{completion}'")
+    try:
+        assert main(["export", "--uri", uri(source, "old_shop"), "-o", dump]) == 0
+        for origin in (dump, uri(source, "old_shop")):
+            with source.database("completed"):
+                assert main(["import", origin, "--uri", uri(source), "--into", "completed"]) == 0
+                assert source.query("SELECT COUNT(*) FROM completed.person") == ((3,),)
+    finally:
+        source.query("SET GLOBAL completion_type = 'NO_CHAIN'")

@@ -246,3 +246,12 @@ def test_what_mysql_changes_in_a_file_is_reported(source: Server, tmp_path: Path
     assert main(["import", str(path), "--uri", address, "--into", "from_file.t"]) == 0
     told = capsys.readouterr().err
     assert "j: MySQL sorts JSON members" in told and "this name as ?" in told
+
+
+def test_a_read_only_database_is_reported(source: Server, tmp_path: Path, capsys) -> None:
+    if not source.name.startswith("mysql"):
+        pytest.skip("only MySQL has read-only databases")
+    for sql in ("CREATE DATABASE frozen", "CREATE TABLE frozen.t (n INT)", "ALTER DATABASE frozen READ ONLY = 1"):
+        source.query(sql)
+    assert main(["import", uri(source, "frozen"), "--path", str(tmp_path / "data")]) == 0
+    assert "the copy accepts writes" in capsys.readouterr().err

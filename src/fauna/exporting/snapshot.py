@@ -24,8 +24,8 @@ _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
 _GENERATED: Final = re.compile(r"\b(?:GENERATED|VIRTUAL|PERSISTENT)\b", re.IGNORECASE)
 _SCALE: Final = re.compile(r",(\d+)\)")
-ALL_ROWS: Final = "sql_select_limit = 18446744073709551615"
-"""The assignment that overrides a server's global limit on the rows of a query."""
+NEUTRAL_SETTINGS: Final = "sql_select_limit = 18446744073709551615, completion_type = 'NO_CHAIN'"
+"""The assignments that keep a server's global settings from limiting a query's rows, or changing what COMMIT does."""
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
 NOT_SUPPORTED: Final = 1235
@@ -148,7 +148,7 @@ class Snapshot:
         self.database = database
         self.is_mariadb = is_mariadb(link)
         self.is_faunadb = is_faunadb(link)
-        link.run(f"SET sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, {ALL_ROWS}")
+        link.run(f"SET sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, {NEUTRAL_SETTINGS}")
         with contextlib.suppress(Error):  # MySQL has no history
             link.run("SET system_versioning_asof = DEFAULT")
         link.run("SET sql_big_selects = 1")  # overrides the server's max_join_size

@@ -363,6 +363,7 @@ def is_encoded(value: str) -> bool:
 
 
 def only_dashes(cells: Iterable[str | None]) -> bool:
-    """Return whether several cells hold a dash or a similar NULL marker, and all others are empty."""
+    """Return whether several cells hold a NULL marker, at least one of them a dash, and all others are empty."""
     given = [cell for cell in cells if cell]
-    return len(given) > 1 and all(cell.lower() in MISSING and type(cell) is not JsonString for cell in given)
+    has_dash = any(cell.startswith("-") for cell in given)
+    return len(given) > 1 and has_dash and all(cell.lower() in MISSING and type(cell) is not JsonString for cell in given)

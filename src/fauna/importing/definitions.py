@@ -19,7 +19,14 @@ from fauna.link.interface import Answer, Link
 TABLE_EXISTS: Final = 1050
 DUPLICATE_ENTRY: Final = 1062
 CHECK_FAILED: Final = 4025
-FAILED_CHECK_ADVICE: Final = "a row fails a CHECK, or a JSON column holds invalid JSON such as ''; correct the row in the source"
+FAILED_CHECK_ADVICE: Final = (
+    "a row fails a CHECK, or a JSON column holds invalid JSON such as ''; correct the row in the source, "
+    "or rewrite the check if the source evaluates it differently"
+)
+EXPRESSION_ADVICE: Final = (
+    "a generated column, check or functional index may be evaluated differently here; change or drop it in the source"
+)
+EXPRESSION_ERRORS: Final = frozenset({1139, 1292, 1365})  # an invalid pattern, a truncated value, a division by zero
 SYNTAX_ERROR: Final = 1064
 _NO_SUCH_GRANT: Final = 1141
 UNKNOWN_COLLATION: Final = 1273
@@ -274,6 +281,8 @@ def _nearest_collation(name: str) -> str | None:
     """Replace a language's collation by the general one, and a general one by the other server family's."""
     if name.endswith("_general1400_as_ci"):
         return name.replace("general", "uca")
+    if name == "utf8mb3_tolower_ci":
+        return "utf8mb3_uca1400_as_ci"
     found = _UNICODE_COLLATION.fullmatch(name)
     if found is None:
         return "utf8mb4_0900_bin" if name == "utf8mb4_nopad_bin" else None

@@ -18,6 +18,8 @@ from fauna.importing.checksums import Checksums
 from fauna.importing.default_collations import with_default_collation
 from fauna.importing.definitions import (
     CHECK_FAILED,
+    EXPRESSION_ADVICE,
+    EXPRESSION_ERRORS,
     FAILED_CHECK_ADVICE,
     FLAT_GEOMETRY,
     TABLE_EXISTS,
@@ -128,10 +130,14 @@ def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
     lost = make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {_collation_name(collation)}")
     link.run(f"USE {quote_name(into)}")
     query = "SELECT schema_comment FROM information_schema.schemata WHERE schema_name = DATABASE() AND schema_comment <> ''"
-    comments = []
+    options = []
     with suppress(Error):  # only MariaDB 10.5 and later have them
-        comments = [f"the database's comment {comment[:80]!r}" for comment in old.strings(query)]
-    return [f"the database's collation: {what}" for what in lost] + comments
+        options = [f"the database's comment {comment[:80]!r}" for comment in old.strings(query)]
+    query = "SELECT options FROM information_schema.schemata_extensions WHERE schema_name = DATABASE()"
+    with suppress(Error):  # only MySQL 8.0.22 and later have this view
+        if not old.is_mariadb and "READ ONLY=1" in old.strings(query):
+            options.append("the database's READ ONLY option, so the copy accepts writes")
+    return [f"the database's collation: {what}" for what in lost] + options
 
 
 def _collation_name(collation: str) -> str:
@@ -302,9 +308,15 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
         raise _refusal(row, name, stored, report) from None
     set_modes(link, backslash_escapes=True)
     count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows
-    written = _written(link, name, columns)
+    try:
+        written = _written(link, name, columns)
+    except Error as problem:
+        advice = f" ({EXPRESSION_ADVICE})" if problem.errno in EXPRESSION_ERRORS else ""
+        reason = f"the copy cannot be read: {problem.message}{advice}"
+        raise InterfaceError(problem.errno, f"{report.source}, {name}: {reason}; {_UNDONE}") from None
     if retried and written.differing(read):
-        raise _refusal(retried[0], name, stored, report)
+        differing = ", ".join(column.name for column in written.differing(read))
+        raise _refusal(retried[0], name, stored, report, f", and the values of {differing} would differ from the source's")
     _verify(written, read, count, name, report)
     report.notes += [
         f"{name}, row {row.place}: {row.problem.message}; such rows are copied exactly, but strict mode may refuse to update them"
@@ -315,16 +327,18 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
     return table
 
 
-def _refusal(row: RefusedRow, table: str, stored: list[Column], report: Report) -> InterfaceError:
+def _refusal(row: RefusedRow, table: str, stored: list[Column], report: Report, effect: str = "") -> InterfaceError:
     is_deep = any(each.data_type == "json" and f"`{table}.{each.name}` failed" in row.problem.message for each in stored)
     reason = row.problem.message + " (a JSON column allows 31 levels of nesting; make it LONGTEXT in the source)" * is_deep
     if row.problem.errno == CHECK_FAILED and not is_deep:
         reason += f" ({FAILED_CHECK_ADVICE})"
+    if row.problem.errno in EXPRESSION_ERRORS and not any(f"`{each.name}`" in row.problem.message for each in stored):
+        reason += f" ({EXPRESSION_ADVICE})"
     if row.problem.errno == _INVALID_GEOMETRY:
         reason += " (ADD COLUMN … NOT NULL leaves values of length 0, which no INSERT accepts; replace them in the source)"
     if cause := duplicate_cause(row.problem, table, report.left_out):
         reason += f" ({cause})"
-    return InterfaceError(0, f"{report.source}, {table}, row {row.place}: {reason}; {_UNDONE}")
+    return InterfaceError(0, f"{report.source}, {table}, row {row.place}: {reason}{effect}; {_UNDONE}")
 
 
 def _columns(link: Link, old: Snapshot, table: str) -> list[Column]:

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.snapshot import ALL_ROWS, is_faunadb
+from fauna.exporting.snapshot import NEUTRAL_SETTINGS, is_faunadb
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 from fauna.link.server_link import ServerLink
@@ -44,7 +44,7 @@ def set_modes(link: Link, *, backslash_escapes: bool = False, strict: bool = Tru
     """
     mode = SQL_MODE.replace(",NO_BACKSLASH_ESCAPES", "") if backslash_escapes else SQL_MODE
     mode = mode if strict else mode.replace("STRICT_ALL_TABLES,", "")
-    link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00', {ALL_ROWS}")
+    link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00', {NEUTRAL_SETTINGS}")
     with suppress(Error):  # before MariaDB 10.5 it is read-only
         link.run("SET explicit_defaults_for_timestamp = ON")
 

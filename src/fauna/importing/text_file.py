@@ -25,6 +25,7 @@ _NO_TEXT: Final = {
 }
 _TAR_MARK_AT: Final = 257
 _WORD: Final = re.compile(rb"[^\x00-\x2f:;]+")  # no multibyte character contains these separators
+_C1_CONTROL: Final = re.compile(r"[\x80-\x9f]")
 _SHOWN_CHARS: Final = 40
 
 
@@ -56,9 +57,10 @@ class TextFile:
                         line.encode()  # fails on a lone surrogate, which UTF-7 and escape codecs let through
                     yield line.removeprefix("\ufeff") if number == 1 else line  # most codecs keep a byte order mark
             except UnicodeError as problem:
+                place = f", after line {number}" if number else ""  # the decoder reads ahead
                 raise InterfaceError(
                     0,
-                    f"{self.name}, after line {number}: the text is not {self.encoding}: {decoding_problem(problem)}; "
+                    f"{self.name}{place}: the text is not {self.encoding}: {decoding_problem(problem)}; "
                     "specify the encoding with --encoding NAME",
                 ) from None
 
@@ -68,11 +70,11 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
     if encoding is not None:
         try:
             "".encode(encoding)  # refuses codecs that are not text encodings
-            return TextFile(path, name, codecs.lookup(encoding).name)
         except (LookupError, ValueError):
             raise InterfaceError(
                 0, f"unknown encoding {encoding!r}; common encodings are utf-8, cp1252, gb18030, shift_jis"
             ) from None
+        return TextFile(path, name, codecs.lookup(encoding).name, "", doubts_about_encoding(path, name, encoding))
     with path.open("rb") as file, reading(name):
         content = unpacked(file, name)
         head = content.peek()
@@ -94,6 +96,22 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
         return TextFile(path, name, *_by_content(content, name))
 
 
+def doubts_about_encoding(path: Path, name: str, encoding: str) -> tuple[str, ...]:
+    """Report the signs that a legacy encoding, given by the user, is not the file's."""
+    codec = codecs.lookup(encoding).name
+    if codec.startswith("utf"):
+        return ()
+    with path.open("rb") as file, reading(name):
+        sample = _sample_of(unpacked(file, name))
+    doubts = sample.doubts(codec)
+    if _C1_CONTROL.search(b"".join(sample.lines).decode(codec, "replace")):
+        doubts.append(
+            f"{codec} reads some bytes as control characters, where a Windows code page has letters, quotes or €; "
+            "the latin1 of MySQL and of browsers is --encoding cp1252"
+        )
+    return tuple(doubts)
+
+
 def _utf16_by_line_ends(head: bytes) -> str | None:
     """Recognise UTF-16 that has no byte-order mark and begins with a character outside Latin-1."""
     first = head.partition(b"\n")[0].translate(None, b"\t\r").decode("utf-8", "surrogateescape")
@@ -108,6 +126,8 @@ class _Sample:
 
     def __init__(self) -> None:
         self.lines: list[bytes] = []
+        self.valid = self.invalid = 0  # the counts of non-ASCII lines, by their validity as UTF-8
+        self.first_valid = self.first_invalid = 0
         self._size = 0
         self._seen = bytes(range(0x80))
 
@@ -119,6 +139,16 @@ class _Sample:
                 if found[0].translate(None, self._seen) or self._size < SAMPLE_BYTES and not found[0].isascii():
                     self._keep(found[0][:SAMPLE_BYTES] + b"\n")
 
+    def doubts(self, codec: str) -> list[str]:
+        """Return what the user should check if the file is read in a legacy encoding."""
+        found = []
+        if symbols := _symbols(self.lines, codec):
+            found.append(f"{codec} gives the symbols {symbols}; related character sets differ mostly in symbols, so check them")
+        if self.valid:
+            lines = f"{self.valid:,} of the lines, first line {self.first_valid}"
+            found.append(f"read as {codec}, but {lines}, may be UTF-8 and are garbled if so")
+        return found
+
     def _keep(self, text: bytes) -> None:
         if self._size < 2 * SAMPLE_BYTES:
             self.lines.append(text)
@@ -126,26 +156,31 @@ class _Sample:
         self._seen += bytes(set(text.translate(None, self._seen)))
 
 
-def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[str, ...]]:
-    """Choose UTF-8 if all lines are valid in it; otherwise detect the encoding from the non-ASCII lines."""
-    collected = _Sample()
-    invalid = valid = number = first = first_valid = 0
+def _sample_of(content: io.BufferedReader) -> _Sample:
+    sample, number = _Sample(), 0
     while line := content.readline(LINE_BYTES_MAX):
         number += 1
         if line.isascii():
             continue
         try:
             line.decode("utf-8")
-            valid, first_valid = valid + 1, first_valid or number
+            sample.valid, sample.first_valid = sample.valid + 1, sample.first_valid or number
         except UnicodeDecodeError:
-            invalid, first = invalid + 1, first or number
-            collected.add(line)
+            sample.invalid, sample.first_invalid = sample.invalid + 1, sample.first_invalid or number
+            sample.add(line)
+    return sample
+
+
+def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[str, ...]]:
+    """Choose UTF-8 if all lines are valid in it; otherwise detect the encoding from the non-ASCII lines."""
+    collected = _sample_of(content)
+    first = collected.first_invalid
     if not first:
         return "utf-8", "", ()
-    if valid > invalid:
+    if collected.valid > collected.invalid:
         raise InterfaceError(
             0,
-            f"{name}, line {first}: this line is not UTF-8, but {valid:,} other lines are; correct the line, or "
+            f"{name}, line {first}: this line is not UTF-8, but {collected.valid:,} other lines are; correct the line, or "
             "specify the file's encoding with --encoding NAME",
         )
     sample = collected.lines
@@ -164,11 +199,15 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
         doubts = [f"the character set {found[0]} is a guess; if {_shown(sample[0], found[0])!r} is garbled, use --encoding"]
     if found[0] == "big5hkscs":
         doubts.append("for a file from Windows in Taiwan, use --encoding cp950: big5hkscs reads symbols such as ～ differently")
-    if valid:
-        doubts.append(
-            f"read as {found[0]}, but {valid:,} of the lines, first line {first_valid}, may be UTF-8 and are garbled if so"
-        )
+    doubts += collected.doubts(found[0])
     return found[0], f"detected from line {first}: {_shown(sample[0], found[0])}", tuple(doubts)
+
+
+def _symbols(sample: list[bytes], codec: str) -> str:
+    """Show the distinct characters beyond ASCII that are not letters."""
+    characters = dict.fromkeys(b"".join(sample).decode(codec, "replace"))
+    symbols = "".join(char for char in characters if not (char.isascii() or char.isalpha()))
+    return repr(symbols[:_SHOWN_CHARS] + "…" * (len(symbols) > _SHOWN_CHARS)) if symbols else ""
 
 
 def _options(sample: list[bytes], names: list[str]) -> str:

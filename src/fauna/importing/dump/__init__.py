@@ -9,7 +9,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
-from fauna.exporting.snapshot import is_faunadb
+from fauna.exporting.snapshot import NEUTRAL_SETTINGS, is_faunadb
 from fauna.importing.definitions import (
     collation_notes,
     missing_definer_notes,
@@ -27,6 +27,7 @@ from fauna.importing.mysql_expressions import (
 )
 from fauna.importing.report import Report, Table
 from fauna.importing.target import value_of
+from fauna.importing.text_file import doubts_about_encoding
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
 
@@ -45,6 +46,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
     databases = Databases(link, add=options.add)
     run = Script(link, name, options, databases, Report(name, "SQL statements"))
     try:
+        link.run(f"SET {NEUTRAL_SETTINGS}")
         _into(run)
         list_all_warnings(link)
         size = max(path.stat().st_size, 1)
@@ -68,6 +70,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
     run.report.tables += [Table(table, rows, database=database) for (database, table), rows in run.counts.rows.items()]
     run.report.left_out += [f"{table}: {count:,} of the rows, which {why}" for (table, why), count in run.counts.skipped.items()]
     run.report.notes += _closing_notes(run)
+    run.report.notes += doubts_about_encoding(path, name, options.encoding or "utf-8")
     return run.report
 
 

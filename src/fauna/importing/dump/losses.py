@@ -20,6 +20,7 @@ _WITHOUT_OPTIONS: Final = (
 )
 _OMITS_OPTIONS: Final = re.compile(rb"@OLD_SQL_MODE=.*\bNO_(?:FIELD|KEY|TABLE)_OPTIONS\b")
 _FLOAT_DEFAULT: Final = re.compile(r"` float\b(?!\()[^\n]* DEFAULT (?!NULL)")
+_MEMBERS: Final = re.compile(r"` (?:enum|set)\([^)]*\)")
 _COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?:"_*"|\w+)(?= [a-z])')
 
 
@@ -40,6 +41,7 @@ class DumpOrigin:
     generated: list[str] = field(default_factory=list)
     floats: list[tuple[str, str]] = field(default_factory=list)  # the FLOAT columns, by table and name
     with_timestamps: list[str] = field(default_factory=list)
+    with_doubtful_members: set[str] = field(default_factory=set)  # the tables with a ? in an ENUM or SET member
     omissions: list[str] = field(default_factory=list)  # the comments on what the dump program has left out
 
     @property
@@ -76,6 +78,8 @@ class DumpOrigin:
         if has_timestamp and not self.has_zone:
             self.with_timestamps.append(table)
         self.floats += [(table, text[slice(*found.span(1))].strip('`"')) for found in syntax.FLOAT_COLUMN.finditer(mask)]
+        if self.is_other_server and any("?" in text[slice(*found.span())] for found in _MEMBERS.finditer(mask)):
+            self.with_doubtful_members.add(table)
         if creates and syntax.VERSIONED.search(mask):
             self.versioned.append(table)
         if creates and (self.omits_options or self.sections is not None and "ENGINE=" not in mask):

@@ -15,6 +15,8 @@ from fauna.exporting.sql_text import masked
 from fauna.importing.default_collations import default_collation, with_default_collation
 from fauna.importing.definitions import (
     CHECK_FAILED,
+    EXPRESSION_ADVICE,
+    EXPRESSION_ERRORS,
     FAILED_CHECK_ADVICE,
     SYNTAX_ERROR,
     TABLE_EXISTS,
@@ -56,6 +58,8 @@ UNKNOWN_CHARSET: Final = 1115
 NO_SUCH_TABLE: Final = 1146
 _ADAPTABLE: Final = frozenset({NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET})
 _VIEW_SETTINGS: Final = ("sql_mode", "character_set_client", "collation_connection")
+_DATA_TRUNCATED: Final = 1265
+_LOST_MEMBER: Final = "the dump may have ? for an emoji in an ENUM or SET member; import from the running server instead"
 _INVALID_NUMBER_OR_DATE: Final = frozenset({1264, 1292})
 
 
@@ -434,6 +438,10 @@ class Script:
         if insert := syntax.INSERT.match(piece.sql):
             hint = duplicate_cause(problem, name_in(insert), self.report.left_out) or hint
             hint = f"{FAILED_CHECK_ADVICE}; {hint}" if problem.errno == CHECK_FAILED else hint
+            if problem.errno in EXPRESSION_ERRORS and name_in(insert) in self.computing:
+                hint = f"{EXPRESSION_ADVICE}; {hint}"
+            if problem.errno == _DATA_TRUNCATED and name_in(insert) in self.origin.with_doubtful_members:
+                hint = _LOST_MEMBER
         cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
         if problem.errno == NO_SUCH_TABLE and cause is not None:
             message = cause

@@ -87,8 +87,10 @@ def _sizes(declared: str) -> tuple[int, int]:
     return (int(match["size"] or 0), int(match["scale"] or 0)) if match else (0, 0)
 
 
-def _is_equivalent(declared: str, sql_type: str) -> bool:
+def _is_equivalent(declared: str, sql_type: str, facts: ColumnStatistics) -> bool:
     word, stored = _word(declared), _word(sql_type)
+    if "unsigned" in declared.lower() and "UNSIGNED" not in sql_type and facts.least < 0:
+        return False
     is_sized = _sizes(declared)[0] and stored not in (*INT_BITS, "double")
     return (word == stored or word in _STANDS_FOR.get(stored, ())) and not (is_sized and _sizes(declared) != _sizes(sql_type))
 
@@ -126,7 +128,7 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         notes.append(f"DOUBLE instead of {declared}, because some values have too many digits or binary rounding errors")
     elif _word(declared) in (*INT_BITS, "integer", "bool", "boolean") and facts.reals:
         notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
-    elif declared and not _is_equivalent(declared, sql_type):
+    elif declared and not _is_equivalent(declared, sql_type, facts):
         notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if facts.count else ""))
     if sql_type.startswith("DECIMAL") and facts.reals and max(-facts.least, facts.greatest) * 10 ** (facts.scale or 0) >= 1e15:
         notes.append("a REAL is stored as the shortest decimal that identifies it, so digits after the 15th may change")
