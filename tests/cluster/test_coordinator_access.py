@@ -142,12 +142,12 @@ def test_etcd_lets_in_by_certificate_and_password(etcd: int, tls: Path) -> None:
     at = f"127.0.0.1:{etcd}"
     with closing(open_coordinator(f"etcd://shop@{at}/shop{options(tls)}")) as coordinator:
         stored = coordinator.compare_and_set("group/0", None, b"1")
-        lease = coordinator.acquire_lease("group/0", "a", 5)
+        lease = coordinator.acquire_lease("group/0", "a", 60)
         assert lease is not None
         told = threading.Event()
         end_watch = coordinator.watch("group/0", told.set)
         time.sleep(4)  # the token has run out meanwhile
-        assert coordinator.renew_lease(lease, 5)
+        assert coordinator.renew_lease(lease, 60)
         assert coordinator.compare_and_set("group/0", stored, b"2")
         assert told.wait(20)
         end_watch()

@@ -319,3 +319,16 @@ def test_a_given_encoding_that_does_not_fit(importer: Importer, name: str, actua
     importer.clear()
     text = "k,v\nx,a €\n" if name == "t.csv" else "CREATE TABLE t (v TEXT); INSERT INTO t VALUES ('a €');"
     assert note in importer.run(importer.file(name, text.encode(actual)), "--encoding", "latin1").told
+
+
+@pytest.mark.parametrize("cell", ["1,234", "1.234", "1,234 kg"])
+@pytest.mark.parametrize("spaced", ["  {}", "{}\t", " " * 40 + "{} "])
+def test_spaces_do_not_hide_an_ambiguous_number(importer: Importer, cell: str, spaced: str) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", f'k;v\nx;"{spaced.format(cell)}"\n'), "--type", "v=DOUBLE")
+    assert outcome.refused and "choose the decimal mark" in outcome.told
+
+
+def test_a_decimal_point_that_few_values_decide(importer: Importer) -> None:
+    importer.clear()
+    assert "as in line 4: '1.5'" in importer.run(importer.file("t.csv", "k;v\na;1.234\nb;5.001\nc;1.5\n")).told

@@ -473,3 +473,11 @@ def test_the_collation_of_mysql_metadata(importer: Importer) -> None:
 def test_a_functional_index_that_refuses_a_row(importer: Importer) -> None:
     outcome = mysql_dump(importer, ["`c` varchar(9) NOT NULL", "KEY `k` ((cast(`c` as signed)))"], "('1.6')")
     assert outcome.refused and "functional index" in outcome.told
+
+
+def test_current_role_is_a_name_in_mysql(importer: Importer) -> None:
+    script = """-- Server version 8.4.2
+        CREATE TABLE t (`current_role` INT); INSERT INTO t VALUES (5);
+        CREATE FUNCTION f() RETURNS TEXT RETURN (SELECT CONCAT_WS(' ', current_role, CURRENT_ROLE(), 'current_role') FROM t);"""
+    told(importer, script)
+    assert importer.texts("SELECT x.f()") == [("5 current_role",)]

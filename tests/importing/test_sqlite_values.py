@@ -93,3 +93,9 @@ def test_a_negative_zero_is_reported(importer: Importer) -> None:
 def test_a_changed_index_is_reported(importer: Importer, script: str, told: str) -> None:
     importer.clear()
     assert told in importer.run(sqlite_file(importer, script)).told
+
+
+def test_a_negative_value_in_an_unsigned_column(importer: Importer) -> None:
+    importer.clear()
+    script = "CREATE TABLE t (a tinyint unsigned); INSERT INTO t VALUES (-1)"
+    assert "BIGINT instead of tinyint unsigned" in importer.run(sqlite_file(importer, script)).told

@@ -114,3 +114,12 @@ def test_conditional_formats_and_validation_rules_are_reported(importer: Importe
     importer.clear()
     told = importer.run(path).told
     assert "conditional formats" in told and "validation rules" in told
+
+
+def test_numbers_that_a_format_shows_as_dates_need_an_order(importer: Importer) -> None:
+    shown = r"00\/00\/0000"
+    importer.clear()
+    outcome = importer.run(workbook(importer, (1012024, shown), (2012024, shown)), "--type", "v=date")
+    assert outcome.refused and "--dates mdy" in outcome.told
+    importer.run(workbook(importer, (1312024, shown), (2012024, shown)), "--type", "v=date")
+    assert values(importer) == ["2024-01-31", "2024-02-01"]

@@ -24,7 +24,7 @@ _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
 _GENERATED: Final = re.compile(r"\b(?:GENERATED|VIRTUAL|PERSISTENT)\b", re.IGNORECASE)
 _SCALE: Final = re.compile(r",(\d+)\)")
-NEUTRAL_SETTINGS: Final = "sql_select_limit = 18446744073709551615, completion_type = 'NO_CHAIN'"
+NEUTRAL_SETTINGS: Final = "sql_select_limit = 18446744073709551615, sql_big_selects = 1, completion_type = 'NO_CHAIN'"
 """The assignments that keep a server's global settings from limiting a query's rows, or changing what COMMIT does."""
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
@@ -151,7 +151,6 @@ class Snapshot:
         link.run(f"SET sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, {NEUTRAL_SETTINGS}")
         with contextlib.suppress(Error):  # MySQL has no history
             link.run("SET system_versioning_asof = DEFAULT")
-        link.run("SET sql_big_selects = 1")  # overrides the server's max_join_size
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
         if not self.is_faunadb:  # a query of information_schema that times out returns a partial result

@@ -227,6 +227,8 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
     either = column.marks.get("either_point")
     if either is not None and mark == "." and given.mark_for(column) is None and "point" not in column.marks:
         yield f"the point is read as a decimal point ({either}); --decimal , reads it as a thousands separator"
+    elif either is not None and mark == "." and given.mark_for(column) is None and column.marks["point"].count < either.count:
+        yield f"the point ({either}) is read as a decimal point, as in {column.marks['point']}"
     units = sorted(column.units - {""})
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"

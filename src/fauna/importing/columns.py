@@ -189,6 +189,8 @@ class Column:
         if isinstance(value, Code):
             self.code.add(line, value)
             self._measure(line, value, numbers.number(value.number, "."))
+            if dates.moment(value) or dates.clock(value):  # a date or time column reads the text that the format shows
+                self._other(line, value)
             return self.kinds["text"]
         if is_encoded(value):
             self.encoded.add(line, value)
@@ -212,8 +214,13 @@ class Column:
             return self._number(line, value, match.lastgroup or "")
         if value[0] == "'" and not isinstance(value, Text) and FORMULA_TEXT.match(value):
             self.formula.add(line, value)
-        elif value[0] in "0123456789" or len(value) < TEXT_CHARS:
-            return self._other(line, value)
+        elif value[0] in "0123456789" or len(value) < TEXT_CHARS or dates.may_begin(value[:3].lower()):
+            seen = self._other(line, value)
+            if seen is not self.kinds["text"]:
+                return seen
+        bare = value.strip()
+        if bare != value and (numbers.FORMS.fullmatch(bare) or numbers.stripped(bare)[0]):
+            self._kind_of(line, bare)  # a numeric column reads it without the spaces, and needs its mark and unit
         return self.kinds["text"]
 
     def _number(self, line: int, value: str, form: str) -> Occurrences:

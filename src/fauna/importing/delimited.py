@@ -101,7 +101,8 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
             else:
                 notices.add(EMPTY_ROWS, number, line.strip())
     if blank and not is_wide:  # in a single column they may be NULLs
-        notices.add(EMPTY_ROWS, blank, "")
+        for empty in range(blank, number + 1):
+            notices.add(EMPTY_ROWS, empty, "")
 
 
 class _Quoting:

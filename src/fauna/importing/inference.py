@@ -219,7 +219,7 @@ def _which_order(column: Column, line: int, value: str, possible: Container[str]
     found = dates.moment(value)
     assert found is not None
     orders = [order for order in found.orders if order in possible] or list(found.orders)
-    readings = " or ".join(found.literal(order) for order in orders)
+    readings = " or ".join(dict.fromkeys(found.literal(order) for order in orders))
     options = " or ".join(f"--dates {order}" for order in orders)
     choice = ": choose the order" if len(orders) > 1 else " or a code, such as a part number: confirm the date"
     return AmbiguousInput(f"{column.name}, line {line}: {value} can be {readings}{choice} with {options}; {as_text(column)}")

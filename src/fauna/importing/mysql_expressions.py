@@ -21,6 +21,7 @@ _EXPRESSION: Final = re.compile(
 _TIMESTAMP_COLUMN: Final = re.compile(r"^\s*(`_*`) timestamp\b", re.MULTILINE)
 _COMPUTED_LINE: Final = re.compile(r"^.*(?:\b(?:ALWAYS AS|CHECK) \(|\bKEY .*[(,]\().*", re.MULTILINE)
 _MARIADB_COMMENT: Final = re.compile(r"/\*M!")
+_BARE_FUNCTION: Final = re.compile(r"(?i)(?<![\w$@.])current_role(?![\w$]|\s*\()")
 _NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
     r"\bregexp_substr\s*\(": "REGEXP_SUBSTR returns '' instead of NULL if nothing matches",
@@ -38,8 +39,9 @@ def with_json_types(view: str) -> str:
     return view
 
 
-def with_plain_comments(program: str) -> str:
-    """Turn `/*M! … */` into a plain comment: MySQL ignores its content, but MariaDB and FaunaDB would run it."""
+def with_mysql_tokens(program: str) -> str:
+    """Respell what only MariaDB and FaunaDB evaluate: `/*M! … */` is a comment in MySQL, and a bare `current_role` a name."""
+    program = replaced(program, _BARE_FUNCTION, lambda found: f"`{found[0]}`")
     return replaced(program, _MARIADB_COMMENT, lambda found: "/* M!")
 
 

@@ -48,7 +48,7 @@ from fauna.importing.mysql_expressions import (
     time_zone_notes,
     with_json_columns,
     with_json_types,
-    with_plain_comments,
+    with_mysql_tokens,
 )
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
@@ -409,7 +409,7 @@ def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
             backslash_escapes=program.backslash_escapes,
         )
         if not old.is_mariadb and is_mariadb(link):
-            text = with_plain_comments(text)
+            text = with_mysql_tokens(text)
             notes += difference_notes(text)
         if "??" in text and not program.collation.startswith("utf8mb4"):
             notes.append("the source may show characters outside its creator's character set as ?; a dump keeps them")

@@ -152,7 +152,8 @@ class Sheet:
             units: dict[int, Unit] = {}
             for number, row, formulas in stored_rows(book[self.name]):
                 for place, formula in formulas.items():
-                    notices.add(self._formula_note(formula, row[place].value), number, f"={formula}")
+                    if row[place].data_type != UNCALCULATED:
+                        notices.add(self._formula_note(formula, row[place].value), number, f"={formula}")
                 unsaved = frozenset(at for at in formulas if row[at].data_type == UNCALCULATED or self._has_placeholders)
                 if unsaved or any(cell.value not in (None, "") for cell in row):
                     for empty in range(last + 1, number):

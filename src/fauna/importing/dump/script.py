@@ -45,7 +45,7 @@ from fauna.importing.mysql_expressions import (
     has_expressions,
     with_json_columns,
     with_json_types,
-    with_plain_comments,
+    with_mysql_tokens,
 )
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report
@@ -248,7 +248,7 @@ class Script:
             if self.origin.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
                 text = with_json_types(text)
             if self.origin.from_mysql_8:
-                text = with_plain_comments(text)
+                text = with_mysql_tokens(text)
             sql = text.encode("utf-8", "surrogateescape")
         return replace(piece, sql=sql)
 
