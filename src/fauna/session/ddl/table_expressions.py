@@ -64,7 +64,7 @@ def compile_expression(
         settings = replace(context.scope.for_stored_text(), time_zone=lasting_name(context.scope.time_zone))
     else:
         settings = scope_of_table(context.scope, table, of_index=of_index)
-    context = replace(context, scope=settings)
+    context = replace(context, scope=settings, packs_lists=False)
     scope = Scope(clause=STORED_CLAUSE)
     columns: list[tuple[str, Typed]] = [
         (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c, unmasked=True))

@@ -145,6 +145,7 @@ class BindContext:
     searched         filled while binding: see SearchedColumns
     remote           the tables are virtual tables over MariaDB: they have no indexes, upsert or RETURNING in SQLite
     measured         rows that are read are counted, for ANALYZE
+    packs_lists      a long IN list may become one parameter; a table's definition cannot have parameters
     """
 
     catalog: Catalog
@@ -172,6 +173,7 @@ class BindContext:
     deferred_checks: list[DeferredCheck] = field(default_factory=list)
     locking: LockingParts = field(default_factory=LockingParts)
     measured: bool = False
+    packs_lists: bool = True
     remote: bool = False
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)
     evaluate: Callable[[ast.Expr], Stored] | None = None

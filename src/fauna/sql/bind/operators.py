@@ -554,7 +554,7 @@ def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) ->
     (operand, *items), collation = comparable(b, [operand, *items], "IN")
     nullable = operand.nullable or any(i.nullable for i in items)
     among = Among((collation_beside(operand, collation),), negate)
-    if len(items) >= LISTED_MIN and all(is_listable(item) for item in items):
+    if b.packs_lists and len(items) >= LISTED_MIN and all(is_listable(item) for item in items):
         return Op(BOOL_TYPE, nullable, word, (operand, ValueList(NULL_TYPE, True, tuple(items))), among)
     return Op(BOOL_TYPE, nullable, word, (operand, *items), among)
 

@@ -128,7 +128,7 @@ def _row_in_list(context: BindContext, operand: Row, items: list[Row], negated: 
 
 
 def in_list_node(binder: Binder, node: ast.InList) -> Typed:
-    if isinstance(node.operand, ast.RowExpr) and len(node.items) >= LISTED_MIN:
+    if isinstance(node.operand, ast.RowExpr) and len(node.items) >= LISTED_MIN and binder.context.packs_lists:
         width = len(node.operand.items)
         if all(isinstance(item, ast.RowExpr) and len(item.items) == width for item in node.items):
             listed = _rows_in_list(binder, node, node.operand)
