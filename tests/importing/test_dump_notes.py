@@ -481,3 +481,9 @@ def test_current_role_is_a_name_in_mysql(importer: Importer) -> None:
         CREATE FUNCTION f() RETURNS TEXT RETURN (SELECT CONCAT_WS(' ', current_role, CURRENT_ROLE(), 'current_role') FROM t);"""
     told(importer, script)
     assert importer.texts("SELECT x.f()") == [("5 current_role",)]
+
+
+@pytest.mark.parametrize("name", ["nvl", "add_months", "nextval", "concat", "total"])
+def test_a_function_that_a_built_in_one_hides(importer: Importer, name: str) -> None:
+    script = f"CREATE FUNCTION `{name}`(a INT) RETURNS INT RETURN a;"
+    assert ("reach the built-in" in told(importer, TABLE + ROW + script)) == (name != "total")

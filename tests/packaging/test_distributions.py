@@ -6,7 +6,6 @@ import os
 import re
 import subprocess
 import sys
-import tarfile
 import zipfile
 from importlib.metadata import version
 from pathlib import Path
@@ -28,8 +27,7 @@ def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
     clone = tmp_path_factory.mktemp("sources") / "clone"
     subprocess.run(["git", "clone", "--quiet", ROOT, clone], check=True)
     archive = call(clone, "build_sdist")
-    with tarfile.open(archive) as packed:
-        packed.extractall(clone.parent, filter="data")
+    subprocess.run(["tar", "-xzf", archive, "-C", clone.parent], check=True)
     return clone.parent / archive.name.removesuffix(".tar.gz")
 
 

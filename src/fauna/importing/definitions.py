@@ -13,6 +13,7 @@ from fauna.exporting.portable import INVISIBLE_INDEX
 from fauna.exporting.snapshot import NOT_SUPPORTED, is_cluster, is_faunadb, is_pass_through_only
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.substitutes import substituted
+from fauna.importing.target import as_text
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
 
@@ -31,12 +32,11 @@ SYNTAX_ERROR: Final = 1064
 _NO_SUCH_GRANT: Final = 1141
 UNKNOWN_COLLATION: Final = 1273
 INVISIBLE_WITHOUT_DEFAULT: Final = 4108
-# The notes on an event whose time has passed and on a function with a built-in's name, with the advice to append.
-_INEFFECTIVE: Final = {
-    1544: "; its definition is kept",
-    1588: "",
-    1585: "; calls reach the built-in function unless they name the database",
-}
+# The notes on an event whose time has passed, with the advice to append.
+_INEFFECTIVE: Final = {1544: "; its definition is kept", 1588: ""}
+# A call was resolved as a stored function: no database, no such function, wrong argument count, or no privilege.
+_STORED_CALL: Final = frozenset({1046, 1305, 1318, 1370})
+_TOO_MANY_ARGUMENTS: Final = ", ".join(["NULL"] * 500)
 FLAT_GEOMETRY: Final = (
     "the stored bytes are the same, but the target computes on a plane: distances are in degrees instead of metres, and "
     "texts such as POINT(x y) have the longitude first"
@@ -197,6 +197,25 @@ def scheduler_notes(link: Link, databases: Collection[str]) -> list[str]:
     return ["the events do not run until the target's event_scheduler is ON"] if list(link.run(query).rows) else []
 
 
+def hidden_function_notes(link: Link, databases: Collection[str]) -> Iterator[str]:
+    """Report the stored functions that have a built-in's name.  The server warns of only some, so each gets a call that fails."""
+    schemas = ", ".join(map(quote_for_any_mode, databases))
+    query = (
+        f"SELECT routine_name FROM information_schema.routines WHERE routine_schema IN ({schemas}) AND routine_type = 'FUNCTION'"
+    )
+    for name in sorted({as_text(row[0]) for row in link.run(query).rows}):
+        if re.fullmatch(r"[A-Za-z][A-Za-z0-9_]*", name) and not _calls_stored_function(link, name):
+            yield f"the function {name} has a reserved name; calls reach the built-in function unless they name the database"
+
+
+def _calls_stored_function(link: Link, name: str) -> bool:
+    try:
+        link.run(f"SELECT {name}({_TOO_MANY_ARGUMENTS}) LIMIT 0")
+    except Error as problem:
+        return problem.errno in _STORED_CALL
+    return False
+
+
 def _schema_rows(link: Link, tables: Collection[tuple[str, str]], view: str, columns: str, where: str) -> Iterator[list[str]]:
     """Yield the database, table and `columns` of the distinct rows that a view of information_schema has for these tables."""
     for database in sorted({database for database, _ in tables}):
@@ -341,7 +360,7 @@ def _with_indexes_added_later(run: Run, definition: str, problem: Error) -> list
 
 
 def ineffective_program(link: Link, answer: Answer) -> list[str]:
-    """Return the server's note if a statement has created an event that will not run, or a function that is hidden."""
+    """Return the server's note if a statement has created an event that will not run."""
     warnings = link.run("SHOW WARNINGS").rows if answer.warnings else ()
     return [f"{message}{_INEFFECTIVE[int(number)]}" for _, number, message in warnings if int(number) in _INEFFECTIVE]
 

@@ -30,6 +30,7 @@ from fauna.importing.definitions import (
     duplicate_cause,
     from_mysql,
     full_text_notes,
+    hidden_function_notes,
     ineffective_program,
     make,
     missing_parent_notes,
@@ -181,6 +182,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         report.notes += view_notes(link, old, views)
     created = {(report.database, name) for name in tables}
     report.notes += scheduler_notes(link, [report.database])
+    report.notes += hidden_function_notes(link, [report.database])
     report.notes += missing_parent_notes(link, created)
     if is_faunadb(link):
         [version] = old.strings("SELECT VERSION()")

@@ -12,6 +12,7 @@ from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import NEUTRAL_SETTINGS, is_faunadb
 from fauna.importing.definitions import (
     collation_notes,
+    hidden_function_notes,
     missing_definer_notes,
     missing_parent_notes,
     pass_through_notes,
@@ -89,6 +90,7 @@ def _closing_notes(run: Script) -> Iterator[str]:
         )
     if run.has_programs:
         yield from scheduler_notes(run.link, {run.database, *run.databases.names})
+        yield from hidden_function_notes(run.link, {run.database, *run.databases.names})
     yield from missing_definer_notes(run.link, run.definers)
     yield from run.databases.kept_collations()
     yield from pass_through_notes(run.link, run.counts.created)
