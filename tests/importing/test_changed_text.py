@@ -332,3 +332,10 @@ def test_spaces_do_not_hide_an_ambiguous_number(importer: Importer, cell: str, s
 def test_a_decimal_point_that_few_values_decide(importer: Importer) -> None:
     importer.clear()
     assert "as in line 4: '1.5'" in importer.run(importer.file("t.csv", "k;v\na;1.234\nb;5.001\nc;1.5\n")).told
+
+
+@pytest.mark.parametrize(("first", "stored"), [("1970", "2045 2005 2000 0000 1999"), ("1901", "1945 1905 2000 0000 1999")])
+def test_two_digit_years_in_a_year_column(importer: Importer, first: str, stored: str) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", "v\n45\n05\n00\n0000\n1999\n"), "--type", "v=YEAR", "--first-year", first)
+    assert [year for (year,) in importer.texts()] == stored.split() and f"45 as {stored[:4]}" in outcome.told

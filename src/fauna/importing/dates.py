@@ -93,7 +93,7 @@ class ParsedDate:
             if order == "ymd" and self.short_year and len(found["day"]) == 2:  # 24-Jan-31
                 year, day = found["day"], int(year)
         try:
-            return date(_full_year(year, first_year), month, day)
+            return date(full_year(year, first_year), month, day)
         except ValueError:
             return None
 
@@ -116,7 +116,7 @@ class ParsedDate:
         return moved.replace(tzinfo=None).isoformat(" ") + point + fraction
 
 
-def _full_year(text: str, first_year: int) -> int:
+def full_year(text: str, first_year: int) -> int:
     return int(text) if len(text) == 4 else first_year + (int(text) - first_year) % 100
 
 

@@ -11,7 +11,7 @@ import re
 import struct
 from collections.abc import Callable
 from datetime import datetime
-from decimal import Decimal
+from decimal import ROUND_HALF_UP, Decimal
 from functools import partial
 from typing import Final
 
@@ -75,7 +75,7 @@ def family(sql_type: str) -> str:
     return next((family for family, types in _FAMILIES.items() if word in types.split()), "text")
 
 
-def for_numbers(sql_type: str, mark: str) -> Literal:
+def for_numbers(sql_type: str, mark: str, first_year: int = dates.FIRST_YEAR) -> Literal:
     word, size, scale = _parts(sql_type)
     if word in ("float", "double", "real"):
         if scale is not None:
@@ -83,7 +83,9 @@ def for_numbers(sql_type: str, mark: str) -> Literal:
         return partial(_float_cell, mark) if word == "float" and size <= _FLOAT_BITS else partial(_number, mark, _double)
     if word == "bit":
         return partial(_bit_field, mark)
-    return partial(_number, mark, _year if word == "year" else partial(_fixed, scale or 0))
+    if word == "year":
+        return partial(_year_cell, mark, first_year)
+    return partial(_number, mark, partial(_fixed, scale or 0))
 
 
 def for_dates(sql_type: str, order: str, first_year: int, day_zero: datetime) -> Literal:
@@ -241,9 +243,16 @@ def _bits(literal: str) -> str:
     return _fixed(0, literal)
 
 
-def _year(literal: str) -> str:
-    if 0 < float(literal) < 100:
-        raise Inexact(literal)
+def _year_cell(mark: str, first_year: int, value: str) -> str:
+    if value.strip() == "00":  # as in SQL, 0 and 0000 are the zero year
+        raise Inexact(str(dates.full_year("00", first_year)))
+    return _number(mark, partial(_year, first_year), value)
+
+
+def _year(first_year: int, literal: str) -> str:
+    year = Decimal(literal).to_integral_value(ROUND_HALF_UP)
+    if 0 < year < 100:
+        raise Inexact(str(dates.full_year(str(year), first_year)))
     return _fixed(0, literal)
 
 

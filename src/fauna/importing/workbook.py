@@ -260,7 +260,7 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
     if text is None:
         notices.add("numbers that are formatted as dates but lie outside the calendar are read as numbers", line, str(value))
         return _number(value, "", line, notices)
-    if value < 0 and text[:1] != "-":
+    if value < 0 and text[:1] != "-" and book.epoch == dates.SERIAL_ZERO:
         notices.add("programs number the days before 1900 differently; those of XlsxWriter are read one day early", line, text)
     if added := number_formats.text_beside_time(cell.number_format or ""):
         notices.add("text in a date format, such as a time zone, is neither stored nor applied", line, added)

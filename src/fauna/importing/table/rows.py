@@ -131,7 +131,8 @@ class ConvertedRows:
                 if not (column.rounds or self.options.rounds):
                     self._refuse(line, column, cell, "would round or cut it", "--round stores such values as the column does, ")
                     return None
-                self._notices.add(f"{column.name}: rounded or cut to fit {column.sql_type}", line, cell or "")
+                shown = f"{cell} as {inexact.literal}" if column.sql_type.lower().startswith("year") else cell or ""
+                self._notices.add(f"{column.name}: rounded or cut to fit {column.sql_type}", line, shown)
                 self._stop_watching(place)
                 values.append(inexact.literal)
             except ValueError:
