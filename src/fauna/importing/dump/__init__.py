@@ -25,11 +25,12 @@ from fauna.importing.dump.server_warnings import list_all_warnings
 from fauna.importing.empty_database import Databases
 from fauna.importing.mysql_expressions import (
     dialect_notes,
+    listed,
 )
 from fauna.importing.report import Report, Table
 from fauna.importing.target import value_of
 from fauna.importing.text_file import doubts_about_encoding
-from fauna.link.exceptions import InterfaceError
+from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 __all__ = ["Options", "import_dump"]
@@ -63,13 +64,16 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
         for database, table in run.sequence_tables if is_faunadb(link) else ():
             if not sequence_tables.convert(link, database, table):
                 run.report.left_out.append(f"the sequence {table}: the dump lacks its row, so it is an empty table")
-    except BaseException:
+    except BaseException as problem:
         if link.open and not options.add:
             databases.take_back()
+        if isinstance(problem, Error) and run.has_loaded_accounts:
+            raise InterfaceError(problem.errno, f"{problem.message}; the accounts that the dump has loaded remain") from None
         raise
     run.report.database = run.database
     run.report.tables += [Table(table, rows, database=database) for (database, table), rows in run.counts.rows.items()]
     run.report.left_out += [f"{table}: {count:,} of the rows, which {why}" for (table, why), count in run.counts.skipped.items()]
+    run.report.left_out += run.accounts.left_out()
     run.report.notes += _closing_notes(run)
     run.report.notes += doubts_about_encoding(path, name, options.encoding or "utf-8")
     return run.report
@@ -83,10 +87,16 @@ def _closing_notes(run: Script) -> Iterator[str]:
             f"the dump lacks its database's collation, so the variables of stored programs use {collation}; "
             "dump with --databases to keep it"
         )
-    if run.counts.has_loaded_accounts():
+    if run.routine_rows:
         yield (
-            "the dump's accounts are loaded; check them with SHOW GRANTS, because _ and % in a grant's database name are "
-            "wildcards here, and an account with an unsupported authentication plugin cannot log in"
+            f"the routines {listed(run.routine_rows)} come from rows of mysql.proc: their variables get the database's present "
+            "collation, and any that FaunaDB refuses is skipped; a dump with --databases and --routines is checked more closely"
+        )
+    if run.has_loaded_accounts:
+        yield (
+            "the dump's accounts are loaded, so your own user may now have the dump's password; check them with SHOW GRANTS, "
+            "because --into does not rename a grant's database, _ and % in that name are wildcards here, and an account with an "
+            "unsupported authentication plugin cannot log in"
         )
     if run.has_programs:
         yield from scheduler_notes(run.link, {run.database, *run.databases.names})

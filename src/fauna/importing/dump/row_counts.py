@@ -11,7 +11,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.client.statements import Piece
 from fauna.importing.dump.syntax import name_in, summary
-from fauna.importing.empty_database import SYSTEM_DATABASE
+from fauna.importing.empty_database import SYSTEM_DATABASE, holds_accounts
 from fauna.importing.mysql_expressions import (
     listed,
 )
@@ -48,7 +48,7 @@ class RowCounts:
 
     def check(self) -> None:
         """Report the losses that cause no warning: rows that are gone, and decimals that existing columns cannot hold."""
-        for table in sorted(self.created & self.rows.keys()):
+        for table in sorted((self.created & self.rows.keys()) - {(SYSTEM_DATABASE, "proc")}):  # which skips the routines of `sys`
             with suppress(Error):  # the script has dropped or renamed it
                 if (count := self._count(table)) < self.rows[table]:
                     self.report.notes.append(f"{table[1]}: it has {count:,} of the {self.rows[table]:,} rows that were written")
@@ -72,14 +72,14 @@ class RowCounts:
             rows[name] += count
         return rows
 
-    def added_rows(self, insert: re.Match[bytes], answer: Answer) -> int:
+    def added_rows(self, table: TableName, insert: re.Match[bytes], answer: Answer) -> int:
         """Return how many rows a statement has added, and count those that REPLACE or IGNORE has lost."""
         records = re.match(r"Records: (\d+)", answer.info)
         given, affected = int(records[1]) if records else 1, answer.affected_rows
         if insert["verb"].upper() == b"REPLACE" and affected > given:
             self.skipped[name_in(insert), "REPLACE has overwritten because their keys are equal here"] += affected - given
             return max(2 * given - affected, 0)
-        if insert["ignore"] and affected < given:
+        if insert["ignore"] and affected < given and not holds_accounts(self.link, table[0]):
             self.skipped[name_in(insert), "INSERT IGNORE has skipped because they break a key or check here"] += given - affected
         return affected
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
@@ -32,8 +33,10 @@ from fauna.importing.definitions import (
     with_explicit_null,
 )
 from fauna.importing.dump import sequence_tables, syntax
+from fauna.importing.dump.accounts import DumpedAccounts, without_role_clauses
 from fauna.importing.dump.losses import DumpOrigin
 from fauna.importing.dump.qualified_names import qualifiers_of_targets
+from fauna.importing.dump.routine_rows import with_source_collations
 from fauna.importing.dump.row_counts import RowCounts, TableName
 from fauna.importing.dump.server_warnings import Warnings, last_warnings, list_all_warnings
 from fauna.importing.dump.syntax import is_trigger_or_event, name_in, summary
@@ -105,6 +108,8 @@ class Script:
     source: str = ""  # the dump's own database, according to its comments or its last USE
     with_0900: set[str] = field(default_factory=set)  # the databases whose definitions name a 0900 collation
     refused_mode: Error | None = None  # why the script's current sql_mode is not in effect
+    accounts: DumpedAccounts = field(default_factory=DumpedAccounts)
+    routine_rows: list[str] = field(default_factory=list)  # the names in `mysql.proc`
     transactions: Transactions = field(init=False)
     counts: RowCounts = field(init=False)
     warnings: Warnings = field(init=False)
@@ -140,13 +145,18 @@ class Script:
         if syntax.REPLICATION.match(piece.sql):
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, a replication statement")
             return
-        if syntax.SKIPPED_WRITE.match(piece.sql) and is_faunadb(self.link):
+        account = syntax.ACCOUNT.match(piece.sql)
+        has_twin = account and "MariaDB" in self.origin.version  # mariadb-dump writes account statements in both dialects
+        if syntax.SKIPPED_WRITE.match(piece.sql) and not has_twin and is_faunadb(self.link):
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, which is in a comment for another server version")
             return
         if self.refused_mode and (program := syntax.PROGRAM.match(piece.sql)) and program["kind"].upper() != b"VIEW":
             self._failed(self.refused_mode, piece)  # under another mode it would compute other results
             return
         self.transactions.before(piece)
+        if account:
+            self._change_account(piece, revokes=bool(account["revoke"]))
+            return
         chosen = syntax.DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
             return
@@ -160,6 +170,8 @@ class Script:
         insert = syntax.INSERT.match(piece.sql)
         if insert is not None:
             self.transactions.begin_batch()
+            if name_in(insert) == "proc" and self.origin.version and holds_accounts(self.link, self._table_in(insert)[0]):
+                piece = self._with_adapted_routines(piece)
         table = syntax.TABLE.match(piece.sql)
         if insert is None and default_collation(self.origin.version) and is_faunadb(self.link):
             piece = self._for_later_server(piece, is_table=table is not None)
@@ -188,6 +200,39 @@ class Script:
             if syntax.WARNING_SETTINGS.search(piece.sql):
                 list_all_warnings(self.link)
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
+
+    @property
+    def has_loaded_accounts(self) -> bool:
+        return self.accounts.has_changed or self.counts.has_loaded_accounts()
+
+    def _change_account(self, piece: Piece, *, revokes: bool) -> None:
+        """Run an account statement.  One of MySQL's that fails is left out, unless that would widen an account's access."""
+        from_mysql = self.origin.from_mysql_8 and is_mariadb(self.link)
+        if self.accounts.own_user is None:
+            self.accounts.own_user = _own_user(self.link)
+        if self.origin.version and self.accounts.omits(piece.sql, from_mysql=from_mysql):
+            return
+        sql, lost = without_role_clauses(piece.sql) if from_mysql else (piece.sql, [])
+        self.report.left_out += [f"line {piece.line}: {clause}" for clause in lost]
+        try:
+            self.link.run_bytes(sql).raise_pending_error()
+        except Error as problem:
+            self.accounts.failed(piece.sql)
+            if from_mysql and not revokes and self.link.open:
+                self.report.left_out.append(f"line {piece.line}: {problem.message} ({summary(piece)})")
+            else:
+                self._failed(problem, piece)
+            return
+        self.accounts.has_changed = True
+
+    def _with_adapted_routines(self, piece: Piece) -> Piece:
+        text, names = with_source_collations(piece.sql.decode("utf-8", "surrogateescape"), self.origin.version)
+        self.routine_rows += names
+        self.computing += names
+        self.has_programs |= bool(names)
+        if self.origin.sections is not None:
+            self.origin.sections.add("routines")
+        return replace(piece, sql=text.encode("utf-8", "surrogateescape"))
 
     def _table_in(self, found: re.Match[bytes]) -> TableName:
         return syntax.database_in(found) or self.database, name_in(found)
@@ -381,7 +426,7 @@ class Script:
             )
         if insert is not None:
             table = self._table_in(insert)
-            self.counts.rows[table] += self.counts.added_rows(insert, answer)
+            self.counts.rows[table] += self.counts.added_rows(table, insert, answer)
             if self.options.add and table not in self.counts.created and syntax.FRACTION.search(piece.sql, insert.end()):
                 self.counts.rounding.add(table)
 
@@ -448,8 +493,15 @@ class Script:
         if message in self.not_created.values():
             hint = _other_encoding(piece, problem) or "change its definition; --skip-bad leaves out the table with all its rows"
         hint = f"; the earlier statements are not undone ({hint})" if self.options.add else f"; nothing is imported ({hint})"
-        hint += "; the accounts that the dump has loaded remain" * self.counts.has_loaded_accounts()
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
+
+
+def _own_user(link: Link) -> str:
+    """Return the importing user's name; '' in a new data directory, where that user has no account yet."""
+    user = (value_of(link, "SELECT CURRENT_USER()") or "").rpartition("@")[0]
+    with suppress(Error):  # the user may not read the table
+        return value_of(link, f"SELECT MIN(user) FROM mysql.user WHERE user = {quote_for_any_mode(user)}") or ""
+    return user
 
 
 def _other_encoding(piece: Piece, problem: Error) -> str:

@@ -27,6 +27,11 @@ TABLE: Final = re.compile(
     _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+|OR\s+REPLACE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _TABLE_NAME,
     re.IGNORECASE,
 )
+CREATE_USER: Final = re.compile(_BEFORE + rb"CREATE\s+(?:OR\s+REPLACE\s+)?USER\b", re.IGNORECASE)
+ACCOUNT: Final = re.compile(
+    _BEFORE + rb"(?:(?:CREATE|ALTER|DROP|RENAME)\s+(?:OR\s+REPLACE\s+)?(?:USER|ROLE)|GRANT|(?P<revoke>REVOKE)"
+    rb"|SET\s+(?:DEFAULT\s+ROLE|PASSWORD))\b", re.IGNORECASE,
+)  # fmt: skip
 SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 SETVAL: Final = re.compile(_BEFORE + rb"(?:SELECT|DO) SETVAL\(" + _NAME + rb", (?P<value>-?\d+), 0\)")
 WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|LOAD|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)

@@ -36,6 +36,9 @@ def routine_made(session: State, statement: ast.CreateProcedure) -> None:
 
 
 def routine_dropped(session: State, statement: ast.DropProcedure) -> None:
+    """Revoke the grants on the routine, except during a restore: a dump drops routines after it has loaded their grants."""
+    if "procs_priv" in session.dump.columns and session.security.granted_privileges is None:
+        return
     level = _level(session, statement)
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
