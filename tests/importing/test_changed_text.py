@@ -339,3 +339,9 @@ def test_two_digit_years_in_a_year_column(importer: Importer, first: str, stored
     importer.clear()
     outcome = importer.run(importer.file("t.csv", "v\n45\n05\n00\n0000\n1999\n"), "--type", "v=YEAR", "--first-year", first)
     assert [year for (year,) in importer.texts()] == stored.split() and f"45 as {stored[:4]}" in outcome.told
+
+
+def test_one_long_row_in_a_file_without_a_header(importer: Importer) -> None:
+    importer.clear()
+    assert "line 3" in importer.run(importer.file("t.csv", "1;2\n3;4\n5;6;7\n"), "--skip-bad").told
+    assert importer.texts() == [("1", "2"), ("3", "4")]

@@ -110,10 +110,11 @@ def test_conditional_formats_and_validation_rules_are_reported(importer: Importe
         book.active.append(row)
     book.active.conditional_formatting.add("B2", CellIsRule("greaterThan", ["3"]))
     book.active.add_data_validation(DataValidation("whole", sqref="B2"))
+    book.active.merge_cells("A2:A3")
     book.save(path)
     importer.clear()
     told = importer.run(path).told
-    assert "conditional formats" in told and "validation rules" in told
+    assert "conditional formats" in told and "validation rules" in told and "merged range" in told
 
 
 def test_numbers_that_a_format_shows_as_dates_need_an_order(importer: Importer) -> None:

@@ -130,7 +130,8 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
         return replace(found, renamed=(renamed, *found.renamed), written=(str(given[0]), *found.written[1:]))
     if header is None:
         rows.check_titles(top)
-    width = max(filled(row) for _, row in full[top:])
+    usual_cells = Counter(len(row) for _, row in full[top:]).most_common(1)[0][0]  # a longer row is malformed
+    width = min(max(filled(row) for _, row in full[top:]), usual_cells)
     if width > 1 or header is False:  # a last column that is empty so far may have values later
         width = max(width, min(len(row) for _, row in full[top:]))
     return Layout(tuple(f"column_{number}" for number in range(1, width + 1)), 0, line if top else 0, above, fenced)

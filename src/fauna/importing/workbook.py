@@ -39,6 +39,7 @@ _ATTACHMENTS: Final = {
 _IN_SHEET: Final = {  # content without a relationship, such as a link to another cell
     "the targets of hyperlinks": re.compile(rb"hyperlink\s[^<>]{0,200}?\bref="),
     "conditional formats, with any units that they show": re.compile(rb"cfRule\s[^<>]{0,200}?\btype="),
+    "the merging of cells; a merged range has its value in the first cell only": re.compile(rb"mergeCell\s+ref="),
     "sparklines": re.compile(rb"sparklineGroups>"),
     "data validation rules": re.compile(rb"dataValidations>"),
 }
@@ -247,6 +248,8 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
             if isinstance(value, timedelta)
             else re.sub(r"T00:00:00(?:\.0+)?\Z", "", str(value)).replace("T", " ")
         )
+    if cell.data_type == "e" and value == "#N/A":
+        notices.add("the spreadsheet error #N/A is NULL among numbers or dates, and otherwise text", line, value)
     if isinstance(value, str):
         if escape := _ESCAPE.search(value):
             effect = "are kept as written" if _unescaped(escape) == escape[0] else "are decoded"

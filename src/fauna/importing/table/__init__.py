@@ -77,6 +77,7 @@ def import_table(
     columns = [(each.name, each.sql_type) for each in decisions if each.written]
     notes = [
         *source.notes,
+        *(["--formulas applies only to delimited text"] if options.formulas and source.declares else []),
         *source.layout.notes(),
         *notes,
         *(note for each in decisions for note in each.notes),
