@@ -487,3 +487,9 @@ def test_current_role_is_a_name_in_mysql(importer: Importer) -> None:
 def test_a_function_that_a_built_in_one_hides(importer: Importer, name: str) -> None:
     script = f"CREATE FUNCTION `{name}`(a INT) RETURNS INT RETURN a;"
     assert ("reach the built-in" in told(importer, TABLE + ROW + script)) == (name != "total")
+
+
+@pytest.mark.parametrize("parameter", ["json", "int"])
+def test_a_json_variable_in_a_document(importer: Importer, parameter: str) -> None:
+    script = f"-- Server version 8.4.2\n{TABLE}{ROW}CREATE FUNCTION h(j {parameter}) RETURNS json RETURN json_object('a', j);"
+    assert ("as a string" in told(importer, script)) == (parameter == "json")

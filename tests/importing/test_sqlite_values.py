@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import sqlite3
+from contextlib import closing
+
 import pytest
 
+from fauna.cli import main
 from tests.importing.importer import Importer
 from tests.importing.test_notations import sqlite_file
 
@@ -99,3 +103,12 @@ def test_a_negative_value_in_an_unsigned_column(importer: Importer) -> None:
     importer.clear()
     script = "CREATE TABLE t (a tinyint unsigned); INSERT INTO t VALUES (-1)"
     assert "BIGINT instead of tinyint unsigned" in importer.run(sqlite_file(importer, script)).told
+
+
+def test_exported_indexes_get_free_names(importer: Importer) -> None:
+    importer.clear("CREATE TABLE a (x INT, KEY b (x), KEY b_x (x))", "CREATE TABLE a_b (x INT, KEY x (x))")
+    path = importer.directory / "indexes.sqlite"
+    assert main(["export", "--path", str(importer.directory / "data"), "-D", "x", "-o", str(path)]) == 0
+    with closing(sqlite3.connect(path)) as file:
+        names = file.execute("SELECT name FROM sqlite_master WHERE type = 'index' ORDER BY name").fetchall()
+    assert names == [("a_b_2",), ("a_b_x",), ("a_b_x_2",)]

@@ -37,11 +37,12 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
         objects = source.objects()
         tables = [name for name, kind in objects.items() if kind not in ("VIEW", "SEQUENCE")]
         _check_names(tables)
+        taken = {name.lower() for name in objects}
         for name, kind in objects.items():
             if kind == "SEQUENCE":
                 left_out.append(f"{name}: a sequence")
             elif kind != "VIEW":
-                left_out += source.inexact_values(name) + _write_table(source, file, name, progress)
+                left_out += source.inexact_values(name) + _write_table(source, file, name, taken, progress)
         left_out += [note for name in tables for note in _broken_references(file, name)]
         left_out += [f"{name}: its system versioning and history" for name in source.versioned()]
         readable = source.views([name for name, kind in objects.items() if kind == "VIEW"], left_out)
@@ -149,8 +150,8 @@ def _names(names: Iterable[str]) -> str:
     return ", ".join(map(_id, names))
 
 
-def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[str, int], None]) -> list[str]:
-    """Write a table, and return the parts of its definition that are lost."""
+def _write_table(source: Snapshot, file: Any, table: str, taken: set[str], progress: Callable[[str, int], None]) -> list[str]:
+    """Write a table, and return the parts of its definition that are lost.  `taken`: see `_free_name`."""
     columns = source.columns(table, computed=True)
     lost: list[str] = []
     rows = source.link.run(f"SELECT column_name, collation_name FROM information_schema.columns WHERE {_of(table)}").rows
@@ -177,7 +178,9 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
     _write_rows(source, file, table, columns, progress)
     for name, (unique, names) in keys.items():
         if name != "PRIMARY":
-            file.execute(f"CREATE {'UNIQUE ' if unique else ''}INDEX {_id(f'{table}_{name}')} ON {_id(table)} ({_names(names)})")
+            file.execute(
+                f"CREATE {'UNIQUE ' if unique else ''}INDEX {_id(_free_name(f'{table}_{name}', taken))} ON {_id(table)} ({_names(names)})"
+            )
     following = source.strings(f"SELECT auto_increment FROM information_schema.tables WHERE {_of(table)}")
     if counted and following and following[0].isdigit():
         file.execute("DELETE FROM sqlite_sequence WHERE name = ?", (table,))
@@ -337,3 +340,13 @@ def _takes(file: Any, name: str, sql: str) -> bool:
         file.execute(f"DROP VIEW {_id(name)}")
         return False
     return True
+
+
+def _free_name(wanted: str, taken: set[str]) -> str:
+    """Reserve a name for an index.  SQLite's tables, views and indexes share their names; `taken` has them in lower case."""
+    name, number = wanted, 1
+    while name.lower() in taken:
+        number += 1
+        name = f"{wanted}_{number}"
+    taken.add(name.lower())
+    return name

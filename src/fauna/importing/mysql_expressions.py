@@ -22,6 +22,9 @@ _TIMESTAMP_COLUMN: Final = re.compile(r"^\s*(`_*`) timestamp\b", re.MULTILINE)
 _COMPUTED_LINE: Final = re.compile(r"^.*(?:\b(?:ALWAYS AS|CHECK) \(|\bKEY .*[(,]\().*", re.MULTILINE)
 _MARIADB_COMMENT: Final = re.compile(r"/\*M!")
 _BARE_FUNCTION: Final = re.compile(r"(?i)(?<![\w$@.])current_role(?![\w$]|\s*\()")
+_PROGRAM: Final = re.compile(r"\b(?:function|procedure|trigger|event)\b")
+_JSON_VARIABLE: Final = re.compile(r"(?<!returns)(?<! as)\sjson\b")
+_BUILDS_JSON: Final = re.compile(r"\bjson_(?:object|array|set|insert|replace)")
 _NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
     r"\bregexp_substr\s*\(": "REGEXP_SUBSTR returns '' instead of NULL if nothing matches",
@@ -56,6 +59,8 @@ def difference_notes(definition: str) -> list[str]:
     found = [effect for pattern, effect in _DIFFERENT.items() if re.search(pattern, mask)]
     if any(_COMPARED_AFTER.match(mask, end) or mask.endswith(("= ", "< ", "> "), 0, start) for start, end in _extractions(mask)):
         found.append('a comparison with JSON_EXTRACT ignores the JSON type, so that "9" equals 9')
+    if _PROGRAM.search(mask) and _JSON_VARIABLE.search(mask) and _BUILDS_JSON.search(mask):
+        found.append("a JSON parameter or variable is embedded in a document as a string; wrap it in JSON_EXTRACT(…, '$')")
     return [f"may give different results than in MySQL: here {effect}" for effect in found]
 
 

@@ -21,7 +21,7 @@ _WITHOUT_OPTIONS: Final = (
 _OMITS_OPTIONS: Final = re.compile(rb"@OLD_SQL_MODE=.*\bNO_(?:FIELD|KEY|TABLE)_OPTIONS\b")
 _FLOAT_DEFAULT: Final = re.compile(r"` float\b(?!\()[^\n]* DEFAULT (?!NULL)")
 _MEMBERS: Final = re.compile(r"` (?:enum|set)\([^)]*\)")
-_COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?:"_*"|\w+)(?= [a-z])')
+_COLUMN_NAME: Final = re.compile(r'(?m)(?<=^  )(?!KEY |CONSTRAINT )(?:"_*"|\w+)(?= [a-z])')
 
 
 @dataclass(slots=True)

@@ -258,7 +258,7 @@ class Script:
                 0, f"{self.name}, line {piece.line}: this dump contains several databases ({self.renamed}, {name}); "
                 "import it without --into"
             )  # fmt: skip
-        if self.renamed is None and name != self.options.into and (self.counts.created or self.counts.rows):
+        if self.renamed is None and name not in (self.options.into, self.source) and (self.counts.created or self.counts.rows):
             merged = f"the database {name} and the earlier statements, which name none, are merged into {self.options.into}"
             self.report.notes.append(f"line {piece.line}: {merged}")
         self.renamed = name
