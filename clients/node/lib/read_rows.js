@@ -45,6 +45,10 @@ async function readBatch(connection, table, keys) {
 
 /** Builds the condition for several primary keys, whose parameters are their `keyParams`. */
 function keysCondition({ primaryKey }, keys) {
+  if (primaryKey.length > 1 && primaryKey.some((column) => column.recoded)) {
+    // MariaDB does not convert the strings in a list of rows to the columns' character sets, and so misses rows.
+    return `(${keys.map((key) => keyCondition({ primaryKey }, key)).join(' OR ')})`;
+  }
   const names = primaryKey.map((column) => column.quoted).join(', ');
   const marks = (key) => primaryKey.map((column, at) => keyMark(column, key[at])).join(', ');
   const list = keys.map((key) => (primaryKey.length > 1 ? `(${marks(key)})` : marks(key))).join(', ');

@@ -30,7 +30,7 @@ async function describe(connection, name) {
 
 async function described(connection, bareName, qualifier) {
   const name = qualifier ? `${quoted(qualifier)}.${quoted(bareName)}` : quoted(bareName);
-  const { rows: fields } = await run(connection, `SHOW COLUMNS FROM ${name}`);
+  const { rows: fields } = await run(connection, `SHOW FULL COLUMNS FROM ${name}`);
   if (Buffer.isBuffer(fields[0]?.Field)) throw new TypeError("read.table and write.table need a text charset, not 'binary'");
   const { rows: indexes } = await run(connection, `SHOW INDEX FROM ${name}`);
   const columns = fields.map((field) => ({
@@ -41,6 +41,7 @@ async function described(connection, bareName, qualifier) {
     invisible: /\bINVISIBLE\b/i.test(field.Extra),
     secret: /\b(ENCRYPTED|HASHED)\b/i.test(field.Extra),
     autoIncrement: /\bauto_increment\b/i.test(field.Extra),
+    recoded: !/^(?:utf8|binary)/.test(field.Collation || 'binary'), // its text has other bytes than the client's
     nullable: field.Null === 'YES',
   }));
   await addFormats(connection, name, columns.filter((column) => MAY_BE_PARSED.test(column.type)));

@@ -321,3 +321,10 @@ test('a binary column with a JSON check keeps its bytes', async () => {
   await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row })));
   assert.deepEqual(await db.query('SELECT HEX(k) FROM t ORDER BY id'), before);
 });
+
+test('a composite key in another character set finds its row', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (v VARCHAR(9) CHARSET latin1, id INT, j JSON, PRIMARY KEY (v, id))');
+  await db.execute("INSERT INTO t SELECT 'Köln', seq, '12345678901234567890' FROM seq_1_to_1100");
+  await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row })));
+  assert.deepEqual(await selected("SELECT COUNT(*) FROM t WHERE j LIKE '%567890'"), [[1100]]);
+});
