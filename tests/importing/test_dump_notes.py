@@ -493,3 +493,9 @@ def test_a_function_that_a_built_in_one_hides(importer: Importer, name: str) -> 
 def test_a_json_variable_in_a_document(importer: Importer, parameter: str) -> None:
     script = f"-- Server version 8.4.2\n{TABLE}{ROW}CREATE FUNCTION h(j {parameter}) RETURNS json RETURN json_object('a', j);"
     assert ("as a string" in told(importer, script)) == (parameter == "json")
+
+
+def test_a_dump_without_comments(importer: Importer) -> None:
+    script = "/*!40101 SET @saved_cs_client = @@character_set_client */;" + TABLE + ROW
+    assert "does not name its server" in told(importer, script)
+    assert "does not name its server" not in told(importer, "-- Server version 8.4.2\n" + script)

@@ -112,3 +112,17 @@ def test_exported_indexes_get_free_names(importer: Importer) -> None:
     with closing(sqlite3.connect(path)) as file:
         names = file.execute("SELECT name FROM sqlite_master WHERE type = 'index' ORDER BY name").fetchall()
     assert names == [("a_b_2",), ("a_b_x",), ("a_b_x_2",)]
+
+
+@pytest.mark.parametrize(
+    ("column", "told"),
+    [
+        ("datetime check (d > '2024-01-01')", "may accept different rows"),
+        ("int unsigned check (d - 5 < 10)", "may accept different rows"),
+        ("text collate nocase check (d between 'a' and 'z')", "may accept different rows"),
+        ("numeric", "rounds later ones"),
+    ],
+)
+def test_a_column_that_treats_later_values_differently(importer: Importer, column: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(sqlite_file(importer, f"CREATE TABLE t (d {column})")).told

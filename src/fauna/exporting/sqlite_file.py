@@ -178,9 +178,8 @@ def _write_table(source: Snapshot, file: Any, table: str, taken: set[str], progr
     _write_rows(source, file, table, columns, progress)
     for name, (unique, names) in keys.items():
         if name != "PRIMARY":
-            file.execute(
-                f"CREATE {'UNIQUE ' if unique else ''}INDEX {_id(_free_name(f'{table}_{name}', taken))} ON {_id(table)} ({_names(names)})"
-            )
+            index = _id(_free_name(f"{table}_{name}", taken))
+            file.execute(f"CREATE {'UNIQUE ' if unique else ''}INDEX {index} ON {_id(table)} ({_names(names)})")
     following = source.strings(f"SELECT auto_increment FROM information_schema.tables WHERE {_of(table)}")
     if counted and following and following[0].isdigit():
         file.execute("DELETE FROM sqlite_sequence WHERE name = ?", (table,))

@@ -112,7 +112,7 @@ def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, st
         problem = run_in_dialect(link, f"ALTER TABLE {quoted(table)} ADD CHECK {condition}")
         if problem:
             report.left_out.append(f"{table}: CHECK {condition[:60]}: {problem}")
-        elif different := expressions.differences(condition, families):
+        elif different := expressions.check_differences(condition, families, file.definition(table)):
             report.notes.append(
                 f"{table}: CHECK {condition[:60]} may accept different rows than in SQLite, because in FaunaDB {different}"
             )

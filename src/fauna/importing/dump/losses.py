@@ -35,6 +35,7 @@ class DumpOrigin:
     lacks_end: bool = False  # the dump has its program's first comment, but not yet its last
     sections: set[str] | None = None  # of routines and events; None unless mysqldump or mariadb-dump wrote the file
     has_zone: bool = False  # the dump sets its time zone
+    has_dump_settings: bool = False  # it saves the session's settings as dump programs do
     has_history: bool = False
     omits_options: bool = False  # its sql_mode makes SHOW CREATE TABLE omit attributes
     versioned: list[str] = field(default_factory=list)
@@ -65,6 +66,7 @@ class DumpOrigin:
         if names := syntax.NAMES.match(sql):
             self.charset = names[1].decode().lower()
         self.omits_options |= _OMITS_OPTIONS.search(sql) is not None
+        self.has_dump_settings |= b"@saved_cs_client" in sql or b"@OLD_CHARACTER_SET_CLIENT" in sql
         self.has_zone |= b"time_zone" in sql.lower()
         self.has_history |= b"system_versioning_insert_history" in sql
 
@@ -99,6 +101,12 @@ class DumpOrigin:
         """Yield the notes on the whole dump, given the number of `rows` imported into each table."""
         if self.lacks_end:
             yield "the dump lacks its closing comment: it may be truncated, and tables or rows may be missing"
+        if self.has_dump_settings and not self.version and not self.is_export:
+            yield (
+                "the dump does not name its server, so it is read as MariaDB 10.11's: views, programs and expressions of other "
+                "servers may compare and compute differently, and what the dump program has rounded or omitted is not reported; "
+                "dump without --skip-comments and --compact"
+            )
         for comment in dict.fromkeys(self.omissions):
             yield f"the dump lacks a part of its source, according to its comment: {comment}"
         if self.sections is not None and not self.lacks_end and (absent := sorted({"routines", "events"} - self.sections)):

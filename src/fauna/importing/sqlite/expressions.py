@@ -20,6 +20,7 @@ _DIFFERENT: Final = {
 }
 _TERMS: Final = re.compile(r"\b(?:AND|OR|WHEN|THEN|ELSE)\b", re.IGNORECASE)
 _LENGTH: Final = re.compile(r"\blength\s*\([^()]*\)", re.IGNORECASE)
+_COMPARING: Final = re.compile(r"[(),<>=!]+|[0-9.]+|'.*'|and|or|not|in|is|null|between|length", re.DOTALL)
 _SCALAR: Final = {"max": "greatest", "min": "least"}
 # Functions that both have, with different results for some arguments.
 _DIFFERENT_FUNCTIONS: Final = frozenset(
@@ -90,6 +91,15 @@ def differences(sql: str, families: Mapping[str, str] | None = None) -> str:
     if families is not None and any(word in ("+", "-", "*") for word, _ in words):
         found += ["arithmetic reads the date 2024-01-31 as 20240131"] * bool({"date", "time"} & _operand_families(sql, families))
     return "; ".join(dict.fromkeys(found))
+
+
+def check_differences(condition: str, families: Mapping[str, str], definition: str) -> str:
+    """Say why a CHECK may decide differently; "" only if it merely compares numbers, or strings without a collation."""
+    plain = {"number"} if "collate" in masked(definition, _QUOTED).lower() else {"number", "text"}
+    words = [token[0].strip('"`[]').lower() for token, _ in _tokens(condition)]
+    is_plain = all(families[word] in plain if word in families else _COMPARING.fullmatch(word) for word in words)
+    general = "" if is_plain else "dates, collations, functions and arithmetic follow MySQL's rules"
+    return differences(condition, families) or general
 
 
 def _operand_families(term: str, families: Mapping[str, str]) -> set[str]:

@@ -130,6 +130,8 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
     elif declared and not _is_equivalent(declared, sql_type, facts):
         notes.append(f"{sql_type} instead of {declared}" + (f"; it holds {held} values" if facts.count else ""))
+    elif sql_type.startswith("DECIMAL") and not _sizes(declared)[0]:
+        notes.append(f"{sql_type}, which fits the present values and rounds later ones with more decimals")
     if sql_type.startswith("DECIMAL") and facts.reals and max(-facts.least, facts.greatest) * 10 ** (facts.scale or 0) >= 1e15:
         notes.append("a REAL is stored as the shortest decimal that identifies it, so digits after the 15th may change")
     return "; ".join(notes) or None
