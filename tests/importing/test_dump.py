@@ -182,7 +182,9 @@ COMMIT;
 /*!40101 SET CHARACTER_SET_CLIENT=@OLD_CHARACTER_SET_CLIENT */;
 """
     note = "note: the definer `bob`@`%` does not exist; views and programs that run as it fail until you create it\n"
-    assert here.bring(dump) == (0, note)
+    code, told = here.bring(dump)
+    first, rest = told.split("\n", 1)
+    assert (code, rest) == (0, note) and first.startswith("note: the dump does not name its server")
     assert here.rows("SELECT * FROM old.items") == [(1, b"\xff\xfe\0"), (2, None)]
     assert here.rows("SELECT * FROM old.v") == [(1,), (2,)]
 
