@@ -32,7 +32,8 @@ class CoordinatorServers:
     def __init__(self, service: str, count: int) -> None:
         """NotAvailable when something is not installed."""
         self.service = service
-        self.directory = Path(tempfile.mkdtemp(prefix=f"fauna-{service}-"))
+        # On the disk: with its files in memory, ZooKeeper has stayed unreachable after an outage on a busy machine.
+        self.directory = Path(tempfile.mkdtemp(prefix=f"fauna-{service}-", dir="/tmp"))
         try:
             if service == "zookeeper":
                 import kazoo  # noqa: F401
