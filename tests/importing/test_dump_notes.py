@@ -499,3 +499,13 @@ def test_a_dump_without_comments(importer: Importer) -> None:
     script = "/*!40101 SET @saved_cs_client = @@character_set_client */;" + TABLE + ROW
     assert "does not name its server" in told(importer, script)
     assert "does not name its server" not in told(importer, "-- Server version 8.4.2\n" + script)
+
+
+def test_a_double_with_more_digits_than_a_literal(importer: Importer) -> None:
+    assert "cut to 1e65" in mysql_dump(importer, ["`c` double(255,0) NOT NULL"], f"({10**200})").told
+
+
+@pytest.mark.parametrize("charset", ["latin1", "utf8mb4"])
+def test_a_program_in_a_legacy_character_set(importer: Importer, charset: str) -> None:
+    script = f"-- Server version 8.4.2\n{TABLE}{ROW}SET character_set_client = {charset};\nCREATE PROCEDURE `é`() DO 1;"
+    assert ("name and comment may be garbled" in told(importer, script)) == (charset == "latin1")

@@ -280,3 +280,9 @@ def test_the_completion_type_of_the_server(source: Server, tmp_path: Path, compl
                 assert source.query("SELECT COUNT(*) FROM completed.person") == ((3,),)
     finally:
         source.query("SET GLOBAL completion_type = 'NO_CHAIN'")
+
+
+def test_a_snapshot_overrides_a_short_wait_timeout(source: Server) -> None:
+    with database.connect(uri=uri(source)) as db:
+        db.execute("SET wait_timeout = 60")
+        assert int(Snapshot(db._link, "old_shop").strings("SELECT @@wait_timeout")[0]) >= 86_400

@@ -18,6 +18,7 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 from fauna.sqltypes import FLOAT_MAX
 
+_IDLE_TIMEOUT_S: Final = 7 * 86_400
 _WRITE_TIMEOUT_S: Final = 3600
 _BINARY: Final = frozenset("binary varbinary tinyblob blob mediumblob longblob vector".split())
 _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
@@ -152,7 +153,8 @@ class Snapshot:
         with contextlib.suppress(Error):  # MySQL has no history
             link.run("SET system_versioning_asof = DEFAULT")
         with contextlib.suppress(Error):
-            link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
+            # The server must wait for a slow consumer, also between tables.
+            link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}, wait_timeout = {_IDLE_TIMEOUT_S}")
         if not self.is_faunadb:  # a query of information_schema that times out returns a partial result
             with contextlib.suppress(Error):
                 link.run(f"SET {'max_statement_time' if self.is_mariadb else 'max_execution_time'} = 0")

@@ -197,10 +197,8 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
     kind = literals.family(sql_type)
     if kind == "number":
         mark, is_boolean = inference.mark_of(column, given), sql_type.lower().startswith(("bool", "tinyint(1)", "bit(1)"))
-        literal, notes = (
-            literals.for_numbers(sql_type, mark, given.first_year),
-            list(_number_notes(column, mark, given, is_boolean)),
-        )
+        literal = literals.for_numbers(sql_type, mark, given.first_year)
+        notes = list(_number_notes(column, mark, given, is_boolean))
     elif kind == "date":
         order = inference.order_of(column, given)
         literal = literals.for_dates(sql_type, order, given.first_year, given.day_zero)

@@ -76,6 +76,8 @@ _NULLABLE_COUNTER: Final = re.compile(r"""(?m)^  (`_*`|"_*"|\w+) [a-z](?:(?!NOT 
 _WITHOUT_DEFAULT: Final = re.compile(
     r"(?mi)^  (`_*`) (?!\w*(?:text|blob)\b|.*\b(?:NOT NULL|DEFAULT|AUTO_INCREMENT|AS)\b)(?=.*\n)"
 )
+_LITERAL_DIGITS: Final = 65
+_SIZED_DOUBLE: Final = re.compile(r"(`_*`) double\((\d{1,3}),")
 _ONLY_ON_UPDATE: Final = re.compile(r"(?m)^  (`_*`) \S+ NOT NULL ON UPDATE ")
 _COMMON_TABLE: Final = re.compile(r"(?:\bwith (?:recursive )?|\), ?)(`_*`|[\w$]+) ?(?:\([`_, ]*\))? as \(")
 Run = Callable[[str], object]
@@ -163,6 +165,22 @@ def full_text_notes(definition: str) -> list[str]:
     """Report a FULLTEXT index, whose results depend on server settings that no definition shows."""
     note = "its FULLTEXT index is built with the target's stopwords, word lengths and ranking, so searches may find other rows"
     return [note] if "FULLTEXT KEY" in masked(definition) else []
+
+
+def wide_double_notes(definition: str) -> list[str]:
+    """Report the DOUBLE(M,D) columns whose values a server prints with more digits than an SQL literal keeps."""
+    return [
+        f"a number of over {_LITERAL_DIGITS} digits in the default or the dumped rows of {definition[slice(*found.span(1))]} "
+        "may be cut to 1e65; an import from the running server copies the rows exactly"
+        for found in _SIZED_DOUBLE.finditer(masked(definition))
+        if int(found[2]) > _LITERAL_DIGITS
+    ]
+
+
+def legacy_text_notes(program: str, charset: str) -> list[str]:
+    """Report a program whose definition the source prints partly in UTF-8 and partly in its creator's character set."""
+    note = f"it was created in {charset}, so non-ASCII characters in its name and comment may be garbled; check them"
+    return [] if program.isascii() or charset.startswith("utf8") else [note]
 
 
 def collation_notes(link: Link, databases: Collection[str], version: str) -> Iterator[str]:

@@ -32,6 +32,7 @@ from fauna.importing.definitions import (
     full_text_notes,
     hidden_function_notes,
     ineffective_program,
+    legacy_text_notes,
     make,
     missing_parent_notes,
     nullable_counter,
@@ -39,6 +40,7 @@ from fauna.importing.definitions import (
     run_in_dependency_order,
     scheduler_notes,
     shadowed_table_notes,
+    wide_double_notes,
     with_explicit_null,
 )
 from fauna.importing.empty_database import Databases
@@ -255,6 +257,7 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     report.notes += [
         f"{name}: {note}" for note in full_text_notes(definition) + time_zone_notes(definition) if not old.is_faunadb
     ]
+    report.notes += [f"{name}: {note}" for note in wide_double_notes(definition)]
     if not old.is_mariadb and is_faunadb(link):
         definition = with_json_columns(definition)
     if _changes_default_collation(link, old):
@@ -413,6 +416,7 @@ def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
         if not old.is_mariadb and is_mariadb(link):
             text = with_mysql_tokens(text)
             notes += difference_notes(text)
+        notes += [] if old.is_faunadb else legacy_text_notes(text, program.collation.partition("_")[0])
         if "??" in text and not program.collation.startswith("utf8mb4"):
             notes.append("the source may show characters outside its creator's character set as ?; a dump keeps them")
         try:

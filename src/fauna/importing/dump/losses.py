@@ -10,7 +10,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.exporting.exact import misprinted_literals
 from fauna.exporting.sql_text import masked, replaced
-from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter
+from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter, wide_double_notes
 from fauna.importing.dump import syntax
 from fauna.importing.mysql_expressions import generated_columns, listed, time_zone_notes
 
@@ -143,6 +143,7 @@ def _with_backticks(definition: str) -> str:
 
 def _row_notes(definition: str) -> Iterator[str]:
     """Yield the notes on values that a dump's INSERT cannot express."""
+    yield from wide_double_notes(definition)
     if syntax.BLANK_MEMBER.search(definition):
         yield "an ENUM or SET member is empty or ends in a space; such spaces are removed, and numeric forms may change"
 

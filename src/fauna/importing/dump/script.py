@@ -27,6 +27,7 @@ from fauna.importing.definitions import (
     duplicate_cause,
     from_mysql,
     ineffective_program,
+    legacy_text_notes,
     make,
     run_in_dependency_order,
     shadowed_table_notes,
@@ -155,7 +156,7 @@ class Script:
             return
         self.transactions.before(piece)
         if account:
-            self._change_account(piece, revokes=bool(account["revoke"]))
+            self._change_account(piece)
             return
         chosen = syntax.DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
@@ -205,8 +206,8 @@ class Script:
     def has_loaded_accounts(self) -> bool:
         return self.accounts.has_changed or self.counts.has_loaded_accounts()
 
-    def _change_account(self, piece: Piece, *, revokes: bool) -> None:
-        """Run an account statement.  One of MySQL's that fails is left out, unless that would widen an account's access."""
+    def _change_account(self, piece: Piece) -> None:
+        """Run an account statement.  One of MySQL's that fails is left out if it only adds access."""
         from_mysql = self.origin.from_mysql_8 and is_mariadb(self.link)
         if self.accounts.own_user is None:
             self.accounts.own_user = _own_user(self.link)
@@ -218,7 +219,7 @@ class Script:
             self.link.run_bytes(sql).raise_pending_error()
         except Error as problem:
             self.accounts.failed(piece.sql)
-            if from_mysql and not revokes and self.link.open:
+            if from_mysql and syntax.ADDS_ACCESS.match(piece.sql) and self.link.open:
                 self.report.left_out.append(f"line {piece.line}: {problem.message} ({summary(piece)})")
             else:
                 self._failed(problem, piece)
@@ -289,6 +290,8 @@ class Script:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
                 if program["kind"].upper() == b"VIEW" and "with " in text and self.origin.is_other_server:
                     notes += shadowed_table_notes(text, {name for _, name in self.counts.created} | set(self.computing))
+                if self.origin.is_other_server:
+                    notes += legacy_text_notes(text, value_of(self.link, "SELECT @@character_set_client") or "utf8")
                 self.report.notes += [f"line {piece.line}: {name_in(program)}: {note}" for note in notes]
             if self.origin.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
                 text = with_json_types(text)

@@ -28,8 +28,9 @@ TABLE: Final = re.compile(
     re.IGNORECASE,
 )
 CREATE_USER: Final = re.compile(_BEFORE + rb"CREATE\s+(?:OR\s+REPLACE\s+)?USER\b", re.IGNORECASE)
+ADDS_ACCESS: Final = re.compile(_BEFORE + rb"(?:CREATE|GRANT|SET\s+DEFAULT)\b", re.IGNORECASE)  # of account statements
 ACCOUNT: Final = re.compile(
-    _BEFORE + rb"(?:(?:CREATE|ALTER|DROP|RENAME)\s+(?:OR\s+REPLACE\s+)?(?:USER|ROLE)|GRANT|(?P<revoke>REVOKE)"
+    _BEFORE + rb"(?:(?:CREATE|ALTER|DROP|RENAME)\s+(?:OR\s+REPLACE\s+)?(?:USER|ROLE)|GRANT|REVOKE"
     rb"|SET\s+(?:DEFAULT\s+ROLE|PASSWORD))\b", re.IGNORECASE,
 )  # fmt: skip
 SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
