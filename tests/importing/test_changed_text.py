@@ -345,3 +345,14 @@ def test_one_long_row_in_a_file_without_a_header(importer: Importer) -> None:
     importer.clear()
     assert "line 3" in importer.run(importer.file("t.csv", "1;2\n3;4\n5;6;7\n"), "--skip-bad").told
     assert importer.texts() == [("1", "2"), ("3", "4")]
+
+
+def test_trailing_blank_lines_of_one_column_with_a_quoted_delimiter(importer: Importer) -> None:
+    importer.clear()
+    assert "empty rows are left out (line 3: '' and 1 more)" in importer.run(importer.file("t.csv", 'name\n"Doe, J"\n\n\n')).told
+
+
+@pytest.mark.parametrize("value", ["10.0.0.1", "2024-01", "1 234"])
+def test_a_header_with_a_leading_digit_may_be_a_row(importer: Importer, value: str) -> None:
+    importer.clear()
+    assert f"{value!r} may be a value" in importer.run(importer.file("t.csv", f"x,{value}\ny,{value}\n")).told

@@ -85,7 +85,6 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
             continue
         if form.backslashes == "escape" and not form.guessed and line.endswith(("\r", "\r\n")):
             notices.add("a carriage return is read as the end of a line, even if a value had it", number, "")
-        is_wide = is_wide or form.delimiter in line
         if blank:
             for empty in range(blank, number):
                 notices.add(EMPTY_ROWS, empty, "")
@@ -93,9 +92,11 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
         if '"' in line and form.quotes or form.backslashes == "escape" and "\\" in line:
             row = _simple(line, form) or _cell_by_cell(line, number, numbered, form, name, notices)
             quoting.see(number, line, row)
+            is_wide = is_wide or isinstance(row, list) and len(row) > 1
             yield number if last == number else LineRange(number, last), row
         else:
             cells = [_plain(cell, number, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
+            is_wide = is_wide or len(cells) > 1
             if cells.count(None) < len(cells) or NULL in line:
                 yield number, cells
             else:

@@ -230,9 +230,9 @@ class _Rows:
         return [cell for row in self._rows[index + 1 :] if place < len(row) and (cell := row[place])]
 
     def dubious_name(self, index: int) -> str:
-        """Return a cell of a header that may be a value: one like a year or NULL, or the first beside an empty cell."""
+        """Return a cell of a header that may be a value: one with a leading digit, NULL, or the first beside an empty cell."""
         cells = self._rows[index]
-        found = [cell for cell in cells if cell and (_shape(cell) or cell.lower() in MISSING)]
+        found = [cell for cell in cells if cell and (cell[0].isdigit() or _shape(cell) or cell.lower() in MISSING)]
         has_gap = any(cell is None and self._below(index, place) for place, cell in enumerate(cells))
         if cells[0] and has_gap and not self._is_certain_header(index):
             found.append(cells[0])

@@ -479,7 +479,9 @@ class Script:
 
     def _failed(self, problem: Error, piece: Piece) -> None:
         message = f"line {piece.line}: {problem.message}"
-        if problem.errno == NOT_SUPPORTED and not syntax.INSERT.match(piece.sql) or self.options.skip_bad and self.link.open:
+        restricts = syntax.ACCOUNT.match(piece.sql) and not syntax.ADDS_ACCESS.match(piece.sql)
+        is_optional = problem.errno == NOT_SUPPORTED and not (restricts or syntax.INSERT.match(piece.sql))
+        if is_optional or self.options.skip_bad and self.link.open:
             self.report.left_out.append(f"{message} ({summary(piece)})")
             return
         hint = _other_encoding(piece, problem) or "--skip-bad skips statements that fail"
