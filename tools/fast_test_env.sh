@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a test command without two costs that check nothing.
+# Runs a test command with its temporary files in memory and without the system's certificate bundle.
 set -u
 
 # Temporary files go to memory, because creating and syncing thousands of databases is slow on a disk. Crash tests kill

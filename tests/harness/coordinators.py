@@ -32,7 +32,7 @@ class CoordinatorServers:
     def __init__(self, service: str, count: int) -> None:
         """NotAvailable when something is not installed."""
         self.service = service
-        # On the disk: with its files in memory, ZooKeeper has stayed unreachable after an outage on a busy machine.
+        # The files stay on the disk, because ZooKeeper's outage tests may fail on tmpfs under load.
         self.directory = Path(tempfile.mkdtemp(prefix=f"fauna-{service}-", dir="/tmp"))
         try:
             if service == "zookeeper":

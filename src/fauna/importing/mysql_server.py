@@ -319,8 +319,7 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
         advice = f" ({EXPRESSION_ADVICE})" if problem.errno in EXPRESSION_ERRORS else ""
         reason = f"the copy cannot be read: {problem.message}{advice}"
         raise InterfaceError(problem.errno, f"{report.source}, {name}: {reason}; {_UNDONE}") from None
-    if retried and written.differing(read):
-        differing = ", ".join(column.name for column in written.differing(read))
+    if retried and (differing := ", ".join(column.name for column in written.differing(read))):
         raise _refusal(retried[0], name, stored, report, f", and the values of {differing} would differ from the source's")
     _verify(written, read, count, name, report)
     report.notes += [

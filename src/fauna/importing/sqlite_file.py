@@ -108,11 +108,12 @@ def _negative_zeros(file: SqliteFile, table: sqlite_schema.Table) -> Iterator[st
 
 
 def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, str], report: Report) -> None:
-    for condition in expressions.checks(file.definition(table)):
+    definition = file.definition(table)
+    for condition in expressions.checks(definition):
         problem = run_in_dialect(link, f"ALTER TABLE {quoted(table)} ADD CHECK {condition}")
         if problem:
             report.left_out.append(f"{table}: CHECK {condition[:60]}: {problem}")
-        elif different := expressions.check_differences(condition, families, file.definition(table)):
+        elif different := expressions.check_differences(condition, families, definition):
             report.notes.append(
                 f"{table}: CHECK {condition[:60]} may accept different rows than in SQLite, because in FaunaDB {different}"
             )

@@ -147,8 +147,8 @@ class Script:
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, a replication statement")
             return
         account = syntax.ACCOUNT.match(piece.sql)
-        has_twin = account and "MariaDB" in self.origin.version  # mariadb-dump writes account statements in both dialects
-        if syntax.SKIPPED_WRITE.match(piece.sql) and not has_twin and is_faunadb(self.link):
+        in_both_dialects = account and "MariaDB" in self.origin.version  # mariadb-dump also writes MySQL's form
+        if syntax.SKIPPED_WRITE.match(piece.sql) and not in_both_dialects and is_faunadb(self.link):
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, which is in a comment for another server version")
             return
         if self.refused_mode and (program := syntax.PROGRAM.match(piece.sql)) and program["kind"].upper() != b"VIEW":
@@ -207,7 +207,7 @@ class Script:
         return self.accounts.has_changed or self.counts.has_loaded_accounts()
 
     def _change_account(self, piece: Piece) -> None:
-        """Run an account statement.  One of MySQL's that fails is left out if it only adds access."""
+        """Run an account statement.  A refused MySQL statement is skipped and reported if it would only have added access."""
         from_mysql = self.origin.from_mysql_8 and is_mariadb(self.link)
         if self.accounts.own_user is None:
             self.accounts.own_user = _own_user(self.link)
