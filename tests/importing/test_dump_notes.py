@@ -509,3 +509,10 @@ def test_a_double_with_more_digits_than_a_literal(importer: Importer) -> None:
 def test_a_program_in_a_legacy_character_set(importer: Importer, charset: str) -> None:
     script = f"-- Server version 8.4.2\n{TABLE}{ROW}SET character_set_client = {charset};\nCREATE PROCEDURE `é`() DO 1;"
     assert ("name and comment may be garbled" in told(importer, script)) == (charset == "latin1")
+
+
+def test_a_hidden_function_in_an_earlier_database_with_add(importer: Importer, capsys) -> None:
+    importer.clear()
+    path = importer.file("t.sql", "USE x; CREATE FUNCTION nvl(a INT) RETURNS INT RETURN a; CREATE DATABASE later; USE later;")
+    assert main(["import", str(path), "--path", str(importer.directory / "data"), "--add"]) == 0
+    assert "reach the built-in" in capsys.readouterr().err

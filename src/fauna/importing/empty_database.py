@@ -30,12 +30,9 @@ class Databases:
     def __init__(self, link: Link, *, add: bool) -> None:
         self._link = link
         self._add = add
+        self.names: set[str] = set()
         self._made: dict[str, str | None] = {}  # the original CREATE DATABASE; None if it did not exist
         self._collations: dict[str, str] = {}  # of the sources of existing databases
-
-    @property
-    def names(self) -> list[str]:
-        return list(self._made)
 
     def is_new(self, name: str) -> bool:
         return name in self._made and self._made[name] is None
@@ -44,6 +41,7 @@ class Databases:
         """Record the database's state so that later changes can be undone; raise InterfaceError if it is not empty."""
         if name in self._made or holds_accounts(self._link, name):
             return
+        self.names.add(name)
         literal = quote_for_any_mode(name)
         if value_of(self._link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {literal}") is None:
             self._made[name] = None
