@@ -5,6 +5,7 @@ from __future__ import annotations
 import zipfile
 from pathlib import Path
 
+import openpyxl
 import pytest
 
 from fauna.cli import main
@@ -30,6 +31,7 @@ def export(importer: Importer, *options: str) -> int:
         ("FLOAT", "1234567.12", "1234570", "as 1234567.125"),
         ("FLOAT", "0.1", "0.1", ""),
         ("DOUBLE", "0.10000000000000001", "0.1", "as 0.1"),
+        ("DOUBLE", "5.", "5", ""),
         ("DOUBLE", "1.50", "1.5", ""),
         ("ENUM('red')", "RED", "red", "another notation"),
         ("SET('a','b')", "b,a,a", "a,b", "another notation"),
@@ -352,7 +354,44 @@ def test_trailing_blank_lines_of_one_column_with_a_quoted_delimiter(importer: Im
     assert "empty rows are left out (line 3: '' and 1 more)" in importer.run(importer.file("t.csv", 'name\n"Doe, J"\n\n\n')).told
 
 
-@pytest.mark.parametrize("value", ["10.0.0.1", "2024-01", "1 234"])
+@pytest.mark.parametrize("value", ["10.0.0.1", "2024-01", "1 23"])
 def test_a_header_with_a_leading_digit_may_be_a_row(importer: Importer, value: str) -> None:
     importer.clear()
     assert f"{value!r} may be a value" in importer.run(importer.file("t.csv", f"x,{value}\ny,{value}\n")).told
+
+
+@pytest.mark.parametrize("content", ["Ann,Rome\nBob,Oslo\n", "x,inf\ny,1.5\nz,2.5\n"])
+def test_a_header_without_evidence_is_reported(importer: Importer, content: str) -> None:
+    importer.clear()
+    assert "--no-header imports it as a row" in importer.run(importer.file("t.csv", content)).told
+
+
+@pytest.mark.parametrize(
+    ("cells", "stored", "told"),
+    [
+        ("1 234,5|1 234|12", "1234.5|1234.0|12.0", "is 1234.5"),
+        ("555 123 456|555 123 457", "555 123 456|555 123 457", "phone numbers"),
+        ("$ 5.00|$ -|$ (6.00)", "5.00|0.00|-6.00", "'$ -' is 0"),
+        ("R$ 5,50|R$ 6,00", "5.50|6.00", "'R$' is removed"),
+        ("-0|1,234,567", "0|1234567", "'1,234,567' as 1234567"),
+        ("a\0b|c", "a\0b|c", "NUL characters"),
+    ],
+)
+def test_columns(importer: Importer, cells: str, stored: str, told: str) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", "k;v\n" + "".join(f"a;{cell}\n" for cell in cells.split("|"))))
+    assert [value for _, value in importer.texts()] == stored.split("|") and told in outcome.told
+
+
+def test_a_sheet_without_a_header_whose_last_column_is_empty(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (a INT, b INT, c INT)")
+    book = openpyxl.Workbook()
+    book.active.append([1, 2, None])
+    book.save(importer.directory / "t.xlsx")
+    assert "read as empty" in importer.run(importer.directory / "t.xlsx", "--no-header").told
+    assert importer.texts() == [("1", "2", None)]
+
+
+def test_an_emoji_counts_twice_in_a_workbook_cell(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (v LONGTEXT)", "INSERT INTO t VALUES (REPEAT('😀', 20000))")
+    assert export(importer, "t", "-o", str(importer.directory / "long.xlsx")) == 1

@@ -33,6 +33,7 @@ async function described(connection, bareName, qualifier) {
   const { rows: fields } = await run(connection, `SHOW FULL COLUMNS FROM ${name}`);
   if (Buffer.isBuffer(fields[0]?.Field)) throw new TypeError("read.table and write.table need a text charset, not 'binary'");
   const { rows: indexes } = await run(connection, `SHOW INDEX FROM ${name}`);
+  const sameBytes = /^(?:utf8|cesu8)$/.test(connection.connection.clientEncoding) ? /^(?:utf8|binary)/ : /^binary/;
   const columns = fields.map((field) => ({
     name: field.Field,
     quoted: quoted(field.Field),
@@ -41,7 +42,7 @@ async function described(connection, bareName, qualifier) {
     invisible: /\bINVISIBLE\b/i.test(field.Extra),
     secret: /\b(ENCRYPTED|HASHED)\b/i.test(field.Extra),
     autoIncrement: /\bauto_increment\b/i.test(field.Extra),
-    recoded: !/^(?:utf8|binary)/.test(field.Collation || 'binary'), // its text has other bytes than the client's
+    recoded: !sameBytes.test(field.Collation || 'binary'), // its text may have other bytes than the client's
     nullable: field.Null === 'YES',
   }));
   await addFormats(connection, name, columns.filter((column) => MAY_BE_PARSED.test(column.type)));
@@ -52,6 +53,7 @@ async function described(connection, bareName, qualifier) {
     qualifier,
     columns,
     primaryKey: parts.map((part) => columns.find((column) => column.name === part.Column_name)),
+    hasPrefixKey: parts.some((part) => part.Sub_part !== null),
     origin: parts.length ? undefined : await locate(connection, { bareName, qualifier }),
     uniqueKeys: indexes.some((each) => each.Key_name !== 'PRIMARY' && Number(each.Non_unique) === 0),
     floats: columns.filter((column) => /^float\b/.test(column.type) && !parts.some((part) => part.Column_name === column.name)),

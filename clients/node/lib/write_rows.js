@@ -180,9 +180,9 @@ async function insert(connection, table, rows, rest) {
 const isGiven = (value) => value !== DEFAULT && value !== KEPT;
 const mark = (value) => (isGiven(value) ? '?' : 'DEFAULT');
 
-/** Builds the condition for the row that reads as this key.  Throws if several do, which an empty ENUM or SET member allows. */
+/** Builds the condition for the row that reads as this key.  Throws if several do, which a prefix key or an empty ENUM or SET member allows. */
 async function rowCondition(connection, table, key) {
-  if (!table.primaryKey.some((column, at) => isAmbiguousMember(column, key[at]))) return keyCondition(table, key);
+  if (!table.hasPrefixKey && !table.primaryKey.some((column, at) => isAmbiguousMember(column, key[at]))) return keyCondition(table, key);
   const asText = table.primaryKey.map((column) => (hasMembers(column) ? { ...column, quoted: `CONCAT(${column.quoted})` } : column));
   const where = keyCondition({ primaryKey: asText }, key);
   const result = await ifReadable(run(connection, `SELECT 1 FROM ${table.name} WHERE ${where} LIMIT 2`, keyParams(table, key)));

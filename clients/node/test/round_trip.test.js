@@ -328,3 +328,10 @@ test('a composite key in another character set finds its row', async () => {
   await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row })));
   assert.deepEqual(await selected("SELECT COUNT(*) FROM t WHERE j LIKE '%567890'"), [[1100]]);
 });
+
+test('a row never overwrites another whose key differs only in its prefix', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (a VARCHAR(20) COLLATE utf8mb4_unicode_ci, n INT, h INT INVISIBLE, PRIMARY KEY (a(6)))');
+  await db.execute("INSERT INTO t VALUES ('Straßen', 1), ('Strassen', 2)");
+  await db.write.table('t', await scanned(db, 't')).catch((problem) => assert.ok(problem instanceof RangeError));
+  assert.deepEqual(await selected('SELECT n FROM t ORDER BY n'), [[1], [2]]);
+});

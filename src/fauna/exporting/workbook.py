@@ -133,8 +133,8 @@ def _cells(table: str, columns: Sequence[Column], letters: list[str], number: in
         if value is None:
             continue
         text = float_number(column, value) if column.data_type == "float" else text_of(value, binary=column.is_binary)
-        if len(text) > CELL_CHARS_MAX:
-            why = f"{column.name} has {len(text):,} characters, but a cell holds at most {CELL_CHARS_MAX:,}"
+        if len(text) * 2 > CELL_CHARS_MAX and (units := len(text.encode("utf-16-le", "surrogatepass")) // 2) > CELL_CHARS_MAX:
+            why = f"{column.name} has {units:,} characters in UTF-16, but a cell holds at most {CELL_CHARS_MAX:,}"
             raise InterfaceError(0, f"{table}, row {number - 1}: {why}; export it as CSV or JSON")
         yield f'<c r="{letter}{number}" {_typed(column, text) or _text(text)}</c>'
 

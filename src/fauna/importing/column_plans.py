@@ -57,7 +57,7 @@ class ColumnPlan:
     slips     cells that do not fit the inferred type, each with the reason
     rounds    the user chose the type, so rounded values are reported instead of refused
     for_null  what an empty cell gets, if the user must be told: `NOW`, `NEXT_NUMBER` or `NOT_DEFAULT`
-    change    finds values that are stored with another text; None if there are none, or `notes` explain them
+    change    finds values that are stored with another text; None if there are none
     """
 
     name: str
@@ -219,7 +219,6 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
     change = literals.change_for(sql_type)
     if kind in ("number", "date", "time"):
-        change = None if notes else change
         notes += [f"read as NULL: {seen}" for seen in (column.missing, column.empty) if seen.count]
     return ColumnPlan(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes), change=change)
 
@@ -234,7 +233,7 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
     forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
-    for seen in (column.negated if units else column.styled, *forms, column.exponent_code):
+    for seen in (column.negated if units else column.styled, column.dashes, *forms, column.exponent_code):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
                 number = numbers.number(seen.value, mark)
@@ -278,5 +277,7 @@ def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
         yield (f"the leading apostrophe that escapes spreadsheet formulas is removed ({column.formula}); --formulas keeps it")
     if column.error.count:
         yield f"spreadsheet errors are stored as text ({column.error})"
+    if column.zero_characters.count:
+        yield f"NUL characters are kept ({column.zero_characters}); the file may be binary, or need --encoding utf-16-le"
     if column.hard_spaces.count:
         yield f"no-break spaces are kept ({column.hard_spaces})"

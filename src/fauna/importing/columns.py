@@ -31,8 +31,10 @@ _ERROR: Final = re.compile(r"#(?:DIV/0|N/A|NAME\?|NULL|NUM|REF|VALUE|SPILL|CALC)
 _LEADING_ZERO: Final = re.compile(r"[-+]?(0[0-9]+)(?:[.,]([0-9]+))?")
 _FRACTION: Final = re.compile(r"[0-9]+([.,])([0-9]+)")
 _ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
-# Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555.123.456, 10.100.100.200, 12E3.
-_LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+")
+# Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555 123, 555.123.456, 10.100.100.200, 12E3.
+_LIKE_CODE: Final = re.compile(
+    r"[0-9]+(?: [0-9]{3})+|[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+"
+)
 _EXPONENT_CODE: Final = re.compile(r"[0-9]+[Ee][0-9]+")
 # Excel writes a whole number of 12 or more digits to CSV with only the first six, and other programs a longer one with up to 16.
 _SHORTENED: Final = re.compile(r"[1-9][.,](?:[0-9]{1,5}E\+0?1[1-4]|[0-9]{1,15}E\+0?(?:1[5-9]|2[0-9]))")
@@ -115,12 +117,14 @@ class Column:
     encoded: Occurrences = field(default_factory=Occurrences)  # JSON strings that hold an object or array
     json_dates: Occurrences = field(default_factory=Occurrences)
     formula: Occurrences = field(default_factory=Occurrences)
+    zero_characters: Occurrences = field(default_factory=Occurrences)
     hard_spaces: Occurrences = field(default_factory=Occurrences)
 
     # Numbers.
     marks: dict[str, Occurrences] = field(default_factory=dict)  # by the form of `numbers.FORMS`
     styled: Occurrences = field(default_factory=Occurrences)  # with a unit, a sign or other decoration
     negated: Occurrences = field(default_factory=Occurrences)  # in parentheses, or with a trailing minus sign
+    dashes: Occurrences = field(default_factory=Occurrences)  # `$ -`, the zero of accounting formats
     units: set[str] = field(default_factory=set)
     bare: bool = False  # some numbers have no decoration
     whole: int = 0  # digits before the decimal mark; 1,234 and 1.234 are not counted here
@@ -169,6 +173,8 @@ class Column:
             self.longest = len(value)
         if "\xa0" in value:
             self.hard_spaces.add(line, value)
+        if "\0" in value and key is value:
+            self.zero_characters.add(line, value)
         if not value or value.isspace():
             seen = self.empty
         else:
@@ -265,7 +271,7 @@ class Column:
             return self.missing
         if lowered in TRUTH:
             return self.kinds["truth"]
-        if value[0].isalpha() and not dates.may_begin(lowered):
+        if value[0].isalpha() and not dates.may_begin(lowered) and not numbers.CURRENCY.match(value):
             return self.kinds["text"]
         if _ERROR.fullmatch(value):
             return self.error
@@ -291,6 +297,8 @@ class Column:
             self.styled.add(line, value)
             if number.startswith("-") and not value.startswith("-"):
                 self.negated.add(line, value)
+            elif numbers.ACCOUNTING_ZERO.fullmatch(value):
+                self.dashes.add(line, value)
             self.units.add(unit)
             return self._number(line, number, match.lastgroup or "")
         padded = _LEADING_ZERO.fullmatch(value)

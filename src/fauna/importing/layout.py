@@ -16,6 +16,7 @@ from fauna.link.exceptions import InterfaceError
 
 COLUMNS_MAX: Final = 4096
 _EMPTY_COLUMNS_MAX: Final = 16  # a spreadsheet may pad its rows to thousands of cells
+_WORD_VALUES: Final = MISSING | {"inf", "-inf", "infinity", "-infinity"}
 _FENCE: Final = "`" * 3
 _COMMENT: Final = re.compile(r"# (?!of )")
 
@@ -230,12 +231,11 @@ class _Rows:
         return [cell for row in self._rows[index + 1 :] if place < len(row) and (cell := row[place])]
 
     def dubious_name(self, index: int) -> str:
-        """Return a cell of a header that may be a value: one with a leading digit, NULL, or the first beside an empty cell."""
+        """Return a cell of a header that may be a value: one that looks like it, or any if the rows below are also text."""
         cells = self._rows[index]
-        found = [cell for cell in cells if cell and (cell[0].isdigit() or _shape(cell) or cell.lower() in MISSING)]
-        has_gap = any(cell is None and self._below(index, place) for place, cell in enumerate(cells))
-        if cells[0] and has_gap and not self._is_certain_header(index):
-            found.append(cells[0])
+        found = [cell for cell in cells if cell and (cell[0].isdigit() or _shape(cell) or cell.lower() in _WORD_VALUES)]
+        if not self._is_certain_header(index):
+            found += filter(None, cells)
         return next(iter(found), "")
 
     def are_names(self, index: int) -> bool:

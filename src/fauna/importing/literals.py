@@ -37,7 +37,7 @@ _FAMILIES: Final = {
 }
 _TYPE: Final = re.compile(r"\s*(?P<word>\w*)(?:\s+precision)?\s*(?:\(\s*(?P<size>\d+)\s*(?:,\s*(?P<scale>\d+)\s*)?\))?")
 # As servers write them: with ZEROFILL, and with a year, month or day 0.
-_SERVERS_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
+_SERVERS_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]{1,3})?")
 _SERVERS_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?: [0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?")
 _ZERO_TAIL: Final = re.compile(r"(?: 00:00:00)?\.?0*")
 _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")

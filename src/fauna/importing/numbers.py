@@ -19,7 +19,7 @@ FORMS: Final = re.compile(
                | [1-9][0-9]{{0,2}}(?:,[0-9]{{3}}){{2,}} | [1-9][0-9]{{0,2}}(?:[ \xa0\u202f'’][0-9]{{3}})+\.[0-9]+)
     | (?P<comma>(?:0|[1-9][0-9]*),[0-9]+(?:{_EXPONENT})? | [1-9][0-9]{{0,2}}(?:\.[0-9]{{3}})+,[0-9]+
                | [1-9][0-9]{{0,2}}(?:\.[0-9]{{3}}){{2,}} | [1-9][0-9]{{0,2}}(?:[ \xa0\u202f][0-9]{{3}})+,[0-9]+)
-    | (?P<spaced>[1-9][0-9]{{0,2}}(?:[\xa0\u202f'’][0-9]{{3}})+)
+    | (?P<spaced>[1-9][0-9]{{0,2}}(?:[ \xa0\u202f'’][0-9]{{3}})+)
     | (?P<exponent>(?:0|[1-9][0-9]*){_EXPONENT})
     )""",
     re.VERBOSE,
@@ -28,9 +28,12 @@ MARKS: Final = {"comma": ",", "point": "."}
 """The decimal mark that a form shows."""
 DOUBLE_DIGITS: Final = 15
 """A DOUBLE keeps every number of up to this many significant digits."""
+_CURRENCY: Final = r"(?:[$€£¥₹₽₩₺]|R\$|US\$|zł|Kč)"
+CURRENCY: Final = re.compile(_CURRENCY)
+ACCOUNTING_ZERO: Final = re.compile(rf"({_CURRENCY})\s*-|-\s+({_CURRENCY})")
 _UNIT: Final = re.compile(
-    r"(?P<plus>\+)?(?P<sign>[$€£¥₹])?\s?(?P<number>[(\-]?[0-9][0-9.,'’\xa0\u202f ]*(?:[Ee][+-][0-9]+)?[)\-]?)"
-    r"(?P<unit>\s?%|\s?[$€£¥₹]|\s(?P<word>[A-Za-zµ°²³/]{1,7}))?"
+    rf"(?P<plus>\+)?(?P<sign>{_CURRENCY})?\s?(?P<number>[(\-]?[0-9][0-9.,'’\xa0\u202f ]*(?:[Ee][+-][0-9]+)?[)\-]?)"
+    rf"(?P<unit>\s?%|\s?{_CURRENCY}|\s(?P<word>[A-Za-zµ°²³/]{{1,7}}))?"
 )
 # Any other word after a number makes the value a text, such as "12 Main".
 _UNIT_WORDS: Final = frozenset(
@@ -48,6 +51,8 @@ def stripped(value: str) -> tuple[str, str]:
 
     Examples: `(12.50)`, `12.5-`, `−3`, `+1.5`, `１２`, `$5`, `($8.00)`, `12 kg`
     """
+    if zero := ACCOUNTING_ZERO.fullmatch(value):
+        return "0", zero[1] or zero[2]
     if not value.isascii():
         value = value.translate(_NARROW)
     match = _UNIT.fullmatch(value)

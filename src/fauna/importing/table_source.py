@@ -90,6 +90,13 @@ class TableSource:
     is_json: bool = False
     ignored: frozenset[int] = frozenset()
 
+    def widened(self, width: int) -> TableSource:
+        """Add empty columns to a sheet without a header, because a workbook does not store those at the end of its rows."""
+        if not self.cut_short or width <= self.layout.width:
+            return self
+        note = f"the sheet has values in {self.layout.width} columns and the table has {width}; the others are read as empty"
+        return replace(self, layout=replace(self.layout, names=layout.named([None] * width).names), notes=(*self.notes, note))
+
     def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """Yield the rows that have the table's width, and report the others to `bad`."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced

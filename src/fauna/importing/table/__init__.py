@@ -50,6 +50,8 @@ def import_table(
     set_modes(link)
     known = existing_columns(link, database, table)
     source = replace(source, layout=source.layout.preferring({each.name for each in known}))
+    if options.header is False and not {each.name.lower() for each in known} & set(source.layout.names):
+        source = source.widened(len(known))
     ignored = options.skipped_columns
     source = replace(source, ignored=frozenset(at for at, each in enumerate(source.layout.names) if each.lower() in ignored))
     bad, notices = BadRows(), Notices(source.layout.header or source.layout.first)

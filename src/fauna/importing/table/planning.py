@@ -25,7 +25,7 @@ def name_columns(source: TableSource, columns: list[Column], known: list[str], o
         names = known
         notes.append(f"the file has no header, so its columns are matched by position: {', '.join(known)}")
     if names and len(set(names)) == len(names) and set(known).issuperset(names):
-        source = replace(source, layout=replace(source.layout, renamed=()))
+        source = replace(source, layout=replace(source.layout, renamed=(), dubious=""))
         for column, name in zip(columns, names, strict=True):
             column.name, column.is_unnamed = name, False
     return replace(source, notes=tuple(notes))

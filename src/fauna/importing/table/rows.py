@@ -101,12 +101,13 @@ class ConvertedRows:
                 yield line, values
 
     def _note_changes(self, line: int, cells: Cells, values: list[str]) -> None:
-        """Note the first value of each column that is stored with another text, unless another note explains it."""
+        """Note the first value of each column that is stored with another text, unless another note shows it."""
         for at, place, change in self._watched:
             cell, literal = cells[place], values[at]
             if cell is not None and cell != literal != "NULL" and (stored := change(cell, literal)) is not None:
-                name = self.columns[at][1].name
-                self.respelled.append(f"{name}: {column_plans.RESPELLED} (line {line}: {cell[:40]!r} as {stored[:40]})")
+                plan, shown = self.columns[at][1], repr(cell[:40])
+                if not any(shown in note for note in plan.notes):
+                    self.respelled.append(f"{plan.name}: {column_plans.RESPELLED} (line {line}: {shown} as {stored[:40]})")
                 self._stop_watching(place)
 
     def _stop_watching(self, place: int) -> None:
