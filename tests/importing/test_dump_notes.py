@@ -503,6 +503,7 @@ def test_a_dump_without_comments(importer: Importer) -> None:
 
 def test_a_double_with_more_digits_than_a_literal(importer: Importer) -> None:
     assert "cut to 1e65" in mysql_dump(importer, ["`c` double(255,0) NOT NULL"], f"({10**200})").told
+    assert float(importer.texts()[0][0]) == 1e200
 
 
 @pytest.mark.parametrize("charset", ["latin1", "utf8mb4"])

@@ -158,6 +158,8 @@ class Snapshot:
         if not self.is_faunadb:  # a query of information_schema that times out returns a partial result
             with contextlib.suppress(Error):
                 link.run(f"SET {'max_statement_time' if self.is_mariadb else 'max_execution_time'} = 0")
+            with contextlib.suppress(Error):  # only MariaDB has these
+                link.run("SET idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0")
         if not self.is_mariadb:
             with contextlib.suppress(Error):  # MySQL has generated primary keys since 8.0.30
                 link.run("SET show_gipk_in_create_table_and_information_schema = ON")

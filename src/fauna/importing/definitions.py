@@ -171,7 +171,7 @@ def wide_double_notes(definition: str) -> list[str]:
     """Report the DOUBLE(M,D) columns whose values a server prints with more digits than an SQL literal keeps."""
     return [
         f"a number of over {_LITERAL_DIGITS} digits in the default or the dumped rows of {definition[slice(*found.span(1))]} "
-        "may be cut to 1e65; an import from the running server copies the rows exactly"
+        "may be cut to 1e65 by a cluster, MariaDB or MySQL; an import from the running server copies the rows exactly"
         for found in _SIZED_DOUBLE.finditer(masked(definition))
         if int(found[2]) > _LITERAL_DIGITS
     ]

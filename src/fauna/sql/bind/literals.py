@@ -46,6 +46,7 @@ from fauna.sqltypes import (
 )
 
 _BYTE_LITERALS = frozenset({ast.LiteralKind.HEX, ast.LiteralKind.BIT, ast.LiteralKind.BYTES})
+_EXACT_LITERALS = frozenset({ast.LiteralKind.INTEGER, ast.LiteralKind.DECIMAL})
 _EXTRA_DIGITS = re.compile(r"(?<=\.\d{6})\d+(?=\s*$)")
 _WIDE_CODECS = frozenset({"utf-16-be", "utf-16-le", "utf-32-be"})
 
@@ -61,11 +62,11 @@ def literal(binder: Binder, node: ast.Literal) -> Typed:
         return _temporal_literal(binder, node)
     scope, slots = binder.context.scope, binder.context.slots
     sql_type, value = literal_value(node, scope)
-    if kind is k.DECIMAL and len(str(node.value).partition(".")[2]) > sql_type.scale:
+    if has_too_many_digits(node):
         if node.index in slots.lists:
             raise ListOutOfPlace
         binder.pin(node)
-        return LongDecimal(sql_type, False, value, real=min(float(str(node.value)), sys.float_info.max))
+        return LongDecimal(sql_type, False, value, real=_nearest_double(node))
     if slots.literals and node.index is not None:
         if node.index in slots.lists:
             raise ListOutOfPlace
@@ -82,6 +83,18 @@ def literal(binder: Binder, node: ast.Literal) -> Typed:
         value = as_text(value, string_codec(sql_type.collation))
         return Const(sql_type, False, value) if is_text(value) else _raw_literal(value, sql_type)
     return Const(sql_type, False, value)
+
+
+def has_too_many_digits(node: ast.Literal) -> bool:
+    """Return whether a number is written with more digits than DECIMAL has.  Its plan cannot serve other literals."""
+    if node.kind not in _EXACT_LITERALS:
+        return False
+    whole, _, fraction = str(node.value).partition(".")
+    return len(whole) > DECIMAL_DIGITS_MAX or bool(fraction) and len(fraction) > decimal_literal_type(str(node.value)).scale
+
+
+def _nearest_double(node: ast.Literal) -> float:
+    return min(float(str(node.value)), sys.float_info.max)
 
 
 def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
@@ -138,6 +151,8 @@ def known(binder: Binder, node: ast.Known) -> Typed:
 def literal_value(node: ast.Literal, scope: SessionScope) -> tuple[SqlType, Stored]:
     """Return the type and stored value of a number, string, hex or bit literal."""
     value = node.value
+    if node.kind in _EXACT_LITERALS and len(str(value).partition(".")[0].lstrip("0")) > DECIMAL_DIGITS_MAX:
+        return DOUBLE_TYPE, _nearest_double(node)
     if node.kind is ast.LiteralKind.INTEGER:
         assert isinstance(value, int)
         length = len(str(value))

@@ -23,10 +23,10 @@ from fauna.parser import ast
 from fauna.parser.long_lists import LISTED_MIN
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import everything
-from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.context import BindContext, ListOutOfPlace
 from fauna.sql.bind.instants import with_instants
 from fauna.sql.bind.literal_widths import widest_type
-from fauna.sql.bind.literals import literal_convert, literal_value
+from fauna.sql.bind.literals import has_too_many_digits, literal_convert, literal_value
 from fauna.sql.bind.operators import any_of, compare, in_list, in_normalized_list, not_, rows_in_list
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.subqueries import columns_of, row_of, value_over, value_query
@@ -155,6 +155,8 @@ def _in_list(context: BindContext, operand: Typed, items: list[Typed], negated: 
 def _in_normalized_list(binder: Binder, node: ast.InList, first: ast.Literal) -> Typed:
     """Bind IN with a normalized list.  first: its first literal, which gives the kind; integers may have any width."""
     assert first.index is not None
+    if has_too_many_digits(first):
+        raise ListOutOfPlace
     binder.context.slots.used.add(first.index)
     scope = binder.context.scope
     sql_type = widest_type(first, literal_value(first, scope)[0])
