@@ -130,9 +130,13 @@ def _reads_as_names(sample: bytes, codec: str) -> bool:
 
 
 def _wide_readings(sample: bytes) -> list[str]:
-    """Return the East Asian sets in which all characters beyond ASCII are ideographs, even rare ones."""
+    """Return the East Asian sets in which all characters beyond ASCII are ideographs, even rare ones, or their usual symbols."""
     texts = {codec: _decoded(sample, codec) for codec in _WIDE}
-    return [codec for codec, text in texts.items() if text and re.fullmatch(r"[\x00-\x7f\u3000-\u9fff\uff00-\uff20]*", text)]
+    return [
+        codec
+        for codec, text in texts.items()
+        if text and re.fullmatch(r"[\x00-\x7f\u2160-\u2179\u2460-\u2473\u3000-\u9fff\uff00-\uff20\uff5e]*", text)
+    ]
 
 
 def recognised(sample: bytes) -> str | None:

@@ -20,7 +20,8 @@ from fauna.importing.definitions import (
     unreadable_column_notes,
 )
 from fauna.importing.dump import sequence_tables
-from fauna.importing.dump.script import Options, Script
+from fauna.importing.dump.options import Options
+from fauna.importing.dump.script import Script
 from fauna.importing.dump.server_warnings import list_all_warnings
 from fauna.importing.empty_database import Databases
 from fauna.importing.mysql_expressions import (

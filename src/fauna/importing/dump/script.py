@@ -15,35 +15,31 @@ from fauna.exporting.snapshot import NOT_SUPPORTED, is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.importing.default_collations import default_collation, with_default_collation
 from fauna.importing.definitions import (
-    CHECK_FAILED,
-    EXPRESSION_ADVICE,
-    EXPRESSION_ERRORS,
-    FAILED_CHECK_ADVICE,
     SYNTAX_ERROR,
     TABLE_EXISTS,
     UNKNOWN_COLLATION,
     creation_failure,
     default_collation_notes,
-    duplicate_cause,
     from_mysql,
     ineffective_program,
     legacy_text_notes,
     make,
-    run_in_dependency_order,
     shadowed_table_notes,
     with_explicit_null,
 )
 from fauna.importing.dump import sequence_tables, syntax
 from fauna.importing.dump.accounts import DumpedAccounts, without_role_clauses
+from fauna.importing.dump.failures import Failures
 from fauna.importing.dump.losses import DumpOrigin
+from fauna.importing.dump.options import Options
 from fauna.importing.dump.qualified_names import qualifiers_of_targets
 from fauna.importing.dump.routine_rows import with_source_collations
 from fauna.importing.dump.row_counts import RowCounts, TableName
 from fauna.importing.dump.server_warnings import Warnings, last_warnings, list_all_warnings
 from fauna.importing.dump.syntax import is_trigger_or_event, name_in, summary
 from fauna.importing.dump.transactions import Transactions
+from fauna.importing.dump.views import PendingViews
 from fauna.importing.empty_database import Databases, holds_accounts
-from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.mysql_expressions import (
     difference_notes,
     has_expressions,
@@ -59,30 +55,7 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
 
 UNKNOWN_CHARSET: Final = 1115
-NO_SUCH_TABLE: Final = 1146
 _ADAPTABLE: Final = frozenset({NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET})
-_VIEW_SETTINGS: Final = ("sql_mode", "character_set_client", "collation_connection")
-_DATA_TRUNCATED: Final = 1265
-_LOST_MEMBER: Final = "the dump may have ? for an emoji in an ENUM or SET member; import from the running server instead"
-_INVALID_NUMBER_OR_DATE: Final = frozenset({1264, 1292})
-
-
-@dataclass(frozen=True, slots=True)
-class Options:
-    """The options of a dump import.
-
-    into      the target database, if the dump names none or a different one
-    encoding  the dump's encoding, overriding what the dump declares
-    add       allow a database that is not empty
-    skip_bad  continue after statements that fail
-    triggers  False skips the triggers and events; True creates only those
-    """
-
-    into: str | None = None
-    encoding: str | None = None
-    add: bool = False
-    skip_bad: bool = False
-    triggers: bool | None = None
 
 
 @dataclass(slots=True)
@@ -97,9 +70,6 @@ class Script:
     origin: DumpOrigin = field(default_factory=DumpOrigin)
     renamed: str | None = None  # the dump's own database, which `options.into` replaces
     database: str = ""
-    stand_ins: set[TableName] = field(default_factory=set)  # the views whose real definition is still to come
-    postponed: list[tuple[list[str], Piece]] = field(default_factory=list)  # views, each after its USE and SET
-    not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
     sequences: set[str] = field(default_factory=set)
     sequence_tables: list[tuple[str, str]] = field(default_factory=list)  # by database and name
     has_collation: bool = False  # the dump records its database's
@@ -114,8 +84,12 @@ class Script:
     transactions: Transactions = field(init=False)
     counts: RowCounts = field(init=False)
     warnings: Warnings = field(init=False)
+    failures: Failures = field(init=False)
+    views: PendingViews = field(init=False)
 
     def __post_init__(self) -> None:
+        self.failures = Failures(self.link, self.name, self.options, self.report, self.origin, self.computing)
+        self.views = PendingViews(self.link, self.report, self.failures)
         self.transactions = Transactions(self.link, self.name)
         self.counts = RowCounts(self.link, self.report)
         self.warnings = Warnings(self.link, self.report, self.counts.created, self.options.skip_bad)
@@ -133,7 +107,7 @@ class Script:
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
         if piece.unended and self.origin.lacks_end:
-            self._failed(Error(0, "the dump ends in the middle of a statement, so the file is truncated"), piece)
+            self.failures.skip_or_stop(Error(0, "the dump ends in the middle of a statement, so the file is truncated"), piece)
             return
         if (
             self.options.triggers is not None
@@ -152,7 +126,7 @@ class Script:
             self.report.left_out.append(f"line {piece.line}: {summary(piece)}, which is in a comment for another server version")
             return
         if self.refused_mode and (program := syntax.PROGRAM.match(piece.sql)) and program["kind"].upper() != b"VIEW":
-            self._failed(self.refused_mode, piece)  # under another mode it would compute other results
+            self.failures.skip_or_stop(self.refused_mode, piece)  # under another mode it would compute other results
             return
         self.transactions.before(piece)
         if account:
@@ -222,7 +196,7 @@ class Script:
             if from_mysql and syntax.ADDS_ACCESS.match(piece.sql) and self.link.open:
                 self.report.left_out.append(f"line {piece.line}: {problem.message} ({summary(piece)})")
             else:
-                self._failed(problem, piece)
+                self.failures.skip_or_stop(problem, piece)
             return
         self.accounts.has_changed = True
 
@@ -355,8 +329,8 @@ class Script:
         except Error as problem:
             if creates:
                 problem = Error(problem.errno, creation_failure(table, problem))
-                self.not_created[table] = f"line {piece.line}: {problem.message}"
-            self._failed(problem, piece)
+                self.failures.not_created[table] = f"line {piece.line}: {problem.message}"
+            self.failures.skip_or_stop(problem, piece)
             return
         if holds_accounts(self.link, name[0]):  # no table was created
             return
@@ -375,7 +349,7 @@ class Script:
         try:
             lost = make(self._run_text, piece.sql.decode("utf-8", "surrogateescape"))
         except Error as problem:
-            self._failed(problem, piece)
+            self.failures.skip_or_stop(problem, piece)
             return
         self.sequences.add(name)
         self.report.left_out += [f"line {piece.line}: {what}" for what in lost]
@@ -400,7 +374,7 @@ class Script:
             self.refused_mode = None
         program = syntax.PROGRAM.match(piece.sql)
         view = (self.database, name_in(program)) if program and program["kind"].upper() == b"VIEW" else None
-        self.stand_ins -= {view}
+        self.views.stand_ins -= {view}
         try:
             if len(piece.sql) >= STATEMENT_CHARS and (refusal := too_large(self.link, "the statement", piece.sql)):
                 raise refusal  # without its connection, the import could not be undone
@@ -413,15 +387,15 @@ class Script:
                 ]
         except Error as problem:
             is_adaptable = problem.errno in _ADAPTABLE or program and problem.errno == SYNTAX_ERROR
-            if view and (self.stand_ins or self.postponed) and self.link.open:
-                self.postponed.append((self._view_context(), piece))
-            elif not is_adaptable or not self._made_without(piece):
-                self._failed(problem, piece)
+            if view and self.views.postpone(piece, self.database):
+                return
+            if not is_adaptable or not self._made_without(piece):
+                self.failures.skip_or_stop(problem, piece)
                 if sets_mode:
                     self.refused_mode = problem
             return
         if view and syntax.STAND_IN_VIEW.match(piece.sql):
-            self.stand_ins.add(view)
+            self.views.stand_ins.add(view)
         self.transactions.after(piece, answer, is_insert=insert is not None)
         if answer.affected_rows and syntax.DELETE.match(piece.sql):
             self.report.notes.append(
@@ -433,37 +407,8 @@ class Script:
             if self.options.add and table not in self.counts.created and syntax.FRACTION.search(piece.sql, insert.end()):
                 self.counts.rounding.add(table)
 
-    def _view_context(self) -> list[str]:
-        """Return the statements that restore the session state on which CREATE VIEW depends."""
-        values = [f"{name} = {quote_for_any_mode(value_of(self.link, f'SELECT @@{name}') or '')}" for name in _VIEW_SETTINGS]
-        return ["SET NAMES utf8mb4", f"USE {quote_name(self.database)}", f"SET {', '.join(values)}"]
-
     def finish_views(self) -> None:
-        """Create the views that failed on the column types of stand-ins, and report the stand-ins that remain."""
-        self.report.left_out += [
-            f"the view {name}: the dump has only its stand-in, which returns constants" for _, name in sorted(self.stand_ins)
-        ]
-        if not self.postponed:
-            return
-        current, problems = self._view_context(), dict[str, Error]()
-        views = {str(place): view for place, view in enumerate(self.postponed)}
-
-        def create(key: str) -> str:
-            context, piece = views[key]
-            for sql in context:
-                self._run_text(sql)
-            try:
-                self._make(piece)
-            except Error as problem:
-                problems[key] = problem
-                return problem.message
-            return ""
-
-        failed = run_in_dependency_order({key: key for key in views}, create)
-        for sql in current:
-            self._run_text(sql)
-        for key in failed:
-            self._failed(problems[key], views[key][1])
+        self.views.finish(self._run_text, self._make, self.database)
 
     def _made_without(self, piece: Piece) -> bool:
         """Retry a statement with another collation, or without an unsupported clause; return whether that worked."""
@@ -477,29 +422,6 @@ class Script:
         left_out = make(self._run_text, piece.sql.decode("utf-8", "surrogateescape"))
         self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
 
-    def _failed(self, problem: Error, piece: Piece) -> None:
-        message = f"line {piece.line}: {problem.message}"
-        restricts = syntax.ACCOUNT.match(piece.sql) and not syntax.ADDS_ACCESS.match(piece.sql)
-        is_optional = problem.errno == NOT_SUPPORTED and not (restricts or syntax.INSERT.match(piece.sql))
-        if is_optional or self.options.skip_bad and self.link.open:
-            self.report.left_out.append(f"{message} ({summary(piece)})")
-            return
-        hint = _other_encoding(piece, problem) or "--skip-bad skips statements that fail"
-        if insert := syntax.INSERT.match(piece.sql):
-            hint = duplicate_cause(problem, name_in(insert), self.report.left_out) or hint
-            hint = f"{FAILED_CHECK_ADVICE}; {hint}" if problem.errno == CHECK_FAILED else hint
-            if problem.errno in EXPRESSION_ERRORS and name_in(insert) in self.computing:
-                hint = f"{EXPRESSION_ADVICE}; {hint}"
-            if problem.errno == _DATA_TRUNCATED and name_in(insert) in self.origin.with_doubtful_members:
-                hint = _LOST_MEMBER
-        cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
-        if problem.errno == NO_SUCH_TABLE and cause is not None:
-            message = cause
-        if message in self.not_created.values():
-            hint = _other_encoding(piece, problem) or "change its definition; --skip-bad leaves out the table with all its rows"
-        hint = f"; the earlier statements are not undone ({hint})" if self.options.add else f"; nothing is imported ({hint})"
-        raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
-
 
 def _own_user(link: Link) -> str:
     """Return the importing user's name; '' in a new data directory, where that user has no account yet."""
@@ -507,17 +429,3 @@ def _own_user(link: Link) -> str:
     with suppress(Error):  # the user may not read the table
         return value_of(link, f"SELECT MIN(user) FROM mysql.user WHERE user = {quote_for_any_mode(user)}") or ""
     return user
-
-
-def _other_encoding(piece: Piece, problem: Error) -> str:
-    """Return a hint for a statement that is not valid UTF-8, whatever it declares; otherwise ''."""
-    if b"_binary '" in piece.sql or problem.errno in _INVALID_NUMBER_OR_DATE:
-        return ""
-    try:
-        piece.sql.decode("utf-8", "surrogatepass")  # MariaDB accepts encoded surrogates
-        return ""
-    except UnicodeDecodeError:
-        lines = [line for line in piece.sql.splitlines() if not line.isascii()]
-    found = recognised(b"\n".join(lines)[:SAMPLE_BYTES])
-    shown = lines[0].decode(found or "ascii", "replace").strip()
-    return f"the text is not UTF-8; --encoding {found} reads it as {shown[:40]!r}" if found else "the text is not UTF-8"
