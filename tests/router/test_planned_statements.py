@@ -265,3 +265,13 @@ def test_an_upsert_finds_its_own_row_among_prefixes_that_only_mariadb_tells_apar
 def test_a_query_node_identifies_itself(client) -> None:
     assert rows(client, "SHOW VARIABLES LIKE 'query_node'") == (("query_node", "ON"),)
     assert rows(client, "SELECT @@query_node") == ((1,),)
+
+
+@pytest.mark.parametrize(("stored", "literals"), [("latin1", "utf8mb4"), ("utf8mb4", "latin1")])
+def test_a_list_of_rows_finds_text_in_another_character_set(client: pymysql.Connection, stored: str, literals: str) -> None:
+    rows(client, f"CREATE TABLE t (v VARCHAR(9) CHARSET {stored}, id INT, PRIMARY KEY (v, id))")
+    rows(client, "INSERT INTO t VALUES ('Köln', 1), ('Bonn', 2)", "CREATE VIEW whole AS SELECT * FROM t")
+    listed = "WHERE (v, id) IN (('Köln', 1), ('Bonn', 3))"
+    rows(client, f"CREATE VIEW part AS SELECT * FROM t {listed}", f"SET character_set_connection = {literals}")
+    for source in [f"t {listed}", f"whole {listed}", "part"] * 3:
+        assert [value for (value,) in rows(client, f"SELECT id FROM {source}")] == [1], source

@@ -36,6 +36,7 @@ class Route:
     confirms       in the local session it needs the latest catalog and accounts
     asks           the functions by which it asks about earlier statements
     reads_local_time  a function in it turns a local time into an instant
+    lists_text_rows   an IN list in it has several rows that may hold strings
     hazards        what in it could crash or stall MariaDB
     digest         its key in the plan cache, if it has one
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
@@ -62,6 +63,7 @@ class Route:
     shard: int = -1
     reads_local_time: bool = False
     hazards: Hazard = Hazard.NONE
+    lists_text_rows: bool = False
 
 
 LOCAL: Final = Route()
@@ -106,6 +108,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         asks=frozenset(used.asks),
         reads_local_time=used.reads_local_time,
         hazards=used.hazards,
+        lists_text_rows=used.lists_text_rows,
     )
     if not route.passes:
         return route

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import reduce
 from operator import or_
 from typing import NamedTuple
 
+from fauna.catalog.charsets import charset_of
 from fauna.catalog.mariadb import is_alias, is_on_server
 from fauna.catalog.schema import Catalog, Sequence, Table, View, is_reserved
 from fauna.errors import SqlError
@@ -15,6 +17,7 @@ from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.references import StatementReferences
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
+from fauna.sql.convert.plain import UTF8_SETS
 from fauna.sql.convert.timestamp import system_zone_repeats_hours
 from fauna.sqltypes import Kind
 
@@ -68,6 +71,10 @@ class PassThrough:
                 return False
             if is_ambiguous and verdict.zoned:
                 return False
+            if route.lists_text_rows and _mixes_charsets(
+                catalog, verdict.below, str(session.variables.values["collation_connection"])
+            ):
+                return False
             if verdict.hazards:
                 hazards |= verdict.hazards
             if verdict.secured is not None and is_held(session.security.subject(), verdict.secured):
@@ -109,6 +116,7 @@ class PassThrough:
         verdicts = [self._verdict(catalog, key) for key in keys]
         reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
         below = own.union(*[each.below for each in verdicts])
+        reads = reads and not (used.lists_text_rows and _mixes_charsets(catalog, below, "utf8mb4_bin"))
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
         hazards = reduce(or_, [each.hazards for each in verdicts], used.hazards)
         return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards)
@@ -121,6 +129,17 @@ def _of_table(table: Table) -> _Verdict:
     needs_server = bool(table.native) or any(trigger.native for trigger in table.triggers)
     zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
     return _Verdict(reads, writes, table if table.row_security.enabled else None, frozenset([(table.schema, table.name)]), zoned)
+
+
+def _mixes_charsets(catalog: Catalog, relations: Iterable[Key], collation: str) -> bool:
+    """Tell whether literals of this collation are encoded differently from a column of a table that can be planned.
+
+    MariaDB does not convert the strings in an IN list of rows to a common character set, and so misses rows.
+    """
+    tables = [each for key in relations if isinstance(each := catalog.relation(*key), Table) and not each.native]
+    collations = {collation, *[column.sql_type.collation for table in tables for column in table.columns]}
+    charsets = {charset_of(each).name for each in collations if each} - {"binary", "ascii"}
+    return len(charsets) > 1 and not charsets.issubset(UTF8_SETS)
 
 
 def _uses_session(expression: str) -> bool:

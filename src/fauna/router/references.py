@@ -37,6 +37,7 @@ class StatementReferences:
     hazards     those of its expressions
     locks       it has a locking read
     reads_local_time  a function turns a local time into an instant
+    lists_text_rows   an IN list has several rows that may hold strings
     refused     what it uses that a cluster does not have, or ""
     """
 
@@ -49,7 +50,7 @@ class StatementReferences:
         self.functions: dict[Name, None] = {}
         self.refused = ""
         self.hazards = Hazard.NONE
-        self.locks = self.reads_local_time = self._has_state = self._differs = False
+        self.locks = self.reads_local_time = self.lists_text_rows = self._has_state = self._differs = False
         for node in walk(tree):
             self._use(node)
             if hazard := hazard_of(node):
@@ -75,6 +76,8 @@ class StatementReferences:
                 self.functions[node.schema, node.name] = None
         elif isinstance(node, ast.Name):
             self._differs |= node.parts[-1].lower() == ROW_KEY  # MariaDB could resolve it to the hidden column
+        elif isinstance(node, ast.InList) and len(node.items) > 1 and isinstance(node.items[0], ast.RowExpr):
+            self.lists_text_rows |= not all(map(_has_only_integers, node.items))
         elif isinstance(node, ast.Locking):
             self.locks = True
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
@@ -86,3 +89,9 @@ class StatementReferences:
     def uses_session(self) -> bool:
         """Tell whether it reads or changes state that only the query node has, or means something else in MariaDB."""
         return self._has_state or self._differs or not self.calls.isdisjoint(_OF_THE_SESSION)
+
+
+def _has_only_integers(node: ast.Expr) -> bool:
+    if isinstance(node, ast.RowExpr):
+        return all(map(_has_only_integers, node.items))
+    return isinstance(node, ast.Literal) and node.kind is ast.LiteralKind.INTEGER
