@@ -395,3 +395,23 @@ def test_a_sheet_without_a_header_whose_last_column_is_empty(importer: Importer)
 def test_an_emoji_counts_twice_in_a_workbook_cell(importer: Importer) -> None:
     importer.clear("CREATE TABLE t (v LONGTEXT)", "INSERT INTO t VALUES (REPEAT('😀', 20000))")
     assert export(importer, "t", "-o", str(importer.directory / "long.xlsx")) == 1
+
+
+def test_quoted_empty_strings_differ_from_null_even_if_all_text_is_quoted(importer: Importer) -> None:
+    importer.clear()
+    importer.run(importer.file("t.csv", '"a","b"\n"x",""\n"y",\n"",""\n'))
+    assert importer.texts() == [("x", ""), ("y", None), ("", "")]
+
+
+def test_an_empty_page_of_json_rows(importer: Importer) -> None:
+    importer.clear("CREATE TABLE t (a INT)")
+    outcome = importer.run(importer.file("t.json", '{"data": [], "total": 0}'), "--rows", "data")
+    assert not outcome.refused and "total" in outcome.told and not importer.texts()
+
+
+@pytest.mark.parametrize("valid", [1, 9000])
+def test_the_line_of_an_invalid_byte(importer: Importer, valid: int) -> None:
+    importer.clear()
+    path = importer.directory / "t.csv"
+    path.write_bytes(b"k,v\n" + "1,é\n".encode() * valid + b"2,\xff\n")
+    assert f"line {valid + 2}: the text is not utf-8" in importer.run(path, "--encoding", "utf-8").told

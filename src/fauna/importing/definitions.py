@@ -318,6 +318,8 @@ def _nearest_collation(name: str) -> str | None:
     """Replace a language's collation by the general one, and a general one by the other server family's."""
     if name.endswith("_general1400_as_ci"):
         return name.replace("general", "uca")
+    if name.endswith("_general_mysql500_ci"):
+        return name.replace("_mysql500", "")
     if name == "utf8mb3_tolower_ci":
         return "utf8mb3_uca1400_as_ci"
     found = _UNICODE_COLLATION.fullmatch(name)

@@ -31,7 +31,6 @@ _CONTENT: Final = {
     "escape": re.compile(r'(?:[^"\\]++|\\[\s\S]|""|(?!))*+'),
     "keep": re.compile(r'(?:[^"\\]++|\\++[\s\S]?|""|(?!))*+'),
 }
-_QUOTED: Final = re.compile(r'"(?:[^"]++|""|(?!))*+"')
 _ESCAPE: Final = re.compile(r'\\([\s\S])|""')
 _BARE_ESCAPE: Final = re.compile(r"\\([\s\S])")
 _KEPT: Final = re.compile(r'(\\++"?)|""')
@@ -292,12 +291,6 @@ def _is_one_column_of_numbers(sample: list[str]) -> bool:
     if len(lines) < 2 or any(delimiter in lines[0] for delimiter in DELIMITERS):
         return False
     return sum(bool(numbers.stripped(line)[0]) for line in lines[1:]) * 5 >= len(lines[1:]) * 4 and ";" not in "".join(lines)
-
-
-def quotes_all(lines: Iterable[str], form: Format) -> bool:
-    """Return whether every cell in the first lines is quoted."""
-    outside = _QUOTED.sub("", "".join(islice(lines, form.told, SAMPLE_LINES)))
-    return not outside.replace(form.delimiter, "").split('"')[0].strip()
 
 
 def _with_backslashes(sample: list[str], form: Format, name: str, given: str | None, *, told: bool = False) -> Format:

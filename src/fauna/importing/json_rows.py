@@ -25,7 +25,11 @@ _SPACE: Final = re.compile(r"\s*")
 
 
 class NoRows(InterfaceError):
-    """A JSON file without rows, which names no columns either."""
+    """A JSON file without rows, which names no columns either.  `left_out` lists its other members."""
+
+    def __init__(self, message: str, left_out: list[str]) -> None:
+        super().__init__(0, message)
+        self.left_out = left_out
 
 
 class _Raw(str):
@@ -166,8 +170,8 @@ class Records:
             if len(found) > NAMES_MAX:
                 raise InterfaceError(0, f"{self._file.name}: its objects have more than {NAMES_MAX:,} distinct member names")
         if not found:
-            refusal = NoRows if self._loaded == [] and not self.left_out else InterfaceError
-            raise refusal(0, f"{self._file.name}: the file contains no objects with members")
+            message = f"{self._file.name}: the file contains no objects with members"
+            raise NoRows(message, self.left_out) if self._loaded == [] else InterfaceError(0, message)
         if not _is_unicode("".join(found)):
             raise InterfaceError(
                 0, f"{self._file.name}: a member name contains half of a surrogate pair, which is not valid Unicode"

@@ -57,12 +57,18 @@ class TextFile:
                         line.encode()  # fails on a lone surrogate, which UTF-7 and escape codecs let through
                     yield line.removeprefix("\ufeff") if number == 1 else line  # most codecs keep a byte order mark
             except UnicodeError as problem:
-                place = f", after line {number}" if number else ""  # the decoder reads ahead
+                place = self._place_of(problem, number)
                 raise InterfaceError(
                     0,
                     f"{self.name}{place}: the text is not {self.encoding}: {decoding_problem(problem)}; "
-                    "specify the encoding with --encoding NAME",
+                    "correct the file, or specify its encoding with --encoding NAME",
                 ) from None
+
+    def _place_of(self, problem: UnicodeError, lines_read: int) -> str:
+        """Locate a decoding error.  The decoder reads ahead, so its input may begin with further valid lines."""
+        if isinstance(problem, UnicodeDecodeError) and self.encoding.startswith("utf-8"):
+            return f", line {lines_read + len(problem.object[: problem.start + 1].splitlines())}"
+        return f", after line {lines_read}" if lines_read else ""
 
 
 def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:

@@ -25,7 +25,8 @@ from fauna.link.interface import Link
 
 _DATA_TRUNCATED: Final = 1265
 _LOST_MEMBER: Final = "the dump may have ? for an emoji in an ENUM or SET member; import from the running server instead"
-_INVALID_NUMBER_OR_DATE: Final = frozenset({1264, 1292})
+# The errors that text in another encoding causes.  After any other, bytes that are not UTF-8 are probably a binary value.
+_TEXT_ERRORS: Final = frozenset({1064, 1067, 1265, 1300, 1366, 1977})
 NO_SUCH_TABLE: Final = 1146
 
 
@@ -67,7 +68,7 @@ class Failures:
 
 def _other_encoding(piece: Piece, problem: Error) -> str:
     """Return a hint for a statement that is not valid UTF-8, whatever it declares; otherwise ''."""
-    if b"_binary '" in piece.sql or problem.errno in _INVALID_NUMBER_OR_DATE:
+    if b"_binary '" in piece.sql or problem.errno not in _TEXT_ERRORS:
         return ""
     try:
         piece.sql.decode("utf-8", "surrogatepass")  # MariaDB accepts encoded surrogates

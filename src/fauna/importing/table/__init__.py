@@ -41,11 +41,11 @@ def import_table(
     database, table = into[0] or value_of(link, "SELECT DATABASE() LIMIT 1") or MAIN, into[1]
     try:
         source = opened(path, name, options.source())
-    except NoRows:
-        if not existing_columns(link, database, table):
+    except NoRows as empty:
+        if empty.left_out and options.source().rows is None or not existing_columns(link, database, table):
             raise
         _require_empty(link, database, table, options)
-        return Report(name, "a table", database, {"form": "JSON"}, [Table(table)])
+        return Report(name, "a table", database, {"form": "JSON"}, [Table(table)], left_out=empty.left_out)
     zone = zone_of(link)
     set_modes(link)
     known = existing_columns(link, database, table)

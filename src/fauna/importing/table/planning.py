@@ -137,6 +137,8 @@ def _known_columns(
             "--no-header matches the columns by position, if the file "
             f"has all {len(known)}"
         )
+        if options.header is False:
+            hint = f"; matching by position needs {len(known)} columns, and the file has {len(columns)}, including empty ones"
         raise AmbiguousInput(
             f"no column of the file matches the table, whose columns are {', '.join(each.name for each in known)}{hint}"
         )
