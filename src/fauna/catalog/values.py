@@ -80,7 +80,10 @@ def format_double(value: float) -> str:
 def format_fixed(value: float, scale: int) -> str:
     """A DOUBLE with `scale` decimal places.  Digits beyond the shortest ones that give the value back are zeros."""
     if abs(value) >= 10.0 ** (DOUBLE_POINT_MAX - scale) and math.isfinite(value):
-        return f"{Decimal(repr(value)):.{scale}f}"
+        shortest = Decimal(repr(value))
+        text = f"{shortest:.{scale}f}"
+        if Decimal(text) == shortest:  # otherwise the value would be rounded twice
+            return text
     return f"{value or 0:.{scale}f}"  # MariaDB prints no negative zero
 
 

@@ -113,9 +113,6 @@ def _constant(column: Column, default: ast.Expr, context: DdlContext) -> tuple[S
     if column.declared:
         stored = _declared_constant(column, context.evaluate(default)[1])
         return stored, constant_text(stored, column.sql_type)
-    if column.sql_type.kind is Kind.DECIMAL and isinstance(default, ast.Unary) and isinstance(default.operand, ast.Literal):
-        if default.operand.kind in (ast.LiteralKind.INTEGER, ast.LiteralKind.DECIMAL):  # a wide negation is not folded
-            default = ast.Literal(ast.LiteralKind.STRING, f"{default.op}{context.deparse(default.operand)}")
     try:
         stored = context.convert_constant(default, column.sql_type, column.name)
         shown = stored

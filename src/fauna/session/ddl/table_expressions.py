@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING
 
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error
-from fauna.ir.expressions import ColumnRef, Const, SessionValue, Typed
+from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Typed
 from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse
 from fauna.plan.context import DateModes, current, using
 from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context, with_wide_decimals
+from fauna.session.evaluation import evaluate
 from fauna.sql.bind.assignment import for_definition, stored
 from fauna.sql.bind.bound_trees import contains, rewritten
 from fauna.sql.bind.coerce import shown, unrounded
@@ -21,12 +22,13 @@ from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.functional_indexes import uses_current_date
 from fauna.sql.bind.generated_columns import scope_of_table
+from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.query_plan import may_overflow
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, lasting_name
-from fauna.sqltypes import Kind, SqlType, Stored
+from fauna.sqltypes import FLOATS, Kind, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -114,6 +116,11 @@ def convert_constant(session: State, expr: ast.Expr, sql_type: SqlType, name: st
     context, column = fresh_context(session), Column(name, 1, sql_type)
     table = Table("", "t", 0, (column,))
     node = ExpressionBinder(context, Scope(), QueryBinder(context).subquery).scalar(expr)
+    if sql_type.kind in FLOATS:
+        node = with_all_decimals(node)
+    if isinstance(node, Op) and node.name == "NEG":  # the binder does not fold the negation of a wide DECIMAL
+        held, negative = evaluate(session, expr)
+        node = Const(held, negative is None, negative)
     if not isinstance(node, Const):
         raise error("INVALID_DEFAULT", name)
     value = stored(context, node, table, column)
