@@ -415,3 +415,17 @@ def test_the_line_of_an_invalid_byte(importer: Importer, valid: int) -> None:
     path = importer.directory / "t.csv"
     path.write_bytes(b"k,v\n" + "1,é\n".encode() * valid + b"2,\xff\n")
     assert f"line {valid + 2}: the text is not utf-8" in importer.run(path, "--encoding", "utf-8").told
+
+
+@pytest.mark.parametrize(("content", "stored"), [('"a","b"\n"x",""\n', None), ('"a,1","b,1"\n"x,y",""\n', "")])
+def test_only_a_writer_that_quotes_plain_words_writes_null_as_an_empty_string(importer: Importer, content, stored) -> None:
+    importer.clear()
+    assert ("is read as NULL" in importer.run(importer.file("t.csv", content)).told) == (stored is None)
+    assert importer.texts()[0][1] == stored
+
+
+@pytest.mark.parametrize("columns", ["column_2 INT, column_1 INT", "column_1 INT, a INT"])
+def test_generated_names_do_not_prevent_matching_by_position(importer: Importer, columns: str) -> None:
+    importer.clear(f"CREATE TABLE t ({columns})")
+    assert "by position" in importer.run(importer.file("t.csv", "1,2\n"), "--no-header").told
+    assert importer.texts() == [("1", "2")]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fauna.cli import main
+from fauna.exporting.sql_text import masked
 from fauna.importing.dump import Options, import_dump
 from fauna.link.exceptions import Error
 from tests.harness import faunadb
@@ -517,3 +518,24 @@ def test_a_hidden_function_in_an_earlier_database_with_add(importer: Importer, c
     path = importer.file("t.sql", "USE x; CREATE FUNCTION nvl(a INT) RETURNS INT RETURN a; CREATE DATABASE later; USE later;")
     assert main(["import", str(path), "--path", str(importer.directory / "data"), "--add"]) == 0
     assert "reach the built-in" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("version", "collation", "equal"),
+    [("8.4.2", "0900_ai_ci", "1"), ("11.8.3-MariaDB", "uca1400_ai_ci", "1"), ("11.8.3-MariaDB", "general_ci", "0")],
+)
+def test_convert_beside_a_column(importer: Importer, version: str, collation: str, equal: str) -> None:
+    compared = "convert(trim(l) using utf8mb4) = s"
+    script = f"""-- Server version {version}
+        CREATE TABLE a (s VARCHAR(9) COLLATE utf8mb4_{collation}, l VARCHAR(9) CHARSET latin1, g INT AS ({compared}));
+        INSERT INTO a (s, l) VALUES ('ss', 'ß');
+        CREATE VIEW t AS SELECT g, {compared} x, char(97 using utf8mb4) y, 'convert(l using utf8mb4)' z FROM a;"""
+    told(importer, script)
+    assert importer.texts() == [(equal, equal, "a", "convert(l using utf8mb4)")]
+
+
+@pytest.mark.parametrize("tail", ["'", "'a\\'b", "'a\\", '"a\\"b'])
+def test_a_string_that_is_cut_is_masked_in_one_piece(tail: str) -> None:
+    """Otherwise every escaped quote would start a scan to the end of the text."""
+    mask = masked(f"x {tail}")
+    assert len(mask) == len(tail) + 2 and "a" not in mask

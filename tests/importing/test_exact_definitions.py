@@ -67,7 +67,7 @@ def test_notes_of_a_dump(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> 
         "  `g` int AS ((if((`n` = 1),_utf8mb4'a',_utf8mb4'x') = _utf8mb4'A ')),\n"
         "  CHECK ((`s` in (_utf8mb4'a',_utf8mb4'b')))\n);\n"
         "/*!50001 CREATE ALGORITHM=UNDEFINED */\n/*!50013 DEFINER=`root`@`localhost` SQL SECURITY DEFINER */\n"
-        "/*!50001 VIEW `v` AS select (convert('a' using utf8mb4) = 'A ') AS `x` */;\n"
+        "/*!50001 VIEW `v` AS select (_utf8mb4'a' = 'A ') AS `x` */;\n"
         "CREATE TABLE sv (id INT) WITH SYSTEM VERSIONING;\nINSERT INTO sv VALUES (1);\n"
     )
     assert main(["import", str(tmp_path / "old.sql"), "--path", str(tmp_path / "data"), "--into", "x", "--json"]) == 0

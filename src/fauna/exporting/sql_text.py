@@ -7,7 +7,8 @@ from collections.abc import Callable
 from typing import Final
 
 _MYSQL_QUOTED: Final = re.compile(
-    r"""'(?:[^'\\]++|\\.|''|(?!))*+'|"(?:[^"\\]++|\\.|""|(?!))*+"|`(?:[^`]++|``|(?!))*+`|(?:--(?=\s)|#)[^\n]*|/\*(?!M?!).*?\*/""",
+    r"""'(?:[^'\\]++|\\.|''|(?!))*+(?:'|\\?\Z)|"(?:[^"\\]++|\\.|""|(?!))*+(?:"|\\?\Z)"""  # a text may be cut inside a string
+    r"""|`(?:[^`]++|``|(?!))*+`|(?:--(?=\s)|#)[^\n]*|/\*(?!M?!).*?\*/""",
     re.DOTALL,
 )
 _QUOTED_WITHOUT_ESCAPES: Final = re.compile(
@@ -20,7 +21,7 @@ def masked(sql: str, quoted: re.Pattern[str] = _MYSQL_QUOTED) -> str:
 
     def mask(found: re.Match[str]) -> str:
         text = found[0]
-        return " " * len(text) if text[0] in "-/#" else text[0] + "_" * (len(text) - 2) + text[-1]
+        return " " * len(text) if text[0] in "-/#" else (text[0] + "_" * (len(text) - 2) + text[-1])[: len(text)]
 
     return quoted.sub(mask, sql)
 

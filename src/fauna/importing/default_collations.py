@@ -15,6 +15,7 @@ _OF_TYPE: Final = re.compile(rf"(?i)(?:(?<=\))|(?<=char)|(?<=text))\s+{_CHARSET}
 _TABLE_STATEMENT: Final = re.compile(r"(?i)\b(?:CREATE|ALTER|REPLACE)\s+(?:TEMPORARY\s+)?TABLE\b[^;]*")
 _TABLE_OPTION: Final = re.compile(rf"(?i)\b{_CHARSET}")
 _JSON_TABLE_TEXT: Final = re.compile(r"""(?i)(?:char(?:\s*\(\s*\d+\s*\))?|text)(?=\s+path\s*['"])""")
+_CONVERT_PART: Final = re.compile(r"(?i)(?P<call>\bconvert\s*)?\(|(?:\busing\s+(?P<charset>\w+)\s*)?\)")
 _UNICODE: Final = frozenset({"utf8mb3", "utf8mb4", "ucs2", "utf16", "utf32"})
 
 
@@ -39,8 +40,23 @@ def with_default_collation(definition: str, version: str, collation_of: Callable
         collation = collation_of("database" if "MariaDB" in version else "connection")
         return f"{found[0]} collate {collation}" if collation else found[0]
 
+    definition = _with_casts(definition, version)
     typed = replaced(replaced(definition, _JSON_TABLE_TEXT, column), _OF_TYPE, partial(_collated, version))
     return replaced(typed, _TABLE_STATEMENT, lambda found: _with_table_collation(typed[slice(*found.span())], version))
+
+
+def _with_casts(definition: str, version: str) -> str:
+    """Turn CONVERT(x USING charset), which cannot name a collation, into CONVERT(x, CHAR CHARSET charset)."""
+    opened: list[bool] = []
+
+    def part(found: re.Match[str]) -> str:
+        if found[0].endswith("("):
+            opened.append(bool(found["call"]))
+        elif opened and opened.pop() and found["charset"] and default_collation(version, found["charset"].lower()):
+            return f", char charset {found['charset']})"
+        return definition[slice(*found.span())]
+
+    return replaced(definition, _CONVERT_PART, part)
 
 
 def _collated(version: str, clause: re.Match[str]) -> str:

@@ -31,6 +31,8 @@ _CONTENT: Final = {
     "escape": re.compile(r'(?:[^"\\]++|\\[\s\S]|""|(?!))*+'),
     "keep": re.compile(r'(?:[^"\\]++|\\++[\s\S]?|""|(?!))*+'),
 }
+_PLAIN_WORDS: Final = re.compile(r'"\w+(?: \w+)*"')
+_QUOTED: Final = re.compile(r'"(?:[^"]++|""|(?!))*+"')
 _ESCAPE: Final = re.compile(r'\\([\s\S])|""')
 _BARE_ESCAPE: Final = re.compile(r"\\([\s\S])")
 _KEPT: Final = re.compile(r'(\\++"?)|""')
@@ -291,6 +293,16 @@ def _is_one_column_of_numbers(sample: list[str]) -> bool:
     if len(lines) < 2 or any(delimiter in lines[0] for delimiter in DELIMITERS):
         return False
     return sum(bool(numbers.stripped(line)[0]) for line in lines[1:]) * 5 >= len(lines[1:]) * 4 and ";" not in "".join(lines)
+
+
+def quotes_all(lines: Iterable[str], form: Format) -> bool:
+    """Return whether the file's writer quotes every cell of the first lines, even plain words and NULL."""
+    sample = "".join(islice(lines, form.told, SAMPLE_LINES))
+    outside, cut, _ = _QUOTED.sub("\0", sample).partition('"')  # the sample may end inside a cell
+    rows = [line.strip(" ").split(form.delimiter) for line in (outside + "\0" * len(cut)).splitlines() if line.strip()]
+    if all(len(row) > 1 and not row[-1] for row in rows):  # a delimiter ends every line
+        rows = [row[:-1] for row in rows]
+    return all(cell.strip() == "\0" for row in rows for cell in row) and any(map(_PLAIN_WORDS.fullmatch, _QUOTED.findall(sample)))
 
 
 def _with_backslashes(sample: list[str], form: Format, name: str, given: str | None, *, told: bool = False) -> Format:

@@ -44,6 +44,8 @@ _SPATIAL_KEY: Final = re.compile(rf",\s*\n\s*SPATIAL KEY `_*` \((`_*`)\)[^\n]*?{
 _JSON_CAST: Final = re.compile(r"\bcast\((?=json_extract\()")
 _REGEXP_ARGUMENTS: Final = re.compile(r"(`_*`|\w+\([^()]*\)),(\w*'_*')")
 _OFFSET: Final = re.compile(r"(?is)(\bLIMIT\s+[\w`]+\s+OFFSET\b)|(?<![\w$@.])offset(?![\w$])")
+_MIXED_COLLATION: Final = re.compile(r"\((\w+),IMPLICIT\)")
+_DEFAULT_CAST: Final = re.compile(r"charset (\w+) collate (\w+_(?:0900|uca1400)_ai_ci)(?=\))")
 _ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
 
 Substituted = tuple[str, str]
@@ -55,6 +57,8 @@ def substituted(definition: str, problem: Error) -> Substituted | None:
     for complaint, substitute in _SUBSTITUTES.items():
         if re.search(complaint, problem.message) and (changed := substitute(definition)):
             return changed
+    if mixed := _MIXED_COLLATION.findall(problem.message):
+        return _with_column_collation(definition, set(mixed))
     refused = _REFUSED_CHECK.search(problem.message)
     return _without_check(definition, refused[2], refused[1]) if refused else None
 
@@ -100,6 +104,16 @@ def _without_check(definition: str, name: str, function: str) -> Substituted | N
     for found in _CHECK.finditer(masked(definition)):
         if _part(definition, found, 1) == name:
             return _spliced(definition, found, ""), f"the check {name}, because the target lacks the function {function}()"
+    return None
+
+
+def _with_column_collation(definition: str, mixed: set[str]) -> Substituted | None:
+    """Give a cast the collation that conflicts with its default one, because in MariaDB 11 a column outranks a cast."""
+    for found in _DEFAULT_CAST.finditer(masked(definition)):
+        others = [name for name in mixed - {found[2]} if name.startswith(f"{found[1]}_")]
+        if found[2] in mixed and len(others) == 1:
+            told = f"the collation {found[2]} of a cast, which conflicts with a column's: the cast uses {others[0]}"
+            return _spliced(definition, found, others[0], 2), told
     return None
 
 

@@ -65,6 +65,7 @@ class TableSource:
     recognised  the detected format, for the report
     declares    the format declares the types of its cells
     skipped     lines whose rows are skipped
+    quotes_all  every cell is quoted, so an empty string and NULL look the same
     cut_short   rows end at their last non-empty cell
     left_out    parts of the file that are not imported
     notes       doubts about the detected format
@@ -80,6 +81,7 @@ class TableSource:
     recognised: dict[str, str]
     declares: bool = False
     skipped: frozenset[int] = frozenset()
+    quotes_all: bool = False
     cut_short: bool = False
     left_out: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
@@ -115,6 +117,12 @@ class TableSource:
                     bad(line, cells.why)
                     continue
                 cells = cells.cells
+            if self.quotes_all and "" in cells:
+                cells = [cell or None for cell in cells]
+                if cells.count(None) == len(cells):
+                    notices.add(delimited.EMPTY_ROWS, line, "")
+                    continue
+                notices.add('every cell is quoted, so "" is read as NULL', line, "")
             if fenced and layout.is_fence(cells):
                 continue
             if header_cells < width and any(cells[header_cells:width]):
@@ -199,7 +207,7 @@ def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
         source.recognised["delimiter"] = DELIMITERS.get(form.delimiter, form.delimiter)
     if form.backslashes == "escape":
         source.recognised["escapes"] = "backslashes"
-    return replace(source, notes=notes)
+    return replace(source, quotes_all=form.quotes and delimited.quotes_all(file.lines(), form), notes=notes)
 
 
 def _laid_out(name: str, read: Read, told: dict[str, str], options: SourceOptions, *, titles: bool = True) -> TableSource:

@@ -55,7 +55,8 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
 
 UNKNOWN_CHARSET: Final = 1115
-_ADAPTABLE: Final = frozenset({NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET})
+_MIXED_COLLATIONS: Final = (1267, 1270)
+_ADAPTABLE: Final = frozenset({NOT_SUPPORTED, UNKNOWN_COLLATION, UNKNOWN_CHARSET, *_MIXED_COLLATIONS})
 
 
 @dataclass(slots=True)

@@ -21,9 +21,11 @@ def name_columns(source: TableSource, columns: list[Column], known: list[str], o
     if escaped := [written for written, name in zip(source.layout.written, names, strict=True) if written != name]:
         notes.append(f"the apostrophe before the column name {escaped[0]!r} is removed; --formulas keeps it")
     by_position = not names and options.header is False and len(columns) == len(known)
-    if by_position and not {name.lower() for name in known} & set(source.layout.names):
+    if by_position:
         names = known
         notes.append(f"the file has no header, so its columns are matched by position: {', '.join(known)}")
+    elif not names and {name.lower() for name in known} & set(source.layout.names):
+        notes.append("the file has no header, so its first column goes to column_1, its second to column_2, and so on")
     if names and len(set(names)) == len(names) and set(known).issuperset(names):
         source = replace(source, layout=replace(source.layout, renamed=(), dubious=""))
         for column, name in zip(columns, names, strict=True):
