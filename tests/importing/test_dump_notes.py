@@ -6,6 +6,7 @@ import pytest
 
 from fauna.cli import main
 from fauna.exporting.sql_text import masked
+from fauna.importing.default_collations import with_default_collation
 from fauna.importing.dump import Options, import_dump
 from fauna.link.exceptions import Error
 from tests.harness import faunadb
@@ -527,6 +528,7 @@ def test_a_hidden_function_in_an_earlier_database_with_add(importer: Importer, c
 def test_convert_beside_a_column(importer: Importer, version: str, collation: str, equal: str) -> None:
     compared = "convert(trim(l) using utf8mb4) = s"
     script = f"""-- Server version {version}
+        ALTER DATABASE x COLLATE utf8mb4_bin;
         CREATE TABLE a (s VARCHAR(9) COLLATE utf8mb4_{collation}, l VARCHAR(9) CHARSET latin1, g INT AS ({compared}));
         INSERT INTO a (s, l) VALUES ('ss', 'ß');
         CREATE VIEW t AS SELECT g, {compared} x, char(97 using utf8mb4) y, 'convert(l using utf8mb4)' z FROM a;"""
@@ -539,3 +541,11 @@ def test_a_string_that_is_cut_is_masked_in_one_piece(tail: str) -> None:
     """Otherwise every escaped quote would start a scan to the end of the text."""
     mask = masked(f"x {tail}")
     assert len(mask) == len(tail) + 2 and "a" not in mask
+
+
+@pytest.mark.parametrize(
+    ("expression", "collation"),
+    [("json_array(convert(j using utf8mb4))", "bin"), ("convert(s using utf16)", "bin"), ("convert(s using utf8)", "general_ci")],
+)
+def test_convert_that_a_cast_cannot_replace(expression: str, collation: str) -> None:
+    assert with_default_collation(expression, "11.8.3-MariaDB", lambda _: f"utf8mb4_{collation}") == expression

@@ -15,7 +15,7 @@ _OF_TYPE: Final = re.compile(rf"(?i)(?:(?<=\))|(?<=char)|(?<=text))\s+{_CHARSET}
 _TABLE_STATEMENT: Final = re.compile(r"(?i)\b(?:CREATE|ALTER|REPLACE)\s+(?:TEMPORARY\s+)?TABLE\b[^;]*")
 _TABLE_OPTION: Final = re.compile(rf"(?i)\b{_CHARSET}")
 _JSON_TABLE_TEXT: Final = re.compile(r"""(?i)(?:char(?:\s*\(\s*\d+\s*\))?|text)(?=\s+path\s*['"])""")
-_CONVERT_PART: Final = re.compile(r"(?i)(?P<call>\bconvert\s*)?\(|(?:\busing\s+(?P<charset>\w+)\s*)?\)")
+_CONVERT_PART: Final = re.compile(r"(?i)(?:\b(?P<call>convert|json_\w+)\s*)?\(|(?:\busing\s+(?P<charset>utf8\w*)\s*)?\)")
 _UNICODE: Final = frozenset({"utf8mb3", "utf8mb4", "ucs2", "utf16", "utf32"})
 
 
@@ -40,19 +40,27 @@ def with_default_collation(definition: str, version: str, collation_of: Callable
         collation = collation_of("database" if "MariaDB" in version else "connection")
         return f"{found[0]} collate {collation}" if collation else found[0]
 
-    definition = _with_casts(definition, version)
+    definition = _with_casts(definition, version, collation_of)
     typed = replaced(replaced(definition, _JSON_TABLE_TEXT, column), _OF_TYPE, partial(_collated, version))
     return replaced(typed, _TABLE_STATEMENT, lambda found: _with_table_collation(typed[slice(*found.span())], version))
 
 
-def _with_casts(definition: str, version: str) -> str:
-    """Turn CONVERT(x USING charset), which cannot name a collation, into CONVERT(x, CHAR CHARSET charset)."""
-    opened: list[bool] = []
+def _with_casts(definition: str, version: str, collation_of: Callable[[str], str | None]) -> str:
+    """Turn CONVERT(x USING utf8mb4), which cannot name a collation, into CONVERT(x, CHAR CHARSET utf8mb4)."""
+    calls: list[str] = []
+
+    def needs_cast(charset: str) -> bool:
+        if not default_collation(version, charset):
+            return False
+        if "MariaDB" not in version:
+            return True
+        # In MariaDB, CONVERT keeps the JSON type, and yields to the collation of a column, which is usually the database's.
+        return not any(call.startswith("json_") for call in calls) and "_general_ci" not in (collation_of("database") or "")
 
     def part(found: re.Match[str]) -> str:
         if found[0].endswith("("):
-            opened.append(bool(found["call"]))
-        elif opened and opened.pop() and found["charset"] and default_collation(version, found["charset"].lower()):
+            calls.append((found["call"] or "").lower())
+        elif calls and calls.pop() == "convert" and found["charset"] and needs_cast(found["charset"].lower()):
             return f", char charset {found['charset']})"
         return definition[slice(*found.span())]
 

@@ -317,4 +317,4 @@ def _why(cells: Cells | Malformed) -> str:
 
 
 def _shown(line: int, cells: Cells | Malformed) -> str:
-    return f"line {line}: {_why(cells)[:40]!r}"
+    return f"line {line}, which cannot be read" if isinstance(cells, Malformed) else f"line {line}: {_why(cells)[:40]!r}"
