@@ -3,30 +3,24 @@
 from __future__ import annotations
 
 import contextlib
-import itertools
 import json
 import os
 import signal
 import subprocess
 import sys
-import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import pymysql
 import pytest
 
+from tests.cluster.steady_writes import Connect, assert_no_write_is_lost, query
 from tests.harness import faunadb, other_releases
 from tests.harness.coordinators import CoordinatorServers
 from tests.harness.local_cluster import LocalCluster, until
 from tests.harness.server import PASSWORD, NotAvailable, free_port
 
 pytestmark = pytest.mark.long
-
-WRITERS = 4
-WRITES_MIN = 200  # before the primary is killed, and again after it
-Connect = Callable[[], "pymysql.Connection[Any]"]
 
 
 @pytest.fixture(autouse=True)
@@ -42,46 +36,10 @@ def command(*arguments: str) -> str:
     return done.stdout
 
 
-def query(connect: Connect, *statements: str) -> tuple[tuple[Any, ...], ...]:
-    with connect() as connection, connection.cursor() as cursor:
-        for sql in statements:
-            cursor.execute(sql)
-        return tuple(cursor.fetchall())
-
-
 def assert_the_demo_runs(connect: Connect, port: int) -> None:
     assert "checks passed" in command("demo", "shop", "--uri", f"mysql://root:{PASSWORD}@127.0.0.1:{port}")
     [(_, definition)] = query(connect, "SHOW CREATE DATABASE demo_shop")
     assert "utf8mb4_general_ci" in definition
-
-
-def assert_no_write_is_lost(connect: Connect, kill_primary: Callable[[], object]) -> None:
-    query(
-        connect, "CREATE DATABASE kept CHARACTER SET utf8mb4", "CREATE TABLE kept.t (id INT PRIMARY KEY, a TEXT) CHARSET utf8mb4"
-    )
-    numbers, acknowledged, stopping = itertools.count(), list[int](), threading.Event()
-
-    def write() -> None:
-        while not stopping.wait(0.05):
-            with contextlib.suppress(pymysql.MySQLError), connect() as connection, connection.cursor() as cursor:
-                while not stopping.is_set():
-                    number = next(numbers)
-                    cursor.execute("INSERT INTO kept.t VALUES (%s, '😀')", (number,))
-                    acknowledged.append(number)
-
-    writers = [threading.Thread(target=write) for _ in range(WRITERS)]
-    for writer in writers:
-        writer.start()
-    try:
-        until(lambda: len(acknowledged) > WRITES_MIN, "too few writes are acknowledged")
-        kill_primary()
-        before = len(acknowledged)
-        until(lambda: len(acknowledged) > before + WRITES_MIN, "too few writes are acknowledged after the kill")
-    finally:
-        stopping.set()
-        for writer in writers:
-            writer.join()
-    assert set(acknowledged) <= {number for (number,) in query(connect, "SELECT id FROM kept.t WHERE a = '😀'")}
 
 
 def test_on_one_machine(tmp_path: Path) -> None:

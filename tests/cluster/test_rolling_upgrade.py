@@ -1,0 +1,46 @@
+"""A running cluster of the first release with clusters is upgraded to this one while clients write."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.cluster.steady_writes import assert_no_write_is_lost, query
+from tests.harness import faunadb
+from tests.harness.local_cluster import running
+
+pytestmark = [pytest.mark.long, pytest.mark.real_start]
+
+FORMAT_2 = "28b68854"
+
+
+@pytest.fixture
+def old_sources(tmp_path: Path) -> Path:
+    archive = subprocess.run(["git", "-C", faunadb.ROOT, "archive", "--prefix=old/", FORMAT_2, "src"], capture_output=True)
+    if archive.returncode:
+        pytest.skip(f"this clone lacks commit {FORMAT_2}")
+    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
+    return tmp_path / "old"
+
+
+def test_no_write_is_lost(tmp_path: Path, old_sources: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The new sources replace the old ones under the same path, as a package upgrade does."""
+    current, installed = faunadb.ROOT, tmp_path / "installed"
+    installed.symlink_to(old_sources)
+    monkeypatch.setattr(faunadb, "ROOT", installed)
+    monkeypatch.delenv("FAUNADB_CLUSTER_CHAIN")  # the old release refuses it
+    with running(tmp_path / "cluster") as cluster:
+
+        def upgrade() -> None:
+            (tmp_path / "next").symlink_to(current)
+            (tmp_path / "next").replace(installed)
+            cluster.run("upgrade")
+
+        only_in_this_release = "SHOW GLOBAL STATUS LIKE 'Fauna_direct_writes'"
+        assert not query(cluster.connect, only_in_this_release)
+        assert_no_write_is_lost(cluster.connect, upgrade)
+        assert query(cluster.connect, only_in_this_release)
+        query(cluster.connect, "ALTER TABLE kept.t ADD b INT")
+        cluster.run("check")
