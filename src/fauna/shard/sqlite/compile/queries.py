@@ -81,7 +81,7 @@ from fauna.shard.sqlite.compile.secrets import by_column, ciphertext, known, ref
 from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_duplicates
 from fauna.shard.sqlite.compile.short_circuit import as_value
 from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
-from fauna.shard.sqlite.compile.text import sql_literal
+from fauna.shard.sqlite.compile.text import definition_literal, sql_literal
 from fauna.shard.sqlite.compile.wide_lists import UNCOUNTED_MAX, counted_places
 from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 
@@ -256,7 +256,7 @@ class Emitter:
                 self._volatile += 1
             return text
         if isinstance(node, Const):
-            literal = sql_literal(node.value)
+            literal = sql_literal(node.value) if self._searches else definition_literal(node.value)
             return literal if literal is not None else self.place(node)
         if isinstance(node, (Slot, SessionValue)):
             return self.place(node)

@@ -48,3 +48,11 @@ def sql_literal(value: Stored) -> str | None:
     if isinstance(value, str) and len(value) <= LITERAL_MAX and "\0" not in value:
         return "'" + value.replace("'", "''") + "'"
     return None
+
+
+def definition_literal(value: Stored) -> str | None:
+    """Return a constant as SQLite text for a table's definition, which cannot have parameters."""
+    literal = sql_literal(value)
+    if literal is None and isinstance(value, str):
+        return f"(+CAST(x'{value.encode().hex()}' AS TEXT))"  # the plus sign removes the affinity of the cast
+    return f"x'{value.hex()}'" if isinstance(value, bytes) else literal
