@@ -429,3 +429,11 @@ def test_generated_names_do_not_prevent_matching_by_position(importer: Importer,
     importer.clear(f"CREATE TABLE t ({columns})")
     assert "by position" in importer.run(importer.file("t.csv", "1,2\n"), "--no-header").told
     assert importer.texts() == [("1", "2")]
+
+
+def test_an_exported_directory_whose_only_column_is_named_like_a_comment(importer: Importer, tmp_path: Path) -> None:
+    importer.clear("CREATE TABLE t (`# a` INT)", "INSERT INTO t VALUES (1), (2)")
+    assert export(importer, "-o", f"{tmp_path}/out/") == 0
+    importer.clear()
+    assert main(["import", str(tmp_path / "out"), "--path", str(importer.directory / "data"), "--into", "x"]) == 0
+    assert importer.texts() == [("1",), ("2",)]

@@ -255,3 +255,10 @@ def test_a_read_only_database_is_reported(source: Server, tmp_path: Path, capsys
         source.query(sql)
     assert main(["import", uri(source, "frozen"), "--path", str(tmp_path / "data")]) == 0
     assert "the copy accepts writes" in capsys.readouterr().err
+
+
+def test_views_are_compared_in_the_default_modes(source: Server, tmp_path: Path, capsys) -> None:
+    source.query("CREATE DATABASE modes")
+    source.query("CREATE VIEW modes.v AS SELECT STR_TO_DATE('2020-05', '%Y-%m') IS NULL d")
+    assert main(["import", uri(source, "modes"), "--path", str(tmp_path / "data")]) == 0
+    assert ("the values of d differ" in capsys.readouterr().err) == source.name.startswith("mysql")

@@ -196,7 +196,9 @@ def test_columns_of_one_side_only(tmp_path: Path, bring: Import, stored: Callabl
         )
     report = bring("Price,First Name,remarks\n1.5,Ann,checked\n")
     assert stored() == [(1, "Ann", 3, Decimal("1.500"))] and "does not have them: remarks" in report["notes"][0]
-    with pytest.raises(Refused, match="no column 'frist_name', and the file has no column 'first_name': rename the column"):
+    with pytest.raises(
+        Refused, match="no column 'frist_name', and no column of the file goes to 'first_name': rename the column"
+    ):
         bring("price,frist_name\n2,Tom\n", "--add")
     bring("price,frist_name\n2,Tom\n", "--add", "--type", "frist_name=skip")
     assert stored()[1] == (2, None, 4, Decimal(2))

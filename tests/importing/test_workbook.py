@@ -60,7 +60,7 @@ def test_formulas_without_values(tmp_path: Path, capsys: pytest.CaptureFixture[s
     for row in [["a", "b"], [1, 2], [3, "=A2+1"]]:
         book.active.append(row)
     book.save(tmp_path / "t.xlsx")
-    assert bring(tmp_path / "t.xlsx") == 1 and "line 3: a formula has no calculated value" in capsys.readouterr().err
+    assert bring(tmp_path / "t.xlsx") == 1 and "line 3: the formula in B3 has no calculated value" in capsys.readouterr().err
     assert bring(tmp_path / "t.xlsx", "--sheet", "Other") == 1 and "there is no sheet 'Other'" in capsys.readouterr().err
 
 

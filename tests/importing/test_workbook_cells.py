@@ -10,6 +10,7 @@ from openpyxl import Workbook
 from openpyxl.formatting.rule import CellIsRule
 from openpyxl.styles.numbers import BUILTIN_FORMATS
 from openpyxl.worksheet.datavalidation import DataValidation
+from openpyxl.worksheet.formula import ArrayFormula
 from openpyxl.worksheet.hyperlink import Hyperlink
 
 from tests.importing.importer import Importer
@@ -124,3 +125,13 @@ def test_numbers_that_a_format_shows_as_dates_need_an_order(importer: Importer) 
     assert outcome.refused and "--dates mdy" in outcome.told
     importer.run(workbook(importer, (1312024, shown), (2012024, shown)), "--type", "v=date")
     assert values(importer) == ["2024-01-31", "2024-02-01"]
+
+
+@pytest.mark.parametrize("option", ["--skip-bad", "--skip-lines=2"])
+def test_the_other_cells_of_an_uncalculated_array_formula(importer: Importer, tmp_path: Path, option: str) -> None:
+    book = Workbook()
+    for row in (["a", "b"], [1, ArrayFormula("B2:B3", "=A2:A3")], [2]):
+        book.active.append(row)
+    book.save(tmp_path / "t.xlsx")
+    importer.clear()
+    assert "B2:B3" in importer.run(tmp_path / "t.xlsx", option).told and importer.texts() == [("2", None)]

@@ -87,11 +87,11 @@ class Notices:
     """Counts, by kind, of the values changed or skipped from line `first` on."""
 
     def __init__(self, first: int = 0) -> None:
-        self._first = first
+        self.first = first
         self._seen: dict[str, Occurrences] = {}
 
     def add(self, what: str, line: int, value: str) -> None:
-        if line >= self._first:
+        if line >= self.first:
             if what not in self._seen:
                 self._seen[what] = Occurrences()
             self._seen[what].add(line, value)

@@ -40,7 +40,7 @@ def view_notes(link: Link, old: Snapshot, views: dict[str, str]) -> list[str]:
             "the rows of these views were not compared, because they use stored functions, sequences, other databases or "
             f"changing values such as the time: {', '.join(sorted(skipped))}"
         )
-    with _time_limit(old.link), _time_limit(link):
+    with _time_limit(old.link), _time_limit(link), _default_mode(old.link), _default_mode(link):
         for name in sorted(views.keys() - skipped):
             late = time.monotonic() > deadline
             if note := f"its rows were not compared: other views took {_TOTAL_S} s" if late else _difference(link, old, name):
@@ -102,6 +102,11 @@ def _time_limit(link: Link) -> contextlib.AbstractContextManager[None]:
     except Error:  # MySQL before 5.7 has no time limit
         return contextlib.nullcontext()
     return _between(link, f"SET {variable} = {limit}", f"SET {variable} = {before}")
+
+
+def _default_mode(link: Link) -> contextlib.AbstractContextManager[None]:
+    """Use the sql_mode that applications get, on which the results of a view depend."""
+    return _between(link, "SET sql_mode = @@global.sql_mode", f"SET sql_mode = '{value_of(link, 'SELECT @@sql_mode') or ''}'")
 
 
 def _checksums(link: Link, view: str, columns: list[Column]) -> Checksums:

@@ -27,6 +27,17 @@ class LongNumber(float):
     written: str
 
 
+class RangeFormula(str):
+    """A formula, in braces, that is stored only in the first of its `cells`, such as B2:B9."""
+
+    cells: str
+
+    def __new__(cls, formula: str, cells: str) -> RangeFormula:
+        text = super().__new__(cls, f"{{{formula}}}")
+        text.cells = cells
+        return text
+
+
 def _exact(value: float, text: str) -> float:
     if not numbers.FORMS.fullmatch(text) or numbers.fits_double(numbers.number(text, ".")):
         return value
@@ -107,7 +118,8 @@ def _parser(source: Any, strings: Any) -> Any:
                     f"the cell {element.get('r', 'without an address')} has an invalid value, style or address"
                 ) from None
             if (formula := element.findtext(FORMULA_TAG)) is not None:
-                cell["formula"] = f"{{{formula}}}" if element.find(FORMULA_TAG).get("t") == "array" else formula
+                kind, filled = element.find(FORMULA_TAG).get("t"), element.find(FORMULA_TAG).get("ref", "")
+                cell["formula"] = RangeFormula(formula, filled) if kind in ("array", "dataTable") else formula
             if cell["data_type"] == "d" and (text := element.findtext(VALUE_TAG, ""))[:1].isdigit():
                 cell["value"] = text
             elif isinstance(cell["value"], float):

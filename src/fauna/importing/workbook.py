@@ -19,7 +19,7 @@ from fauna.importing import dates, number_formats
 from fauna.importing.cells import Cells, Code, Malformed, Notices, Number, Text
 from fauna.importing.delimited import EMPTY_ROWS
 from fauna.importing.number_formats import Unit
-from fauna.importing.sheet_cells import UNCALCULATED, InvalidSheet, LongNumber, stored_book, stored_rows
+from fauna.importing.sheet_cells import UNCALCULATED, InvalidSheet, LongNumber, RangeFormula, stored_book, stored_rows
 from fauna.link.exceptions import InterfaceError
 
 UNPACKED_BYTES_MAX: Final = 4 << 30
@@ -44,7 +44,11 @@ _IN_SHEET: Final = {  # content without a relationship, such as a link to anothe
     "data validation rules": re.compile(rb"dataValidations>"),
 }
 _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"|calcOnSave="(?:0|false)"')
-_UNSAVED: Final = "a formula has no calculated value; open the file in a spreadsheet program and save it again"
+_UNSAVED: Final = (
+    "the formula in {} has no calculated value; open the file in a spreadsheet program and save it again, or leave the "
+    "column out with --type 'NAME=skip'"
+)
+_UNSAVED_RANGE: Final = "an array formula was never calculated, so its other cells are read as the file has them: empty or 0"
 _DAY_MILLISECONDS: Final = 86_400_000
 _YEAR_DAYS: Final = 366
 _FALSE_LEAP_DAY: Final = 60  # 29 February 1900, which only the 1900 calendar of spreadsheets has
@@ -156,12 +160,15 @@ class Sheet:
                     if row[place].data_type != UNCALCULATED:
                         notices.add(self._formula_note(formula, row[place].value), number, f"={formula}")
                 unsaved = frozenset(at for at in formulas if row[at].data_type == UNCALCULATED or self._has_placeholders)
+                for place in unsaved:
+                    if isinstance(formula := formulas[place], RangeFormula):
+                        notices.add(_UNSAVED_RANGE, max(number, notices.first), formula.cells)
                 if unsaved or any(cell.value not in (None, "") for cell in row):
                     for empty in range(last + 1, number):
                         notices.add(EMPTY_ROWS, empty, "")
                     _notice_units([cell for cell in row if not _is_serial(cell, book)], units, number, notices)
                     cells = [None if at in unsaved else _cell(cell, book, number, notices) for at, cell in enumerate(row)]
-                    yield number, Malformed(_UNSAVED, cells, unsaved) if unsaved else cells
+                    yield number, Malformed(_UNSAVED.format(row[min(unsaved)].coordinate), cells, unsaved) if unsaved else cells
                 elif any(cell.data_type != "n" for cell in row):  # empty strings count also at the end of the sheet
                     for empty in range(last + 1, number + 1):
                         notices.add(EMPTY_ROWS, empty, "")
@@ -212,7 +219,9 @@ def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices)
             continue
         if not (unit := number_formats.unit_of(number_formats.section_of(cell.value, cell.number_format or ""))).symbol:
             continue
-        notices.add(f"column {cell.column_letter} shows a currency or unit, which is not stored in a number", line, unit.symbol)
+        notices.add(
+            f"column {cell.column_letter} shows a currency or unit, which is not stored in a numeric column", line, unit.symbol
+        )
         if unit.differs(units.setdefault(cell.column, unit)):
             what = f"column {cell.column_letter} shows several currencies or units; its numbers are stored without them"
             notices.add(what, line, f"{unit} after {units[cell.column]}")
@@ -271,7 +280,7 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
         notices.add("numbers that may be durations or times of day are read as dates", line, f"{value} is {text}")
     milliseconds = value % 1 * _DAY_MILLISECONDS
     if abs(milliseconds - round(milliseconds)) > _NOISE_MILLISECONDS * (1 if abs(value) >= 1 else _TIME_NOISE):
-        notices.add("times are rounded to milliseconds, as the spreadsheet does on display", line, text)
+        notices.add("times are rounded to milliseconds, as the spreadsheet does on display", line, f"to {text}")
     return text
 
 

@@ -40,6 +40,7 @@ HEAD_BYTES: Final = 4096
 _FOREIGN: Final = {
     b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
     b"PRAGMA foreign_keys": "from SQLite; import the database file itself instead",
+    b"\n<mysqldump xmlns": "in XML; dump without --xml",
     b"\nGO\r": "from SQL Server, and only MySQL's SQL dialect is supported",
 }
 

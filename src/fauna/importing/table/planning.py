@@ -146,7 +146,7 @@ def _known_columns(
         )
     if more and absent:
         hint = f"rename the column in the file, or leave it out with --type '{more[0]}=skip'"
-        raise AmbiguousInput(f"the table has no column {more[0]!r}, and the file has no column {absent[0]!r}: {hint}")
+        raise AmbiguousInput(f"the table has no column {more[0]!r}, and no column of the file goes to {absent[0]!r}: {hint}")
     notes = [f"columns left out because the table does not have them: {', '.join(more)}"] if more else []
     notes += [f"columns that are not in the file get their default values: {', '.join(absent)}"] if absent else []
     notes += column_plans.inexact_matches(places)
