@@ -437,3 +437,9 @@ def test_an_exported_directory_whose_only_column_is_named_like_a_comment(importe
     importer.clear()
     assert main(["import", str(tmp_path / "out"), "--path", str(importer.directory / "data"), "--into", "x"]) == 0
     assert importer.texts() == [("1",), ("2",)]
+
+
+def test_short_rows_at_the_start_of_a_file_without_a_header(importer: Importer) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", "1,2\n" * 9 + "1,2,3\n" * 20), "--no-header")
+    assert outcome.refused and "--skip-lines 1-9" in outcome.told

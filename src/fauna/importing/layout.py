@@ -129,8 +129,7 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
         found = named([_COMMENT.sub("", given[0] or "", 1), *given[1:]], line, first, above, fenced)
         renamed = f"{given[0]!r} is {found.names[0]}"
         return replace(found, renamed=(renamed, *found.renamed), written=(str(given[0]), *found.written[1:]))
-    if header is None:
-        rows.check_titles(top)
+    rows.check_titles(top)
     usual_cells = Counter(len(row) for _, row in full[top:]).most_common(1)[0][0]  # a longer row is malformed
     width = min(max(filled(row) for _, row in full[top:]), usual_cells)
     if width > 1 or header is False:  # a last column that is empty so far may have values later
