@@ -50,6 +50,7 @@ _TOLD = frozenset({1146, 1347})
 def _checksum(session: State, table: Table) -> int:
     kept = [column for column in table.columns if column.stored or not column.generated]
     items = tuple(ast.SelectItem(ast.Name((column.name,)), None, column.name) for column in kept)
+    items = items or (ast.SelectItem(ast.Literal(ast.LiteralKind.INTEGER, 1), None, "1"),)  # every column is virtual
     source = ast.NamedTable(ast.TableName(table.name, table.schema))
     context = bind_context(session, SlotTypes())
     if not table.row_security.enabled:  # a policy compares times in the session's zone
@@ -61,5 +62,5 @@ def _checksum(session: State, table: Table) -> int:
     total = RowChecksum(kept)
     for batch in batches(session, plan):
         for row in batch:
-            total.add(row)
+            total.add(row[: len(kept)])
     return total.total
