@@ -443,3 +443,10 @@ def test_short_rows_at_the_start_of_a_file_without_a_header(importer: Importer) 
     importer.clear()
     outcome = importer.run(importer.file("t.csv", "1,2\n" * 9 + "1,2,3\n" * 20), "--no-header")
     assert outcome.refused and "--skip-lines 1-9" in outcome.told
+
+
+def test_names_that_differ_only_beyond_the_length_limit(importer: Importer) -> None:
+    importer.clear()
+    path = importer.file("t.csv", f"{'q' * 64}a,{'q' * 64}b\n1,2\n")
+    assert "check that order" not in importer.run(path).told
+    assert "check that order" in importer.run(path, "--add").told

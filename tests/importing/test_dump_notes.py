@@ -549,3 +549,15 @@ def test_a_string_that_is_cut_is_masked_in_one_piece(tail: str) -> None:
 )
 def test_convert_that_a_cast_cannot_replace(expression: str, collation: str) -> None:
     assert with_default_collation(expression, "11.8.3-MariaDB", lambda _: f"utf8mb4_{collation}") == expression
+
+
+@pytest.mark.parametrize("operator", ["in", "not in"])
+def test_a_check_that_looks_for_a_json_value_in_a_list(importer: Importer, operator: str) -> None:
+    check = f"CONSTRAINT `k` CHECK ((json_extract(`c`,_utf8mb4'$.s') {operator} (_utf8mb4'a',_utf8mb4'b')))"
+    assert mysql_dump(importer, ["`c` json NOT NULL", check], """('{"s": "a"}')""").refused == (operator == "not in")
+
+
+def test_an_event_that_ends_after_2038(importer: Importer) -> None:
+    script = """/*!50106 CREATE*/ /*!50106 EVENT `e` ON SCHEDULE EVERY 1 DAY ENDS '2099-01-01 00:00:00' DISABLE DO DO 1 */;
+        CREATE TABLE t SELECT event_name, ends FROM information_schema.events;"""
+    assert "the event has no end" in told(importer, script) and importer.texts() == [("e", None)]

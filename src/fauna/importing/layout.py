@@ -59,6 +59,11 @@ class Layout:
                 names[place], names[other] = written, names[place]
         return replace(self, names=tuple(names), renamed=tuple(renamed))
 
+    def shared_name(self) -> str:
+        """Return a name that several columns have once it is cut to the length that a server allows, or ""."""
+        counts = Counter(" ".join(name.split())[:NAME_MAX].lower() for name in self.written)
+        return next((name for name, count in counts.items() if name and count > 1), "")
+
     def notes(self) -> list[str]:
         more = f" and {len(self.above) - 3:,} more" if len(self.above) > 3 else ""
         above = (

@@ -36,10 +36,14 @@ _DIFFERENT: Final = {
 
 def with_json_types(view: str) -> str:
     """Make JSON_EXTRACT, which is how MySQL prints `->`, compare and sort by JSON type in FaunaDB."""
-    insertions = [each for start, end in _extractions(masked(view)) for each in ((start, "cast("), (end, " as json)"))]
+    return _cast_to_json(view, _extractions(masked(view)))
+
+
+def _cast_to_json(sql: str, spans: Iterable[tuple[int, int]]) -> str:
+    insertions = [each for start, end in spans for each in ((start, "cast("), (end, " as json)"))]
     for at, text in sorted(insertions, reverse=True):
-        view = view[:at] + text + view[at:]
-    return view
+        sql = sql[:at] + text + sql[at:]
+    return sql
 
 
 def with_mysql_tokens(program: str) -> str:
@@ -49,8 +53,10 @@ def with_mysql_tokens(program: str) -> str:
 
 
 def with_json_columns(table: str) -> str:
-    """Make numeric and temporal generated columns read JSON_EXTRACT as MySQL does: true is 1, and "7" is 7."""
-    return replaced(table, _CONVERTING, lambda found: with_json_types(table[slice(*found.span())]))
+    """Make IN, and numeric and temporal generated columns, read JSON_EXTRACT as MySQL does: true is 1, and "7" is 7."""
+    typed = replaced(table, _CONVERTING, lambda found: with_json_types(table[slice(*found.span())]))
+    mask = masked(typed)
+    return _cast_to_json(typed, [(start, end) for start, end in _extractions(mask) if mask.startswith((" in ", " not in "), end)])
 
 
 def difference_notes(definition: str) -> list[str]:
@@ -58,7 +64,7 @@ def difference_notes(definition: str) -> list[str]:
     mask = masked(definition).lower()
     found = [effect for pattern, effect in _DIFFERENT.items() if re.search(pattern, mask)]
     if any(_COMPARED_AFTER.match(mask, end) or mask.endswith(("= ", "< ", "> "), 0, start) for start, end in _extractions(mask)):
-        found.append('a comparison with JSON_EXTRACT ignores the JSON type, so that "9" equals 9')
+        found.append('a comparison with JSON_EXTRACT ignores the JSON type, so that "9" equals 9, and IN sees its quotes')
     if _PROGRAM.search(mask) and _JSON_VARIABLE.search(mask) and _BUILDS_JSON.search(mask):
         found.append("a JSON parameter or variable is embedded in a document as a string; wrap it in JSON_EXTRACT(…, '$')")
     return [f"may give different results than in MySQL: here {effect}" for effect in found]

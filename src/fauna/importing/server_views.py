@@ -71,6 +71,8 @@ def _databases(view: str) -> set[str]:
 def _difference(link: Link, old: Snapshot, name: str) -> str:
     try:
         columns = old.columns(name)
+        if not columns:
+            return "its rows were not compared: the source cannot read it; its definer or a table may be missing"
         theirs = _checksums(old.link, name, columns)
         if theirs.rows > ROWS_MAX:
             return f"its rows were not compared: it has more than {ROWS_MAX:,}"

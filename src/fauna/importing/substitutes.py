@@ -46,6 +46,7 @@ _REGEXP_ARGUMENTS: Final = re.compile(r"(`_*`|\w+\([^()]*\)),(\w*'_*')")
 _OFFSET: Final = re.compile(r"(?is)(\bLIMIT\s+[\w`]+\s+OFFSET\b)|(?<![\w$@.])offset(?![\w$])")
 _MIXED_COLLATION: Final = re.compile(r"\((\w+),IMPLICIT\)")
 _DEFAULT_CAST: Final = re.compile(r"charset (\w+) collate (\w+_(?:0900|uca1400)_ai_ci)(?=\))")
+_EVENT_END: Final = re.compile(r" ENDS ('_*')")
 _ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
 
 Substituted = tuple[str, str]
@@ -149,6 +150,13 @@ def _regexp_operator(definition: str) -> Substituted | None:
             test = f"({_part(definition, found, 1)} regexp {_part(definition, found, 2)})"
             return definition[: call.start()] + test + definition[end:], f"regexp_like(): it is written as {test[:80]}"
     return None
+
+
+def _late_event_end(definition: str) -> Substituted | None:
+    found = _EVENT_END.search(masked(definition))
+    if found is None or (end := _part(definition, found, 1)) < "'2038-01-18":
+        return None
+    return _spliced(definition, found, ""), f"ENDS {end}, which is after January 2038: the event has no end"
 
 
 def _newer_uuid(definition: str) -> Substituted | None:
@@ -261,6 +269,7 @@ _SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
     r"near 'json\)|data type: 'json'": _json_cast,
     r"(?i)near 'offset\b": _offset_name,
     r"regexp_like": _regexp_operator,
+    r"ENDS is either invalid": _late_event_end,
     r"uuid_v[47]": _newer_uuid,
     r"'PERIOD FOR'|'WITHOUT OVERLAPS": _period,
     r"'WITHOUT SYSTEM VERSIONING'": _unversioned,

@@ -30,6 +30,10 @@ def name_columns(source: TableSource, columns: list[Column], known: list[str], o
         source = replace(source, layout=replace(source.layout, renamed=(), dubious=""))
         for column, name in zip(columns, names, strict=True):
             column.name, column.is_unnamed = name, False
+    if known and (shared := source.layout.shared_name()):
+        notes.append(
+            f"several columns share the name {shared!r}, so only their order matches them to the table's; check that order"
+        )
     return replace(source, notes=tuple(notes))
 
 
