@@ -559,5 +559,5 @@ def test_a_check_that_looks_for_a_json_value_in_a_list(importer: Importer, opera
 
 def test_an_event_that_ends_after_2038(importer: Importer) -> None:
     script = """/*!50106 CREATE*/ /*!50106 EVENT `e` ON SCHEDULE EVERY 1 DAY ENDS '2099-01-01 00:00:00' DISABLE DO DO 1 */;
-        CREATE TABLE t SELECT event_name, ends FROM information_schema.events;"""
+        CREATE TABLE t (name TEXT, ends DATETIME); INSERT INTO t SELECT event_name, ends FROM information_schema.events;"""
     assert "the event has no end" in told(importer, script) and importer.texts() == [("e", None)]
