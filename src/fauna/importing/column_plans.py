@@ -233,7 +233,7 @@ def _number_notes(column: Column, mark: str, given: Conventions, is_boolean: boo
     if units:
         yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
     forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
-    for seen in (column.negated if units else column.styled, column.dashes, *forms, column.exponent_code):
+    for seen in (column.negated if units else column.styled, column.accounting_zeros, *forms, column.exponent_code):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
                 number = numbers.number(seen.value, mark)
@@ -277,7 +277,7 @@ def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
         yield (f"the leading apostrophe that escapes spreadsheet formulas is removed ({column.formula}); --formulas keeps it")
     if column.error.count:
         yield f"spreadsheet errors are stored as text ({column.error})"
-    if column.zero_characters.count:
-        yield f"NUL characters are kept ({column.zero_characters}); the file may be binary, or need --encoding utf-16-le"
+    if column.nul_characters.count:
+        yield f"NUL characters are kept ({column.nul_characters}); the file may be binary, or need --encoding utf-16-le"
     if column.hard_spaces.count:
         yield f"no-break spaces are kept ({column.hard_spaces})"

@@ -117,14 +117,14 @@ class Column:
     encoded: Occurrences = field(default_factory=Occurrences)  # JSON strings that hold an object or array
     json_dates: Occurrences = field(default_factory=Occurrences)
     formula: Occurrences = field(default_factory=Occurrences)
-    zero_characters: Occurrences = field(default_factory=Occurrences)
+    nul_characters: Occurrences = field(default_factory=Occurrences)
     hard_spaces: Occurrences = field(default_factory=Occurrences)
 
     # Numbers.
     marks: dict[str, Occurrences] = field(default_factory=dict)  # by the form of `numbers.FORMS`
     styled: Occurrences = field(default_factory=Occurrences)  # with a unit, a sign or other decoration
     negated: Occurrences = field(default_factory=Occurrences)  # in parentheses, or with a trailing minus sign
-    dashes: Occurrences = field(default_factory=Occurrences)  # `$ -`, the zero of accounting formats
+    accounting_zeros: Occurrences = field(default_factory=Occurrences)  # such as `$ -`
     units: set[str] = field(default_factory=set)
     bare: bool = False  # some numbers have no decoration
     whole: int = 0  # digits before the decimal mark; 1,234 and 1.234 are not counted here
@@ -174,7 +174,7 @@ class Column:
         if "\xa0" in value:
             self.hard_spaces.add(line, value)
         if "\0" in value and key is value:
-            self.zero_characters.add(line, value)
+            self.nul_characters.add(line, value)
         if not value or value.isspace():
             seen = self.empty
         else:
@@ -298,7 +298,7 @@ class Column:
             if number.startswith("-") and not value.startswith("-"):
                 self.negated.add(line, value)
             elif numbers.ACCOUNTING_ZERO.fullmatch(value):
-                self.dashes.add(line, value)
+                self.accounting_zeros.add(line, value)
             self.units.add(unit)
             return self._number(line, number, match.lastgroup or "")
         padded = _LEADING_ZERO.fullmatch(value)

@@ -16,6 +16,7 @@ from fauna.importing.substitutes import substituted
 from fauna.importing.target import as_text
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
+from fauna.sqltypes import DECIMAL_DIGITS_MAX
 
 TABLE_EXISTS: Final = 1050
 DUPLICATE_ENTRY: Final = 1062
@@ -76,7 +77,6 @@ _NULLABLE_COUNTER: Final = re.compile(r"""(?m)^  (`_*`|"_*"|\w+) [a-z](?:(?!NOT 
 _WITHOUT_DEFAULT: Final = re.compile(
     r"(?mi)^  (`_*`) (?!\w*(?:text|blob)\b|.*\b(?:NOT NULL|DEFAULT|AUTO_INCREMENT|AS)\b)(?=.*\n)"
 )
-_LITERAL_DIGITS: Final = 65
 _SIZED_DOUBLE: Final = re.compile(r"(`_*`) double\((\d{1,3}),")
 _ONLY_ON_UPDATE: Final = re.compile(r"(?m)^  (`_*`) \S+ NOT NULL ON UPDATE ")
 _COMMON_TABLE: Final = re.compile(r"(?:\bwith (?:recursive )?|\), ?)(`_*`|[\w$]+) ?(?:\([`_, ]*\))? as \(")
@@ -170,10 +170,10 @@ def full_text_notes(definition: str) -> list[str]:
 def wide_double_notes(definition: str) -> list[str]:
     """Report the DOUBLE(M,D) columns whose values a server prints with more digits than an SQL literal keeps."""
     return [
-        f"a number of over {_LITERAL_DIGITS} digits in the default or the dumped rows of {definition[slice(*found.span(1))]} "
+        f"a number of over {DECIMAL_DIGITS_MAX} digits in the default or the dumped rows of {definition[slice(*found.span(1))]} "
         "may be cut to 1e65 by a cluster, MariaDB or MySQL; an import from the running server copies the rows exactly"
         for found in _SIZED_DOUBLE.finditer(masked(definition))
-        if int(found[2]) > _LITERAL_DIGITS
+        if int(found[2]) > DECIMAL_DIGITS_MAX
     ]
 
 

@@ -51,7 +51,7 @@ def import_directory(
     databases = Databases(link, add=add)
     report = Report(name, "an exported directory", into)
     exact = TableOptions(
-        "utf-8-sig", ",", 1, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas,
+        "utf-8-sig", ",", header=1, conventions=Conventions(".", "ymd"), sums=True, add=True, formulas=formulas,
         rounds=rounds, skip_bad=skip_bad,
     )  # fmt: skip
 

@@ -120,7 +120,7 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
         not top or bool(broken_above) and any(at < broken_above[-1][0] and filled(row) >= rows.usual for at, row in full)
     )
     if broken_above and is_in_table and header in (None, True, False):  # the header, or a row: it is refused when it is read
-        raise InterfaceError(0, f"{name}, line {broken_above[0][0]}: {_why(broken_above[0][1])}; --skip-lines leaves it out")
+        raise InterfaceError(0, f"{name}, line {broken_above[0][0]}: {broken_above[0][1].why}; --skip-lines leaves it out")
     above = (*(_shown(*row) for row in full[:top]), *(_shown(*row) for row in broken_above))
     if header if header is not None else rows.are_names(top):
         first = next((below for below, _ in sample if below > line), line + 1)
@@ -316,9 +316,7 @@ def _renaming(written: str, name: str) -> str:
     return f"{written[:80]!r} is {name}"
 
 
-def _why(cells: Cells | Malformed) -> str:
-    return cells.why if isinstance(cells, Malformed) else " ".join(cell for cell in cells if cell)
-
-
 def _shown(line: int, cells: Cells | Malformed) -> str:
-    return f"line {line}, which cannot be read" if isinstance(cells, Malformed) else f"line {line}: {_why(cells)[:40]!r}"
+    if isinstance(cells, Malformed):
+        return f"line {line}, which cannot be read"
+    return f"line {line}: {' '.join(filter(None, cells))[:40]!r}"

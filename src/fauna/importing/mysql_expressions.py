@@ -64,7 +64,10 @@ def difference_notes(definition: str) -> list[str]:
     mask = masked(definition).lower()
     found = [effect for pattern, effect in _DIFFERENT.items() if re.search(pattern, mask)]
     if any(_COMPARED_AFTER.match(mask, end) or mask.endswith(("= ", "< ", "> "), 0, start) for start, end in _extractions(mask)):
-        found.append('a comparison with JSON_EXTRACT ignores the JSON type, so that "9" equals 9, and IN sees its quotes')
+        found.append(
+            'a comparison with JSON_EXTRACT ignores the JSON type, so that "9" equals 9, '
+            "and IN treats the quotes as part of a string"
+        )
     if _PROGRAM.search(mask) and _JSON_VARIABLE.search(mask) and _BUILDS_JSON.search(mask):
         found.append("a JSON parameter or variable is embedded in a document as a string; wrap it in JSON_EXTRACT(…, '$')")
     return [f"may give different results than in MySQL: here {effect}" for effect in found]

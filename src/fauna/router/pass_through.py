@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from functools import reduce
 from operator import or_
 from typing import NamedTuple
@@ -31,6 +30,7 @@ class _Verdict(NamedTuple):
     below    the relation and all that it reads
     zoned    a statement on it can turn a local time into an instant
     hazards  those of a view's expressions
+    charsets the character sets of the columns in `below`, without the tables that cannot be planned
     """
 
     reads: bool = False
@@ -39,6 +39,7 @@ class _Verdict(NamedTuple):
     below: frozenset[Key] = frozenset()
     zoned: bool = False
     hazards: Hazard = Hazard.NONE
+    charsets: frozenset[str] = frozenset()
 
 
 class PassThrough:
@@ -71,9 +72,7 @@ class PassThrough:
                 return False
             if is_ambiguous and verdict.zoned:
                 return False
-            if route.lists_text_rows and _mixes_charsets(
-                catalog, verdict.below, str(session.variables.values["collation_connection"])
-            ):
+            if route.lists_text_rows and _mixes_charsets(verdict.charsets, str(session.variables.values["collation_connection"])):
                 return False
             if verdict.hazards:
                 hazards |= verdict.hazards
@@ -116,10 +115,11 @@ class PassThrough:
         verdicts = [self._verdict(catalog, key) for key in keys]
         reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
         below = own.union(*[each.below for each in verdicts])
-        reads = reads and not (used.lists_text_rows and _mixes_charsets(catalog, below, "utf8mb4_bin"))
+        charsets = frozenset([name for each in verdicts for name in each.charsets])
+        reads = reads and not (used.lists_text_rows and _mixes_charsets(charsets, "utf8mb4_bin"))
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
         hazards = reduce(or_, [each.hazards for each in verdicts], used.hazards)
-        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards)
+        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards, charsets)
 
 
 def _of_table(table: Table) -> _Verdict:
@@ -128,17 +128,18 @@ def _of_table(table: Table) -> _Verdict:
     writes = writes and (bool(table.native) or not any(_uses_session(column.default_expr) for column in table.columns))
     needs_server = bool(table.native) or any(trigger.native for trigger in table.triggers)
     zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
-    return _Verdict(reads, writes, table if table.row_security.enabled else None, frozenset([(table.schema, table.name)]), zoned)
+    secured = table if table.row_security.enabled else None
+    collations = [] if table.native else [column.sql_type.collation for column in table.columns]
+    charsets = frozenset([charset_of(each).name for each in collations if each])
+    return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, charsets=charsets)
 
 
-def _mixes_charsets(catalog: Catalog, relations: Iterable[Key], collation: str) -> bool:
-    """Tell whether literals of this collation are encoded differently from a column of a table that can be planned.
+def _mixes_charsets(of_columns: frozenset[str], collation: str) -> bool:
+    """Tell whether literals of this collation are encoded differently from columns of these character sets.
 
     MariaDB does not convert the strings in an IN list of rows to a common character set, and so misses rows.
     """
-    tables = [each for key in relations if isinstance(each := catalog.relation(*key), Table) and not each.native]
-    collations = {collation, *[column.sql_type.collation for table in tables for column in table.columns]}
-    charsets = {charset_of(each).name for each in collations if each} - {"binary", "ascii"}
+    charsets = {*of_columns, charset_of(collation).name} - {"binary", "ascii"}
     return len(charsets) > 1 and not charsets.issubset(UTF8_SETS)
 
 

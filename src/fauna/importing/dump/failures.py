@@ -12,6 +12,7 @@ from fauna.importing.definitions import (
     EXPRESSION_ADVICE,
     EXPRESSION_ERRORS,
     FAILED_CHECK_ADVICE,
+    SYNTAX_ERROR,
     duplicate_cause,
 )
 from fauna.importing.dump import syntax
@@ -26,13 +27,13 @@ from fauna.link.interface import Link
 _DATA_TRUNCATED: Final = 1265
 _LOST_MEMBER: Final = "the dump may have ? for an emoji in an ENUM or SET member; import from the running server instead"
 # The errors that text in another encoding causes.  After any other, bytes that are not UTF-8 are probably a binary value.
-_TEXT_ERRORS: Final = frozenset({1064, 1067, 1265, 1300, 1366, 1977})
+_TEXT_ERRORS: Final = frozenset({SYNTAX_ERROR, 1067, _DATA_TRUNCATED, 1300, 1366, 1977})
 NO_SUCH_TABLE: Final = 1146
 
 
 @dataclass(slots=True)
 class Failures:
-    """The context that explains why a statement failed."""
+    """The handler of failed statements.  It chooses its advice by what the import has seen so far."""
 
     link: Link
     name: str

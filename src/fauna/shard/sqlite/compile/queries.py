@@ -138,7 +138,7 @@ class Emitter:
     """
 
     def __init__(self, whole: object = None, *, searches: bool = True, has_barrier: bool = False) -> None:
-        """searches: false for an expression that is never a search condition, such as one in a table's definition."""
+        """searches: false for an expression in a table's definition, which uses no index and has its constants inline."""
         self._searches = searches
         self._opaque = 0  # how many expressions have been written whose value SQLite's planner cannot compute
         self.whole = whole

@@ -52,7 +52,9 @@ def sql_literal(value: Stored) -> str | None:
 
 def definition_literal(value: Stored) -> str | None:
     """Return a constant as SQLite text for a table's definition, which cannot have parameters."""
+    if isinstance(value, bytes):
+        return f"x'{value.hex()}'"
     literal = sql_literal(value)
     if literal is None and isinstance(value, str):
         return f"(+CAST(x'{value.encode().hex()}' AS TEXT))"  # the plus sign removes the affinity of the cast
-    return f"x'{value.hex()}'" if isinstance(value, bytes) else literal
+    return literal
