@@ -62,6 +62,11 @@ def role_changes(cluster: LocalCluster, kind: str) -> list[str]:
     return [each["message"] for each in json.loads(cluster.run("status", "--json"))["role_changes"] if each["kind"] == kind]
 
 
+def agent_warnings(cluster: LocalCluster) -> set[str]:
+    logs = cluster.directory.glob("node*/log")
+    return {f"{log.parent.name}: {line}" for log in logs for line in log.read_text().splitlines() if "WARNING" in line}
+
+
 def test_it_outlives_its_primary(cluster: LocalCluster) -> None:
     nodes = cluster.nodes()
     assert sorted(node["kind"] for node in nodes.values()) == ["coordinator"] * 3 + ["data"] * 3 + ["query"]
@@ -69,12 +74,13 @@ def test_it_outlives_its_primary(cluster: LocalCluster) -> None:
     former = cluster.primary()
     assert Path(f"/proc/{nodes[former]['pid']}/comm").read_text().strip() == "mariadbd"
     written(cluster, 1)
+    at_start = agent_warnings(cluster)  # on a busy machine, the agents can start long before their coordinator
     assert str(nodes[former]["pid"]) in cluster.run("kill", "primary")
     written(cluster, 2)
     second = cluster.primary()
     assert second != former
     until(lambda: f"{former} now replicates from {second} because" in cluster.run("status"), "the reattach is not listed")
-    assert not [name for name in nodes if name.startswith("node") and "WARNING" in (cluster.directory / name / "log").read_text()]
+    assert agent_warnings(cluster) == at_start
     cluster.run("kill", second, "--machine")
     written(cluster, 3)
     assert role_changes(cluster, "resignation")[0] == f"{former} resigned as primary because its MariaDB server is not running."
