@@ -232,6 +232,8 @@ OLD_CLUSTER = (
     "CREATE TRIGGER d.one AFTER INSERT ON d.t FOR EACH ROW INSERT INTO trail VALUES ('it''s 1')",
     "CREATE TRIGGER d.two AFTER INSERT ON d.t FOR EACH ROW BEGIN INSERT INTO trail VALUES ('2'); END",
     "CREATE EVENT d.e ON SCHEDULE EVERY 1 DAY STARTS '2036-01-01' DO DELETE FROM trail",
+    "CREATE EVENT d.replicated ON SCHEDULE EVERY 1 DAY DISABLE ON SLAVE DO DELETE FROM trail",
+    "UPDATE mysql.event SET originator = originator + 1 WHERE name = 'replicated'",
     "INSERT INTO fauna_cluster.definers VALUES ('d', 'v', '', 'DEFINER=`root`@`%` SQL SECURITY DEFINER'), "
     "('d', 'f', 'FUNCTION', 'DEFINER=`ann`@`%`')",
     "INSERT INTO fauna_cluster.table_options VALUES ('d', 't', ' ENABLE ROW LEVEL SECURITY POLICY own USING (id = 1)')",
@@ -251,6 +253,8 @@ def test_a_rolling_migration() -> None:
             assert "HASHED" in shown and "ENABLE ROW LEVEL SECURITY" in shown and "POLICY `own`" in shown
             assert "DEFINER=`ann`@`%`" in run(root, "SHOW CREATE FUNCTION f")[0][2]
             assert "EVERY 1 DAY STARTS '2036-01-01 00:00:00'" in run(root, "SHOW CREATE EVENT e")[0][3]
+            statuses = dict(run(root, "SELECT event_name, status FROM information_schema.events"))
+            assert statuses == {"e": "ENABLED", "replicated": "SLAVESIDE_DISABLED"}
             assert errno(root, "CREATE TABLE n (a INT)") == 1290
             server.query("INSERT INTO d.t (id) VALUES (1)")  # as an old query node does
             run(root, "INSERT INTO t (id) VALUES (2)")

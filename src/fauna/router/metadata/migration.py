@@ -225,18 +225,21 @@ class Import:
         return Trigger(name, when[0], when[1], body, lead, quote_name(table), tail, created=created, sql_mode=mode, native=True)
 
     def _events(self) -> None:
-        """Record the events.  MariaDB marks an enabled one as SLAVESIDE_DISABLED on a replica, which may be the primary now."""
+        """Record the events.  A former replica has both enabled and disabled ones as SLAVESIDE_DISABLED, so those stay off."""
         rows = self._rows(
             "SELECT e.db, e.name, e.body, e.execute_at, i.INTERVAL_VALUE, i.INTERVAL_FIELD, e.starts, e.ends, "
-            "IF(e.status = 'SLAVESIDE_DISABLED' AND e.originator <> @@server_id, 'ENABLED', e.status), e.on_completion, "
-            "e.comment, e.time_zone, e.created, e.modified, e.sql_mode, e.character_set_client, e.collation_connection, "
-            "e.db_collation FROM mysql.event e JOIN information_schema.EVENTS i ON i.EVENT_SCHEMA = e.db COLLATE utf8mb3_bin "
+            "e.status, e.on_completion, e.comment, e.time_zone, e.created, e.modified, e.sql_mode, e.character_set_client, "
+            "e.collation_connection, e.db_collation "
+            "FROM mysql.event e JOIN information_schema.EVENTS i ON i.EVENT_SCHEMA = e.db COLLATE utf8mb3_bin "
             f"AND i.EVENT_NAME = e.name COLLATE utf8mb3_bin WHERE e.db NOT IN {_NOT_CLIENTS}"
         )
         for schema, name, body, *row in rows:
             fields: list[Any] = [*row[:6], row[6] == "PRESERVE", *row[7:]]
+            event = Event(schema, name, body, "@".join(_ROOT), *fields)
+            if event.status == "SLAVESIDE_DISABLED":
+                log.warning("The migrated event %s is off; if it should run, use ALTER EVENT … ENABLE.", quote_name(schema, name))
             database = self._catalog.databases[schema]
-            events = {**database.events, name.lower(): Event(schema, name, body, "@".join(_ROOT), *fields)}
+            events = {**database.events, name.lower(): event}
             self._catalog = self._catalog.with_database(replace(database, events=events))
 
 
