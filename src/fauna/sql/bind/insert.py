@@ -492,6 +492,8 @@ class InsertBinder:
                 scope.add(ScopeSource(name, schema, "", of_source, hidden))
         source = TableSource(table, "a0", table.name)
         sets: list[tuple[Column, Typed]] = []
+        seen: list[tuple[Column, Typed]] = []  # `sets` as later assignments read them
+        row = {pair[0].number: pair for pair in with_new_values(source, ())}
         shared = AssignedValues(self.context)
         for assignment in self.statement.on_duplicate:
             column = self.target.column(assignment.column.parts[-1])
@@ -502,8 +504,7 @@ class InsertBinder:
             if column.generated:
                 must_be_default(self.context, table, column, assignment.value, ignore=self.statement.ignore)
                 continue
-            seen = shared.references(table, sets)
-            value = self._assigned(scope, assignment.value, column, inserted, with_new_values(source, seen))
+            value = self._assigned(scope, assignment.value, column, inserted, list(row.values()))
             value = self.target.of_row(value, "a0", seen)
             if isinstance(value, Slot) and not (column.is_hashed or self.context.again.constants_by_row):
                 value = replace(value, conditional=True)  # it may warn only for a row that has a duplicate
@@ -511,6 +512,8 @@ class InsertBinder:
             self._check_updated(column, value)
             name = self.target.name_of(column)
             new = shared.reference(table, column, value)
+            seen.append((column, new))
+            row[column.number] = column, new
             new = as_hash(new) if column.is_hashed else in_session_zone(self.context, new)
             own.columns[:] = [(n, new if n == name else v) for n, v in own.columns]
         sets = shared.saved(sets) or with_new_values(source, ())[:1]

@@ -190,6 +190,7 @@ def _assignments(
     sets: dict[str, list[tuple[Column, Typed]]] = {}
     before = [list(each.columns) for each in scope.sources]
     shared = AssignedValues(context)
+    seen: list[tuple[Column, Typed]] = []  # the assignments to a single table, as later ones read them
     named = [scope.resolve(assignment.column.parts) for assignment in statement.assignments]
     for assignment, ref in zip(statement.assignments, named, strict=True):
         if not isinstance(ref, ColumnRef):
@@ -211,7 +212,8 @@ def _assignments(
         if column.generated:
             must_be_default(context, table, column, assignment.value, ignore=statement.ignore)
             continue
-        seen = shared.references(table, earlier) if in_order else []
+        if in_order:
+            seen += shared.references(table, earlier[len(seen) :])
         if isinstance(assignment.value, ast.DefaultValue) and assignment.value.column is None:
             value = _default(context, target.source, column, seen, ignore=statement.ignore)
         else:
