@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from fauna.cli import main
-from fauna.exporting.sql_text import masked
 from fauna.importing.default_collations import with_default_collation
 from fauna.importing.dump import Options, import_dump
 from fauna.link.exceptions import Error
+from fauna.link.sql_text import masked
 from tests.harness import faunadb
 from tests.importing.importer import Importer, Outcome
 

@@ -269,6 +269,39 @@ def test_a_rolling_migration() -> None:
             assert run(root, "SELECT what FROM trail") == (("it's 1",), ("2",)) * 3
 
 
+MISPRINTED = (
+    "VARCHAR(9) NOT NULL DEFAULT '😀é?'", "FLOAT DEFAULT 1.2345678", "ENUM('😀', '😎x', '?y') NOT NULL DEFAULT '😎x'",
+    "SET('😀', 'a😎') DEFAULT '😀,a😎'", "VARBINARY(9) DEFAULT X'FF003F5C27'", "BINARY(4) DEFAULT '😀'", "TEXT DEFAULT '😀'",
+    "BLOB DEFAULT X'FF00'", "VARCHAR(9) DEFAULT (CONCAT('😀', id))", "VARCHAR(9) AS (CONCAT('😀', id))", "DOUBLE DEFAULT 0.1e-40",
+    "CHAR(2) CHARSET latin1 DEFAULT 'é?'", "CHAR(2) DEFAULT '?' INVISIBLE CHECK (id > 0)", "TEXT DEFAULT 'why?'",
+    "TIMESTAMP(2) DEFAULT '2020-01-01 01:02:03.45'", "BIT(9) DEFAULT 257", "ENUM('😀', 'b') AS ('😀')",
+)  # fmt: skip
+
+
+def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
+    definitions = [
+        *[f"CREATE TABLE d.m{at} (id INT PRIMARY KEY, c {each})" for at, each in enumerate(MISPRINTED)],
+        "CREATE VIEW d.emoji AS SELECT '😀' AS a, X'FF' AS b, _latin1 X'E9' AS c, 1.5e0 / 7 AS d",
+        "CREATE FUNCTION d.emoji() RETURNS TEXT RETURN '😀'",
+        "CREATE TABLE d.fired (c TEXT)", "CREATE TRIGGER d.emoji BEFORE INSERT ON d.fired FOR EACH ROW SET NEW.c = '😀'",
+    ]  # fmt: skip
+    queries = [
+        *[f"REPLACE INTO m{at} (id) VALUES (1) RETURNING HEX(c), c + 0e0" for at in range(len(MISPRINTED))],
+        "SELECT *, emoji() FROM emoji", "INSERT INTO fired VALUES ('') RETURNING c",
+    ]  # fmt: skip
+    with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
+        found.node.stop()
+        run(direct, *OLD_CLUSTER, *definitions, "USE d", "SET sql_mode = ''", "BEGIN")
+        expected = {query: run(direct, query) for query in queries}
+        run(direct, "ROLLBACK")
+        found.node = found.start_node("query1")
+        with found.node.connect(database="d", autocommit=True) as root:
+            run(root, "SET plan_all_statements = ON, sql_mode = ''")
+            different = [(query, ours, theirs) for query, theirs in expected.items() if (ours := run(root, query)) != theirs]
+            assert not different, str(different)
+        assert "Check the table" not in "".join(found.node.output)
+
+
 def test_a_node_starts_between_the_creation_of_the_accounts_table_and_its_row() -> None:
     with mariadb.start() as server, cluster(server) as found:
         found.node.stop()

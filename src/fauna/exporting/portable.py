@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from fauna.catalog.literals import quote_plain
-from fauna.exporting.sql_text import group_end, masked, replaced
+from fauna.link.sql_text import group_end, masked, replaced
 
 INVISIBLE_INDEX: Final = "/*M!100600 IGNORED */ /*!80000 INVISIBLE */"
 _COLUMN: Final = re.compile(r"\s+(?P<name>`_*`) (?P<type>\w+)")

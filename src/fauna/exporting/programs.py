@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
 from fauna.exporting.snapshot import HiddenDefinition, Snapshot, in_database
-from fauna.exporting.sql_text import masked
+from fauna.link.sql_text import masked
 
 _TRIGGER_HEAD: Final = re.compile(
     r"""\bFOR\s+EACH\s+ROW\b\s*(?:(?:FOLLOWS|PRECEDES)\b\s*(?:`_*`|"_*"|'_*'|[\w$]+)\s*)?""", re.IGNORECASE

@@ -11,11 +11,11 @@ from typing import Any, Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.exact import STRING, decoded, exact_table, misprinted_literals
 from fauna.exporting.portable import portable_table
-from fauna.exporting.sql_text import masked
+from fauna.link.exact_definition import STRING, StoredValues, decoded, exact_table, misprinted_literals
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
+from fauna.link.sql_text import masked
 from fauna.sqltypes import FLOAT_MAX
 
 _IDLE_TIMEOUT_S: Final = 7 * 86_400
@@ -286,7 +286,7 @@ class Snapshot:
         shown = self.shown("TABLE", table)
         doubts = misprinted_literals(shown) if self.is_mariadb and not self.is_faunadb else []
         is_exact = "?" not in shown or self.is_faunadb and not is_pass_through_only(self.link, quote_name(table))
-        shown = exact_table(self.link, table, shown, doubts, exact_texts=is_exact)
+        shown = exact_table(StoredValues(self._value, quote_name(table)), shown, doubts, exact_texts=is_exact)
         notes += [f"{table}: {doubt}" for doubt in doubts]
         return portable_table(shown) if self.is_mariadb else shown
 
@@ -299,6 +299,14 @@ class Snapshot:
             except HiddenDefinition as hidden:
                 left_out.append(hidden.message)
         return found
+
+    def _value(self, sql: str) -> object:
+        try:
+            return next(iter(self.link.run(sql, as_text=True).rows), (None,))[0]
+        except Error:
+            if not self.link.open:
+                raise
+            return None
 
     def strings(self, sql: str) -> list[str]:
         """Return the first column of a query's result."""

@@ -9,7 +9,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.delimited import float_number
 from fauna.exporting.snapshot import Column, Snapshot
-from fauna.exporting.sql_text import masked
+from fauna.link.sql_text import masked
 
 _LITERAL: Final = r"(?:_\w+ ?)?(?:[xb]?'_*'|0x[0-9a-f]+)|-?[0-9.]+(?:e[-+]?\d+)?"
 _DEFAULT: Final = re.compile(

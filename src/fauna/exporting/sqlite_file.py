@@ -15,9 +15,9 @@ import apsw
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.exporting.delimited import float_number
 from fauna.exporting.snapshot import Column, Snapshot
-from fauna.exporting.sql_text import group_end, masked
 from fauna.exporting.sqlite_defaults import defaults_of
 from fauna.link.exceptions import InterfaceError
+from fauna.link.sql_text import group_end, masked
 
 _BYTEWISE: Final = ("binary", "_nopad_bin", "_0900_bin")  # endings of the collations that compare like SQLite's BINARY
 _OWN_SYNTAX: Final = "/*!999999"

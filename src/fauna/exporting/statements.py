@@ -10,7 +10,7 @@ from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode, with_unique_check_names
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, in_database
-from fauna.exporting.sql_text import replaced
+from fauna.link.sql_text import replaced
 
 STATEMENT_CHARS: Final = 1 << 19
 # Here a backslash is an escape, as it is by default where the statements are run.

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from fauna.exporting.sql_text import masked, replaced
+from fauna.link.sql_text import masked, replaced
 
 _CHARSET: Final = r"(?:charset|character\s+set)[\s=]+(?P<charset>\w+)\b"
 _ATTRIBUTES: Final = r"(?:\s+(?:not|null|unique|primary|key|default|\w+\s*=\s*\w+))*"  # of a column or table

@@ -17,11 +17,11 @@ from typing import Final
 
 from fauna.catalog.literals import quote_plain
 from fauna.exporting.delimited import single_precision, text_of
-from fauna.exporting.exact import unescaped
 from fauna.exporting.snapshot import short_float
 from fauna.importing import dates, numbers
 from fauna.importing.cells import Code, JsonString, Number, Text
 from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
+from fauna.link.exact_definition import unescaped
 from fauna.sqltypes import FLOAT_MAX
 
 Literal = Callable[[str], str]

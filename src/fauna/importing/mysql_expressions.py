@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fauna.exporting.sql_text import group_end, masked, replaced
+from fauna.link.sql_text import group_end, masked, replaced
 
 _EXTRACT: Final = re.compile(r"(?<!json_unquote\()(?<![\w$.])json_extract\(")
 _COMPARED_AFTER: Final = re.compile(r" (?:[<=>]+|(?:not )?in) ")

@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from fauna.catalog.literals import quote_name
-from fauna.exporting.sql_text import masked_program
+from fauna.link.sql_text import masked_program
 
 _ACCOUNT: Final = r"(?:`_*`|[\w$]+)?@(?:`_*`|[\w$.]+)"  # or a variable
 _NAME: Final = re.compile(rf"'_*'|{_ACCOUNT}|(?P<before>\.\s*)?(?P<name>`_*`|[\w$]+)(?=(?P<after>\s*\.)?)")

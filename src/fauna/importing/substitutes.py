@@ -11,9 +11,9 @@ from typing import Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_name
-from fauna.exporting.sql_text import group_end, masked, masked_program, replaced
 from fauna.importing.mysql_expressions import generated_columns
 from fauna.link.exceptions import Error
+from fauna.link.sql_text import group_end, masked, masked_program, replaced
 
 CHARSET_REPLACED: Final = "the character set gb18030: utf8mb4 has the same characters, with other bytes and in another order"
 _FLOAT_BYTES: Final = 4

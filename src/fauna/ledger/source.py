@@ -14,11 +14,11 @@ from fauna.binlog.events import Event
 from fauna.binlog.gtid import Position
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.snapshot import Snapshot
-from fauna.exporting.sql_text import replaced
 from fauna.ledger.state import Name, State
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
 from fauna.link.server_link import ServerLink
+from fauna.link.sql_text import replaced
 
 _QUERY_TIMEOUT_S: Final = 600
 _SILENCE_MAX_S: Final = 60  # a server sends no heartbeats while it searches a binlog file for the position

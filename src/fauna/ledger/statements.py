@@ -12,7 +12,6 @@ from fauna.catalog import difference
 from fauna.catalog.charsets import COLLATIONS_BY_ID, find_charset, string_codec
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
-from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions, keeps_rows
 from fauna.ledger.definitions import ENGINES
@@ -22,6 +21,7 @@ from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
+from fauna.link.sql_text import masked
 from fauna.parser import ast
 from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.raw_text import of_statement

@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass, field
 from typing import Final
 
-from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.dump import syntax
+from fauna.link.sql_text import masked, replaced
 
 _ACCOUNT: Final = re.compile(r"\b(?:USER(?: IF(?: NOT)? EXISTS)?|TO|FROM|FOR) [`'](_*)[`']@[`'](_*)[`']")
 _CREDENTIAL: Final = re.compile(r"\b(?:PASSWORD|AS|USING|BY) (?:'_|0x)|\bunix_socket\b")

@@ -8,11 +8,11 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from fauna.catalog.literals import quote_name
-from fauna.exporting.exact import misprinted_literals
-from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.definitions import FLAT_GEOMETRY, dropped_default_notes, full_text_notes, nullable_counter, wide_double_notes
 from fauna.importing.dump import syntax
 from fauna.importing.mysql_expressions import generated_columns, listed, time_zone_notes
+from fauna.link.exact_definition import misprinted_literals
+from fauna.link.sql_text import masked, replaced
 
 _WITHOUT_OPTIONS: Final = (
     "the dump has no table options, or no column or key options, so character sets, collations, comments, AUTO_INCREMENT, "

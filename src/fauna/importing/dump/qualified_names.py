@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from fauna.exporting.sql_text import masked
+from fauna.link.sql_text import masked
 
 _HEAD_CHARS: Final = 1 << 16
 _WRITE: Final = re.compile(

@@ -6,9 +6,9 @@ import re
 from typing import Final
 
 from fauna.catalog.schema import is_reserved
-from fauna.exporting.exact import unescaped
-from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.default_collations import with_default_collation
+from fauna.link.exact_definition import unescaped
+from fauna.link.sql_text import masked, replaced
 
 _ROW: Final = re.compile(r"\('_*','_*',[^()]*\)")
 _VALUE: Final = re.compile(r"'_*'|0x(?:[0-9A-Fa-f]{2})*|NULL")

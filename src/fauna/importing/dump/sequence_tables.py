@@ -7,8 +7,8 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.exporting.snapshot import sequence_position
-from fauna.exporting.sql_text import masked
 from fauna.link.interface import Link
+from fauna.link.sql_text import masked
 
 _OPTION: Final = re.compile(r"\bSEQUENCE=1\s*\Z")
 

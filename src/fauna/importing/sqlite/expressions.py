@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fauna.exporting.sql_text import group_end, masked
+from fauna.link.sql_text import group_end, masked
 
 DIALECT: Final = "ANSI_QUOTES,PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES"
 """The sql_mode in which the respelled text is run."""

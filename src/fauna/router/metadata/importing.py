@@ -20,10 +20,12 @@ from fauna.ddl.mariadb.script import Name
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import DdlPlan, DefinerPrivileges
 from fauna.errors import SqlError
+from fauna.link.exact_definition import decoded, exact_table
 from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse_query
 from fauna.router.metadata.intents import Ask, show_create
 from fauna.router.metadata.native_ddl import UNKNOWN_HERE
+from fauna.router.metadata.probed_values import ProbedValues
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.ddl_context import columns_in, ddl_context
 from fauna.session.instance.instance import Instance
@@ -101,6 +103,7 @@ class Importer:
 
     def table(self, catalog: Catalog, name: Name, text: str, known: Table | None, options: str | None = None) -> Catalog:
         """Record a table from SHOW CREATE TABLE.  It continues `known`, whose policies it keeps unless `options` has others."""
+        text = self._exact(name, text)
         has_row_key = f"`{ROW_KEY}` binary(16) NOT NULL INVISIBLE DEFAULT unhex(" in text
         text = _HASH_CHECK.sub(" HASHED", _COUNTER.sub("", _ROW_KEY.sub("", text) if has_row_key else text))
         without = catalog.without_relation(*name) if catalog.relation(*name) is not None else catalog
@@ -114,6 +117,20 @@ class Importer:
             return replace(without.with_relation(table), next_id=table.id + 1)
         table = replace(with_new_id(table, known.id), origin=known.origin, created=known.created, triggers=known.triggers)
         return without.with_relation(table if options is not None else replace(table, row_security=known.row_security))
+
+    def _exact(self, name: Name, text: str) -> str:
+        """Correct the values that MariaDB misprints, because planned writes take them from the catalog."""
+        doubts: list[str] = []
+        text = decoded(text.encode("utf-8", "surrogateescape"))
+        try:
+            text = exact_table(ProbedValues(self._ask, name), text, doubts, exact_texts=False)
+        except SqlError as problem:
+            doubts.append(f"its exact defaults cannot be read: {problem}")
+        if "WITH SYSTEM VERSIONING" in text:
+            doubts.append("FOR SYSTEM_TIME reads the chain instead of MariaDB's row versions")
+        for doubt in doubts:
+            log.warning("Check the table %s: %s.", quote_name(*name), doubt)
+        return text
 
     def _table(self, catalog: Catalog, name: Name, text: str) -> Table:
         table = self.plan(parse(text), catalog, name[0]).catalog.relation(*name)

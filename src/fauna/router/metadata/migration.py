@@ -25,6 +25,7 @@ from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import programs
 from fauna.ddl.mariadb.script import Name, Step
 from fauna.errors import SqlError
+from fauna.link.exact_definition import decoded
 from fauna.parser import ast, parse, parse_flags_of
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.metadata.ddl_connection import Runner
@@ -113,7 +114,7 @@ class Import:
             if text is None:
                 continue
             if text.startswith("CREATE ALGORITHM="):
-                yield key, text
+                yield key, decoded(text.encode("utf-8", "surrogateescape"))
             elif text.startswith("CREATE SEQUENCE"):
                 self._catalog = self._importer.sequence(self._catalog, key, text)
                 self._amend(key, **({"id": known.id} if isinstance(known, Sequence) else {}))

@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import re
 import struct
+from collections.abc import Callable
 from typing import Any, Final
 
-from fauna.catalog.literals import quote_name
-from fauna.exporting.sql_text import masked, replaced
-from fauna.link.exceptions import Error
-from fauna.link.interface import Link
+from fauna.link.sql_text import masked, replaced
 
 STRING: Final = re.compile(r"'_*'")
 """A string literal in masked text."""
@@ -57,7 +55,7 @@ def misprinted_literals(definition: str) -> list[str]:
     ]
 
 
-def exact_table(link: Link, table: str, definition: str, doubts: list[str], *, exact_texts: bool) -> str:
+def exact_table(values: StoredValues, definition: str, doubts: list[str], *, exact_texts: bool) -> str:
     """Replace inexact values by those that queries return, and add the ones that no query returns to `doubts`.
 
     exact_texts  the server prints all characters, so a question mark is a real one"""
@@ -68,7 +66,7 @@ def exact_table(link: Link, table: str, definition: str, doubts: list[str], *, e
         found = _COLUMN.match(mask)
         if found is None:
             continue
-        column = _ColumnReader(link, table, line[found.start("name") : found.end("name")], doubts)
+        column = _ColumnReader(values, line[found.start("name") : found.end("name")], doubts)
         if found["type"] == "float" and not found["size"]:
             lines[place] = column.with_float_default(line)
         elif "?" in line and not exact_texts and not _NARROW_CHARSET.search(mask if "CHARACTER SET" in mask else options):
@@ -82,11 +80,10 @@ def _quoted(text: str) -> str:
 
 
 class _ColumnReader:
-    """Queries for the exact values in the definition of one column, whose name is quoted."""
+    """Corrections to the definition of one column, whose name is quoted."""
 
-    def __init__(self, link: Link, table: str, name: str, doubts: list[str]) -> None:
-        self._link = link
-        self._table = quote_name(table)
+    def __init__(self, values: StoredValues, name: str, doubts: list[str]) -> None:
+        self._values = values
         self._name = name
         self._doubts = doubts
 
@@ -95,7 +92,7 @@ class _ColumnReader:
         if default is None:
             return line
         shown = line[default.start(1) : default.end(1)].strip("'")
-        value = self._default(f"DEFAULT({self._name}) + 0e0")
+        value = self._values.float_default(self._name)
         if value is None and float(shown):
             self._doubts.append(f"the default {shown} of the column {self._name} may be rounded: the source shows six digits")
         if value is None or struct.pack("f", float(value)) == struct.pack("f", float(shown)):
@@ -106,7 +103,7 @@ class _ColumnReader:
         default = _DEFAULT.search(masked(line))
         if default is None or "?" not in (shown := line[default.start(1) : default.end(1)]):
             return line
-        value = self._default(f"DEFAULT({self._name})")
+        value = self._values.text_default(self._name)
         if value is None:
             self._doubt(f"the default {shown}")
             return line
@@ -119,16 +116,37 @@ class _ColumnReader:
             shown = line[member.start() : member.end()]
             if "?" not in shown:
                 continue
-            value = self._member(place, is_set=column["type"] == "set")
+            value = self._values.member(self._name, place, is_set=column["type"] == "set")
             if value is None:
                 self._doubt(f"the member {shown}")
             else:
                 line = line[: member.start()] + _quoted(value) + line[member.end() :]
         return line
 
-    def _member(self, place: int, *, is_set: bool) -> str | None:
+    def _doubt(self, what: str) -> None:
+        self._doubts.append(
+            f"{what} of the column {self._name} may have lost a character: the source shows emoji and the like as ?"
+        )
+
+
+class StoredValues:
+    """Read-only queries for the values in a table's definition.  Names are quoted, and None means that a value is unknown.
+
+    value  returns the first value of a query, or None if the query has no row or is refused"""
+
+    def __init__(self, value: Callable[[str], Any], table: str) -> None:
+        self._value = value
+        self._table = table
+
+    def float_default(self, column: str) -> Any:
+        return self._default(f"DEFAULT({column}) + 0e0")
+
+    def text_default(self, column: str) -> Any:
+        return self._default(f"DEFAULT({column})")
+
+    def member(self, column: str, place: int, *, is_set: bool) -> str | None:
         """Read an ENUM or SET member from the default or from a row that holds it."""
-        for value, is_default in ((f"DEFAULT({self._name})", True), (self._name, False)):
+        for value, is_default in ((f"DEFAULT({column})", True), (column, False)):
             holds = f"{value} & {1 << place}" if is_set else f"{value} + 0 = {place + 1}"
             text = f"CONVERT({value} USING utf8mb4)"
             if is_set:
@@ -146,16 +164,3 @@ class _ColumnReader:
         found = self._value(f"SELECT {expression} FROM {self._table} LIMIT 1")
         outer = f"SELECT {expression} FROM (SELECT 1) AS `one row` LEFT JOIN {self._table} ON FALSE"
         return self._value(outer) if found is None else found
-
-    def _value(self, sql: str) -> Any:
-        try:
-            return next(iter(self._link.run(sql, as_text=True).rows), (None,))[0]
-        except Error:
-            if not self._link.open:
-                raise
-            return None
-
-    def _doubt(self, what: str) -> None:
-        self._doubts.append(
-            f"{what} of the column {self._name} may have lost a character: the source shows emoji and the like as ?"
-        )

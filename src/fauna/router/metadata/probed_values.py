@@ -1,0 +1,37 @@
+"""The exact defaults and ENUM or SET members of a table on a data node, which SHOW CREATE TABLE can misprint."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.catalog.literals import quote_name
+from fauna.catalog.mariadb import SHARED
+from fauna.ddl.mariadb.script import Name
+from fauna.link.exact_definition import StoredValues
+from fauna.router.metadata.intents import Ask
+
+_PROBE: Final = f"{SHARED}.probe"
+
+
+class ProbedValues(StoredValues):
+    """A reader that gets texts from a temporary copy of the column, so it needs no rows.  A copy would round a FLOAT default."""
+
+    def __init__(self, ask: Ask, table: Name) -> None:
+        super().__init__(lambda sql: next(iter(ask(sql)), (None,))[0], quote_name(*table))
+        self._ask = ask
+
+    def member(self, column: str, place: int, *, is_set: bool) -> str | None:
+        value = self._probe(column, str(1 << place if is_set else place + 1))
+        return value if isinstance(value, str) else None
+
+    def text_default(self, column: str) -> str | bytes | None:
+        return self._probe(column, "DEFAULT")
+
+    def _probe(self, column: str, value: str) -> str | bytes | None:
+        """Store a value in the copy, and read it back."""
+        [(text, charset)] = self._ask(
+            f"BEGIN NOT ATOMIC CREATE OR REPLACE TEMPORARY TABLE {_PROBE} SELECT {column} FROM {self._table} LIMIT 0; "
+            f"SET STATEMENT check_constraint_checks = 0 FOR INSERT INTO {_PROBE} VALUES ({value}); "
+            f"SELECT {column}, CHARSET({column}) FROM {_PROBE}; DROP TEMPORARY TABLE {_PROBE}; END"
+        )
+        return text.encode("utf-8", "surrogateescape") if text is not None and charset == "binary" else text
