@@ -122,3 +122,8 @@ def test_a_cast_in_a_view_keeps_its_collation(client: pymysql.Connection) -> Non
     run(client, "CREATE TABLE t (s TEXT)", "INSERT INTO t VALUES ('a')")
     view = "CREATE VIEW v AS SELECT CAST(s AS CHAR CHARSET utf8mb4 COLLATE utf8mb4_bin) = 'A' FROM t"
     assert run(client, view, "SELECT * FROM v") == ((0,),)
+
+
+def test_a_statement_without_tables_keeps_passed_through_warnings(client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (a INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+    assert run(client, "SELECT a / 0 FROM t", "SELECT 1", "SHOW WARNINGS") == (("Warning", 1365, "Division by 0"),)

@@ -200,7 +200,7 @@ class RouterSession:
                 return False
         elif transactions.next.isolation is not None or transactions.next.read_only is not None:
             return False
-        if not (route.relations or route.controls) and session.diagnostics.context.listed:  # it may have to keep these warnings
+        if not (route.relations or route.controls) and self._may_have_warnings():  # it may have to keep them
             return False
         if route.controls and (self._store.holds_table_locks or values["completion_type"] != "NO_CHAIN"):
             return False
@@ -215,6 +215,12 @@ class RouterSession:
         if not self._shared.pass_through.allows(session, route, text):
             return False
         return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
+
+    def _may_have_warnings(self) -> bool:
+        """Tell whether SHOW WARNINGS could list something now, from the local session or from an unread outcome."""
+        backend = self._answered.backend
+        is_reported = self._answered.unread and backend is not None and (backend.end.warnings or backend.end.error)
+        return bool(is_reported or self.session.diagnostics.context.listed)
 
     def _is_autocommit_read(self, route: Route) -> bool:
         transactions = self.session.transactions
