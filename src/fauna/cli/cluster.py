@@ -379,6 +379,9 @@ def _upgrade(args: argparse.Namespace) -> int:
     if args.shard is not None:
         nodes = _nodes_of(cluster.statuses(), args.shard, names)
         names = names or [node.name for node in nodes]
+    if not args.cluster:
+        for python in LocalCluster.load(args.data).other_interpreters():
+            print(f"warning: the nodes restart with the FaunaDB that is installed for {python}, not this one", file=sys.stderr)
     upgrade(cluster, names, lambda step: print(step, flush=True))
     if not args.cluster and not names:
         for name in restart_query_nodes(LocalCluster.load(args.data)):

@@ -65,3 +65,13 @@ def test_a_process_is_known_by_its_start() -> None:
     assert Process.of(os.getpid()).is_alive()
     former = Process(os.getpid(), 1)
     assert not former.is_alive() and not former.send(0)
+
+
+def test_another_python_environment_is_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    installed(monkeypatch)
+    monkeypatch.setattr("sys.executable", "/old/bin/python")
+    made = LocalCluster.make(tmp_path, 2, "etcd", 0)
+    monkeypatch.setattr("sys.executable", "/old/bin/python3")
+    assert made.other_interpreters() == []
+    monkeypatch.setattr("sys.executable", "/new/bin/python")
+    assert made.other_interpreters() == ["/old/bin/python"]

@@ -198,6 +198,11 @@ class LocalCluster:
             if taken.isdisjoint(range(port, port + width)):
                 return port
 
+    def other_interpreters(self) -> list[str]:
+        """Return the nodes' Python interpreters that belong to another environment than this process."""
+        used = {program.command[0] for program in self.programs if program.kind != "coordinator"}
+        return sorted([python for python in used if Path(python).parent.resolve() != Path(sys.executable).parent.resolve()])
+
     def _certify(self, name: str) -> str:
         """Generate a node's certificate and return its path relative to the node's directory."""
         make_certificate(self.certificates(AUTHORITY), self.certificates(name), name, [_HOST, "localhost"])

@@ -16,11 +16,11 @@ from fauna.access.acl import Name
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.errors import SqlError, error, unsupported
-from fauna.exporting.sql_text import masked
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer
 from fauna.link.server_link import ServerLink
+from fauna.link.sql_text import masked
 from fauna.link.stored_values import bind
 from fauna.sqltypes import Kind
 from fauna.web.api.deployment import LOOKED_BACK, Cells, Identity, Outcome, SessionState, Value
