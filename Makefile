@@ -48,7 +48,8 @@ test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance s
 	tools/system_packages.sh containers
 	tools/system_packages.sh browser
 	$(PIP) --editable '.[browser]'
-	PATH="$$PATH:$$(tools/deploy_tools.sh)" FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" $(PYTEST) $(ARGS)
+	PATH="$$PATH:$$(tools/deploy_tools.sh)" FAUNA_TEST_FULL=1 FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" \
+		$(PYTEST) $(ARGS)
 
 durations: .venv/.tests .venv/.compiled ## run the tests of `make test` and record how long they take
 	$(SHORT_TESTS) --record-durations

@@ -3,7 +3,8 @@
 Several processes may run tests at the same time (pytest-xdist), each with those servers of its own.
 
 `server` runs a test twice, once on each.  On MariaDB it shows that the test is right, on FaunaDB that the product is.
-Without MariaDB those halves are skipped, and the summary says so.
+The MariaDB half does not depend on the product, so it is a long test.
+Without MariaDB, the tests that need it are skipped, and the summary says so.
 """
 
 from __future__ import annotations
@@ -25,9 +26,11 @@ import pytest
 from fauna.access import server_keys
 from fauna.txn.statistics import StatisticsGatherer
 from tests.alone import machine
+from tests.extent import FULL, extent
 from tests.harness import NotAvailable, Server, faunadb, mariadb
 from tests.harness.forking import ForkServer, forked_starts
 from tests.router.cluster import cluster
+from tests.startup.cheap_scrypt import use_cheap_scrypt
 from tools.compile import stale
 
 pytest_plugins = ["tests.durations", "tests.watchdog"]
@@ -40,7 +43,9 @@ FORK_SERVER = pytest.StashKey[ForkServer]()
 
 # Fixed examples, so that a failure is caused by the change under test.  HYPOTHESIS_PROFILE=default looks for new ones.
 # Time limits would fail tests on a busy machine.
-hypothesis.settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=["too_slow"])
+hypothesis.settings.register_profile(
+    "repeatable", max_examples=extent(30, 100), derandomize=True, deadline=None, suppress_health_check=["too_slow"]
+)
 hypothesis.settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "repeatable"))
 
 
@@ -80,7 +85,7 @@ def faunadb_server(_faunadb_session: list[Server]) -> Server:
     return _faunadb_session[0]
 
 
-@pytest.fixture(params=["mariadb", "faunadb"])
+@pytest.fixture(params=[pytest.param("mariadb", marks=pytest.mark.long), "faunadb"])
 def server(request: pytest.FixtureRequest) -> Server:
     found: Server = request.getfixturevalue(f"{request.param}_server")
     return found
@@ -126,6 +131,8 @@ def pytest_configure(config: pytest.Config) -> None:
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in a script's background job; children would ignore Ctrl-C too
         signal.signal(signal.SIGINT, signal.default_int_handler)
     gc.set_threshold(YOUNG_OBJECTS_MAX)
+    if not FULL:
+        use_cheap_scrypt()
     os.environ.setdefault("FAUNADB_CLUSTER_CHAIN", "off")  # a test that needs ledgers gives --chain on
     paths = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     if STARTUP not in paths:

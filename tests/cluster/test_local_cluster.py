@@ -74,7 +74,7 @@ def test_it_outlives_its_primary(cluster: LocalCluster) -> None:
     former = cluster.primary()
     assert Path(f"/proc/{nodes[former]['pid']}/comm").read_text().strip() == "mariadbd"
     written(cluster, 1)
-    at_start = agent_warnings(cluster)  # on a busy machine, the agents can start long before their coordinator
+    at_start = agent_warnings(cluster)  # joining nodes race with the first primary, and log each step that they retry
     assert str(nodes[former]["pid"]) in cluster.run("kill", "primary")
     written(cluster, 2)
     second = cluster.primary()

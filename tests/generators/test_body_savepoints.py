@@ -8,6 +8,7 @@ from random import Random
 import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.harness import faunadb
 
 
@@ -39,7 +40,7 @@ def steps(random, write, count):
     return texts, kept
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", range(extent(12, 30)))
 def test_a_failed_statement_undoes_exactly_its_own_changes(server, seed):
     random = Random(seed)
     body, logged = steps(random, lambda number: (f"INSERT INTO log VALUES (n * 100 + {number})", [number]), 8)

@@ -7,6 +7,7 @@ import random
 import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.generators import conflicts
 from tests.harness import faunadb
 
@@ -19,7 +20,7 @@ def tested(request):
 
 @pytest.mark.parametrize("snapshot_isolation", [True, False])
 def test_conflicts_are_mariadbs(mariadb_server, tested, snapshot_isolation):
-    report = conflicts.check(mariadb_server, tested, 1, 100, snapshot_isolation=snapshot_isolation)
+    report = conflicts.check(mariadb_server, tested, 1, extent(40, 100), snapshot_isolation=snapshot_isolation)
     assert report is None, report
 
 

@@ -7,6 +7,7 @@ from contextlib import closing
 
 import pytest
 
+from tests.extent import extent
 from tests.generators.distributed import Connection, differences
 from tests.harness import faunadb
 
@@ -20,4 +21,4 @@ def connections() -> Iterator[tuple[Connection, Connection]]:
 
 @pytest.mark.parametrize("seed", [1, 2, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 100)]])
 def test_four_shards_answer_as_one(connections: tuple[Connection, Connection], seed: int) -> None:
-    assert [str(each) for each in differences(*connections, seed, 100)] == []
+    assert [str(each) for each in differences(*connections, seed, extent(50, 100))] == []

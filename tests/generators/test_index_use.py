@@ -26,12 +26,13 @@ from typing import Any, NamedTuple
 import mysql.connector
 import pytest
 
+from tests.extent import extent
 from tests.harness import Server
 
 SEED = int(os.environ.get("FAUNA_SEED", "1"))
 DATABASE = "index_use"
 SMALL, LARGE = 200, 3000  # rows of filler
-SAMPLE = 80  # cases of each column type in CI
+SAMPLE = extent(30, 80)  # cases of each column type
 FEW_ROWS = 20
 LITTLE_WORK = 60
 MEASURING_S = 5

@@ -4,13 +4,14 @@ from contextlib import ExitStack
 
 import pytest
 
+from tests.extent import extent
 from tests.generators.online_ddl import Comparison, compare, outcome
 
 LONG = [pytest.param(seed, 40, marks=pytest.mark.long) for seed in (2, 3)]
 
 
 @pytest.mark.parametrize("shards", [1, 4])
-@pytest.mark.parametrize(("seed", "tables"), [(1, 6), *LONG])
+@pytest.mark.parametrize(("seed", "tables"), [(1, extent(2, 6)), *LONG])
 def test_both_paths_agree(tmp_path, seed, tables, shards):
     counts = compare(tmp_path, seed, tables, shards)
     assert counts["cutovers"] >= tables * shards and counts["writes between batches"] >= 10 * tables

@@ -7,6 +7,7 @@ import pytest
 
 from fauna.shard.sqlite.compile.arithmetic import ARITHMETIC
 from fauna.shard.sqlite.compile.functions import NATIVE, OF_TIME
+from tests.extent import extent
 from tests.generators import function_arguments, inferred_types, lateral, nesting
 from tests.generators.queries import differences
 from tests.harness import faunadb, other_releases
@@ -17,13 +18,13 @@ def test_queries_agree(mariadb_server, faunadb_server):
     assert [str(each) for each in itertools.islice(found, 3)] == []
 
 
-@pytest.mark.parametrize("count", [1000, pytest.param(10_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("count", [extent(400, 1000), pytest.param(10_000, marks=pytest.mark.long)])
 def test_nested_queries_agree(mariadb_server, faunadb_server, count):
     found = nesting.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
 
 
-@pytest.mark.parametrize("count", [400, pytest.param(10_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("count", [extent(80, 400), pytest.param(10_000, marks=pytest.mark.long)])
 def test_computed_numbers_keep_their_values(mariadb_server, faunadb_server, count):
     found = inferred_types.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
@@ -37,7 +38,7 @@ def test_functions_agree_on_every_spelling(mariadb_server, faunadb_server, count
 
 def test_lateral_statements_agree_on_one_and_four_shards(faunadb_server):
     with faunadb.start("--shards", "4") as sharded:
-        found = lateral.differences([faunadb_server.port, sharded.port], 1, 300, has_mysql=False)
+        found = lateral.differences([faunadb_server.port, sharded.port], 1, extent(100, 300), has_mysql=False)
         assert [str(each) for each in itertools.islice(found, 3)] == []
 
 

@@ -8,6 +8,7 @@ from random import Random
 import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.harness import faunadb
 
 DEADLOCK = 1213
@@ -58,7 +59,7 @@ def test_concurrent_transactions_take_distinct_values(server):
     def work(seed):
         random = Random(seed)
         with server.connect(database="q") as client, client.cursor() as cursor:
-            for _ in range(12):
+            for _ in range(extent(4, 12)):
                 cursor.execute("BEGIN")
                 try:
                     for _ in range(4):

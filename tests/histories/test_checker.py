@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.extent import extent
 from tests.histories.checker import anomalies
 from tests.histories.generator import Shape, transactions
 from tests.histories.history import Append, Op, Outcome, Read, Transaction, load, save
@@ -140,7 +141,7 @@ def test_random_serial_histories_have_none(seed: int) -> None:
     assert not anomalies(_serial(seed, 500))
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", range(extent(3, 10)))
 def test_two_that_change_places_are_noticed(seed: int) -> None:
     """A transaction reads a value that another appends much later."""
     made = _serial(seed, 500)

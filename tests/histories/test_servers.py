@@ -14,13 +14,14 @@ from pathlib import Path
 
 import pytest
 
+from tests.extent import extent
 from tests.harness import Server, faunadb
 from tests.histories.checker import anomalies
 from tests.histories.clients import Layout, RowLists, TextLists, Workload
 from tests.histories.generator import Shape
 from tests.histories.history import Outcome, Transaction, save
 
-TEXTS, ROWS = (TextLists(), 800), (RowLists(), 300)
+TEXTS, ROWS = (TextLists(), extent(400, 800)), (RowLists(), 300)
 SHORT = pytest.mark.parametrize(("layout", "count"), [TEXTS, ROWS], ids=["texts", "rows"])
 NEVER = {"G0", "G1a", "G1b", "G1c", "incompatible order", "duplicate", "unwritten"}
 """Anomalies that even READ COMMITTED forbids.  It allows 'internal', because each statement has its own snapshot."""

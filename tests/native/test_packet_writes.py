@@ -10,12 +10,13 @@ import random
 import pytest
 
 from fauna.wire import protocol
+from tests.extent import extent
 from tests.harness import Server
 from tests.native.conversation import Both
 from tests.native.random_statements import COLUMNS, KEY, Column, any_value, execution
 from tests.native.test_same_replies import servers  # noqa: F401 (a fixture)
 
-ROUNDS = 6
+ROUNDS = extent(3, 6)
 
 
 class Writing:

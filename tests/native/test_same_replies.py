@@ -16,6 +16,7 @@ from fauna import native
 from fauna.session.status.session_counters import OFFLOADED
 from fauna.wire import protocol
 from fauna.wire.offload import STREAK_MIN, WORTH_IT
+from tests.extent import extent
 from tests.harness import Server, faunadb
 from tests.native.conversation import CLOSED, Both, Different
 from tests.native.random_statements import (
@@ -227,7 +228,7 @@ def test_spoiled_packets(servers: tuple[Server, Server]) -> None:
     converse(servers, 20261224, 200, 0.4)
 
 
-@pytest.mark.parametrize("clients", [120, pytest.param(3000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("clients", [extent(40, 120), pytest.param(3000, marks=pytest.mark.long)])
 @pytest.mark.parametrize("repeat", [Client.repeat, Client.repeat_text], ids=["prepared", "texts"])
 def test_selects_in_a_row(servers: tuple[Server, Server], clients: int, repeat: Callable[[Client], None]) -> None:
     fill(servers)

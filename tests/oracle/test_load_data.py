@@ -8,13 +8,16 @@ from pathlib import Path
 
 import pytest
 
+from tests.extent import extent
 from tests.harness import Server
 from tests.oracle.load_data import differences
 
 
 @pytest.mark.parametrize("first", [0, 50, *[pytest.param(first, marks=pytest.mark.long) for first in range(100, 2000, 50)]])
 def test_files_made_at_random(mariadb_server: Server, faunadb_server: Server, first: int) -> None:
-    assert [found for seed in range(first, first + 50) if (found := differences(mariadb_server, faunadb_server, seed))] == []
+    assert [
+        found for seed in range(first, first + extent(25, 50)) if (found := differences(mariadb_server, faunadb_server, seed))
+    ] == []
 
 
 def test_set_reads_loaded_fields_as_their_columns(mariadb_server: Server, faunadb_server: Server, tmp_path: Path) -> None:

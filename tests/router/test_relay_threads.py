@@ -15,6 +15,7 @@ from fauna.router.shards.groups import SHARED_MAX
 from fauna.session.status.session_counters import RELAYED
 from fauna.wire import protocol
 from fauna.wire.offload import STREAK_MAX, STREAK_MIN, WORTH_IT
+from tests.extent import extent
 from tests.harness import NotAvailable, mariadb
 from tests.harness.local_cluster import until
 from tests.native.conversation import CLOSED, Client
@@ -153,7 +154,7 @@ def conversation(node, seed, capabilities):
             "INSERT INTO t (n, wide) VALUES ({}, 'it''s')", "SELECT nothing FROM t", "SELECT LAST_INSERT_ID() FROM t WHERE id = 1",
         )  # fmt: skip
         replies = []
-        for _ in range(4_000):
+        for _ in range(extent(1500, 4_000)):
             chance = rng.random()
             kinds = rare if chance < 0.008 else usual
             replies.append(execute() if chance > 0.6 else text(rng.choice(kinds).format(rng.randrange(100))))

@@ -10,6 +10,7 @@ from typing import Any
 import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.golden import script
 from tests.harness import Server
 from tests.server.fuzz_statements import Grammar, Library, mutated
@@ -35,7 +36,7 @@ BAD_MAX = 40
 
 
 SEED = 20261121
-STATEMENTS = 3000  # in `make test`
+STATEMENTS = extent(800, 3000)
 
 
 class Fuzzer:

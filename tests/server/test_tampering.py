@@ -41,6 +41,7 @@ from fauna.verification.files import register
 from fauna.verification.findings import CannotVerify, Finding, Report, Stopped
 from fauna.verification.verify import Request, verify
 from fauna.verification.work import rows_as_stored
+from tests.extent import extent
 from tests.harness import Server, faunadb
 from tests.server.mixed_load import Load
 
@@ -520,7 +521,7 @@ def run_clean(directory: Path, seed: int, steps: int) -> None:
 
 @pytest.mark.parametrize("seed", [*range(6), 10, 15])  # each kind of log that has been pruned, and none; one to three shards
 def test_no_false_alarm(tmp_path: Path, seed: int) -> None:
-    run_clean(tmp_path / "data", seed, 100)
+    run_clean(tmp_path / "data", seed, extent(50, 100))
 
 
 def test_no_false_alarm_when_the_past_of_a_pruned_table_is_lost(tmp_path: Path) -> None:
@@ -756,7 +757,7 @@ def test_no_false_alarm_after_a_kill_and_beside_a_server(tmp_path: Path) -> None
         server.query("CREATE DATABASE test")
         server.query("CREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(20), KEY (b))", database="test")
         server.query("INSERT INTO t VALUES " + ", ".join(f"({i}, 'r{i}')" for i in range(300)), database="test")
-        for _ in range(4):
+        for _ in range(extent(2, 4)):
             writers = [threading.Thread(target=_write, args=(server, seed)) for seed in (1, 2)]
             for writer in writers:
                 writer.start()

@@ -22,6 +22,7 @@ from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from fauna.verification.verify import verify
+from tests.extent import extent
 from tests.server.test_tampering import assert_clean, flip, opened
 
 COMMIT = Decision(Verdict.COMMIT, (0, 1))
@@ -146,14 +147,14 @@ def test_a_flipped_byte_is_found_or_changes_nothing(copy: Path, tmp_path: Path) 
     stored = (copy / FILE_NAME).read_bytes()
     known = contents(copy / FILE_NAME)
     found = 0
-    for place in dice.sample([i for i, byte in enumerate(stored) if byte], 120):
+    for place in dice.sample([i for i, byte in enumerate(stored) if byte], extent(40, 120)):
         (copy / FILE_NAME).write_bytes(stored)
         flip(copy / FILE_NAME, place, dice)
         if verify(copy, configure).findings:
             found += 1
         else:
             assert contents(copy / FILE_NAME) == known, place
-    assert found >= 60
+    assert found >= extent(20, 60)
 
 
 def contents(path: Path) -> dict[str, list[str]]:
@@ -197,7 +198,7 @@ def test_no_false_alarm_while_transactions_commit_over_shards(tmp_path: Path) ->
         writer.start()
     try:
         verified = 0
-        while verified < 10 or len(committed) < 50:
+        while verified < extent(4, 10) or len(committed) < 50:
             assert_clean(verify(directory, configure, at_rest=False))
             verified += 1
     finally:

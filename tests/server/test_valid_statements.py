@@ -12,13 +12,14 @@ from typing import Any, Final
 import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.harness import Server, faunadb
 from tests.server.test_sql_fuzz import FORBIDDEN
 from tests.server.valid_statements import SETUP, Valid
 
 SEED: Final = 8
-STATEMENTS: Final = 250
-CHANGES: Final = 100
+STATEMENTS: Final = extent(100, 250)
+CHANGES: Final = extent(40, 100)
 ROWS_MAX: Final = 40  # then the table that is changed is emptied
 DATABASE: Final = "valid"
 SHOWN: Final = "SELECT n, i, t, d, h, e FROM c"

@@ -11,11 +11,12 @@ import pytest
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.txn import two_phase
 from fauna.txn.committer import Committer
+from tests.extent import extent
 from tests.simulation import engine
 from tests.simulation.disk import Crash, Disk
 from tests.simulation.model import Torn, simulate
 
-ENGINE_SEEDS = 100
+ENGINE_SEEDS = extent(25, 100)
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -1,6 +1,6 @@
 """The fork server: imports FaunaDB once, and forks a process for each request on its socket.
 
-tests/harness/forking.py starts this script and sends the requests. The script imports nothing from the tests, so that a forked
+tests/harness/forking.py starts this script and sends the requests. The script imports no test or harness, so that a forked
 process holds only what `python -m fauna` would have imported.
 """
 
@@ -16,6 +16,8 @@ import signal
 import socket
 import sys
 import time
+
+from cheap_scrypt import use_cheap_scrypt
 
 PRELOADED = (
     "fauna.wire.server",
@@ -86,6 +88,7 @@ def reopened(stream, descriptor):
 if __name__ == "__main__":
     for name in PRELOADED:
         importlib.import_module(name)
+    use_cheap_scrypt()
     gc.freeze()  # a collection in a forked process would copy every page of the imported modules
     with socket.socket(fileno=int(sys.argv[1])) as channel:
         request, descriptors = serve(channel)

@@ -25,9 +25,10 @@ from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waiting
 from tests.compliance.engine.conftest import OpenShard
 from tests.compliance.engine.log_file import LogFile
+from tests.extent import extent
 
 RC = Isolation.READ_COMMITTED
-KILLS = int(os.environ.get("FAUNADB_TEST_KILLS", "10"))
+KILLS = int(os.environ.get("FAUNADB_TEST_KILLS", extent(4, 10)))
 
 
 def child(command: list[str]) -> subprocess.Popen[bytes]:

@@ -17,6 +17,7 @@ from fauna.shard.shard import Isolation, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain import pruning
 from fauna.shard.sqlite.history.versions import Versions
 from tests.compliance.engine.sealed import Database, Rows, make_three_tables, write_at_random
+from tests.extent import extent
 
 RC = Isolation.READ_COMMITTED
 LATER = 1 << 60
@@ -157,7 +158,7 @@ def test_a_dropped_table_whose_versions_are_lost_is_known_from_its_end_on(databa
     assert database.past(kept)["t2"] == whole["t2"]
 
 
-@pytest.mark.parametrize("seed", range(16))
+@pytest.mark.parametrize("seed", range(extent(6, 16)))
 def test_the_kept_past_is_found_again_from_the_rows_that_are_there(tmp_path: Path, seed: int) -> None:
     """Both the stored and the rebuilt versions show every retained state, after random writes, DDL and retention limits."""
     dice = random.Random(seed)

@@ -19,6 +19,7 @@ from fauna.shard.shard import Isolation
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
 from tests.compliance.engine.actors import Actor, latest
+from tests.extent import extent
 
 State = dict[int, int]
 ROWS = 5
@@ -146,7 +147,7 @@ def agrees_as_snapshot(run: Run, states: list[State], committed: State) -> bool:
 
 @pytest.mark.parametrize("level", [Isolation.REPEATABLE_READ, Isolation.SERIALIZABLE], ids=lambda level: level.name)
 @pytest.mark.parametrize("writes", ["holding", "pausing", "by_rowid", "mixed"])
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", range(extent(5, 12)))
 def test_schedules(shard: SqliteShard, level: Isolation, seed: int, writes: str) -> None:
     """holding keeps the write lock between statements; by_rowid never has it before COMMIT; mixed has clients of each kind."""
     chance = random.Random(seed)

@@ -18,6 +18,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waits
 from tests.compliance.engine.conftest import OpenShard
+from tests.extent import extent
 
 RC, RR = Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ
 
@@ -33,7 +34,7 @@ def prepared(shard: SqliteShard, gtrid: str = "g1") -> Actor:
 
 AFTER = {1: 11, 3: 30}
 BEFORE = {1: 10, 2: 20}
-KILLS = int(os.environ.get("FAUNADB_TEST_KILLS", "10"))
+KILLS = int(os.environ.get("FAUNADB_TEST_KILLS", extent(4, 10)))
 
 
 class Crash:

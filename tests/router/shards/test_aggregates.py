@@ -7,6 +7,7 @@ from random import Random
 import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.router.shards.support import on_each, run
 
 # name -> type, values
@@ -76,7 +77,7 @@ def outcome(connection, text):
         return problem.args[0]
 
 
-@pytest.mark.parametrize(("seed", "count"), [(1, 150), pytest.param(2, 3000, marks=pytest.mark.long)])
+@pytest.mark.parametrize(("seed", "count"), [(1, extent(60, 150)), pytest.param(2, 3000, marks=pytest.mark.long)])
 def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
     random, columns = Random(seed), ", ".join([f"{name} {kind}" for name, (kind, _) in COLUMNS.items()])
     setup = [

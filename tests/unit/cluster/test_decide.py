@@ -8,6 +8,7 @@ import pytest
 
 from fauna.cluster.failover.decide import WAIT, Do, Server, View, decide, is_complete
 from fauna.cluster.topology import Group, Member, State
+from tests.extent import extent
 from tests.simulation import replica_group
 
 MEMBERS = {name: Member("h:1", "h:2") for name in "abc"}
@@ -51,7 +52,7 @@ def test_who_needs_a_copy_says_how_far_it_is_while_nobody_leads() -> None:
 
 @pytest.mark.parametrize("first", range(0, 100, 20))
 def test_nothing_acknowledged_is_lost_in_histories_of_trouble(first: int) -> None:
-    for seed in range(first, first + 20):
+    for seed in range(first, first + extent(8, 20)):
         replica_group.run(seed)
 
 

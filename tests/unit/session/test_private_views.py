@@ -12,6 +12,7 @@ from fauna import native
 from fauna.session import unlocked_search
 from fauna.shard.sqlite.mvcc import view_self_test
 from fauna.sqltypes import MustWait
+from tests.extent import extent
 from tests.generators.interleavings import answer, check, database
 from tests.unit.session.running import run_on
 
@@ -58,7 +59,7 @@ def pair():
 @SHARDS
 @pytest.mark.parametrize("serial", [False, True])
 def test_random_interleavings(shards, serial):
-    assert check(1, shards, 600, serial=serial).rebases
+    assert check(1, shards, extent(250, 600), serial=serial).rebases
 
 
 @pytest.mark.long

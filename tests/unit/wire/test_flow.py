@@ -17,6 +17,7 @@ from fauna.errors import error
 from fauna.result import Result
 from fauna.sqltypes import BIGINT_TYPE, INT_TYPE, Row, varchar
 from fauna.wire.protocol import CLIENT_LOCAL_FILES, CLIENT_MULTI_STATEMENTS
+from tests.extent import extent
 from tests.unit.wire.conftest import Running
 from tests.unit.wire.memory_backend import (
     TestTicket,
@@ -156,7 +157,7 @@ def test_memory_is_bounded_with_a_slow_reader(running: Running) -> None:
     made = [0]
 
     def rows() -> Iterator[Row]:
-        for i in range(1_000_000):
+        for i in range(extent(250_000, 1_000_000)):
             made[0] = i
             yield (i, "x" * 200)
 
@@ -176,7 +177,7 @@ def test_memory_is_bounded_with_a_slow_reader(running: Running) -> None:
             longest = max(longest, time.monotonic() - begun)
         assert longest < 0.5
         assert made[0] == stopped  # the client did not read, so no row was made
-        assert len(client.rows(client.check(client.read()))) == 1_000_000
+        assert len(client.rows(client.check(client.read()))) == extent(250_000, 1_000_000)
     grown_kb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before
     assert grown_kb < 600_000  # the list of rows above is this test's own
 

@@ -12,6 +12,7 @@ from fauna import native
 from fauna.errors import SqlError
 from fauna.execute.bulk_insert import BulkRows
 from fauna.session.session import Session
+from tests.extent import extent
 from tests.unit.session.conftest import rows
 
 COLUMNS: Final = {
@@ -144,7 +145,7 @@ def varied_statement(dice: random.Random, *, strict: bool) -> str:
 
 
 @pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
-@pytest.mark.parametrize("rounds", [40, pytest.param(600, marks=pytest.mark.long)])
+@pytest.mark.parametrize("rounds", [extent(20, 40), pytest.param(600, marks=pytest.mark.long)])
 @pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO"])
 def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: str, rounds: int) -> None:
     dice, run = random.Random(mode), partial(session.execute, inline=False)

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from tests.extent import extent
 from tests.unit.session.security.stories import Story
 
 TEXTS = ["VARCHAR(40)", "VARCHAR(40) CHARSET latin1", "VARBINARY(40)", "CHAR(40)"]
@@ -24,7 +25,7 @@ def test_old_versions_follow_each_conversion(tmp_path, seed):
     random, (values, types) = Random(seed), FAMILIES[seed % len(FAMILIES)]
     story = Story(tmp_path / "data", 1)
     with closing(story.instance):
-        for _ in range(12):
+        for _ in range(extent(5, 12)):
             done = [random.choice(types)]
             story.tell(f"""
                 CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, v {done[0]})

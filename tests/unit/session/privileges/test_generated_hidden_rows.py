@@ -21,6 +21,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from tests.extent import extent
 from tests.unit.session.running import run_on
 
 Pair = tuple[Session, Session]
@@ -163,7 +164,7 @@ def is_by_keys(text: str, here: tuple[int, object], there: tuple[int, object]) -
     return here[0] in BY_KEYS or there[0] in BY_KEYS or text.startswith("UPDATE IGNORE")
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", range(extent(1, 2)))
 def test_nothing_of_a_hidden_row_is_told(pair: Pair, seed: int) -> None:
     generator = Generator(seed)
     for _ in range(STATEMENTS):

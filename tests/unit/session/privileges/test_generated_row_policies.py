@@ -19,6 +19,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from tests.extent import extent
 from tests.unit.session.running import run_on
 
 Pair = tuple[Session, Session]
@@ -147,7 +148,7 @@ def answer(session: Session, text: str) -> Any:
         return problem.errno
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(extent(1, 3)))
 def test_it_is_as_if_there_were_no_others(pair: Pair, seed: int) -> None:
     ann, root = pair
     generator = Generator(seed)

@@ -43,7 +43,10 @@ CREATE SQL SECURITY INVOKER VIEW d.by_invoker AS SELECT * FROM d.notes
 def as_(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[As]:
     """A session of root, ann (owner of two rows), bob (of one, and may lead), cat (of one), or eve (of none)."""
     shards, *secret = request.param
-    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=shards, master_key="m" * 32))
+    node = Instance.open(
+        tmp_path / "data",
+        Settings(data=tmp_path / "data", shards=shards, master_key="m" * 32, argon2_memory=8192, argon2_passes=1),
+    )
     node.accounts.set_password("root", "%", "secret")
     numbers = iter(range(1, 1000))
 

@@ -41,7 +41,9 @@ _LINE = re.compile(r"(?:(\w+): )?(.*?)(?: +=> (.*))?")
 
 class Story:
     def __init__(self, path: Path, shards: int) -> None:
-        self.instance = Instance.open(path, Settings(data=path, shards=shards, master_key="m" * 32))
+        self.instance = Instance.open(
+            path, Settings(data=path, shards=shards, master_key="m" * 32, argon2_memory=8192, argon2_passes=1)
+        )
         self.instance.accounts.set_password("root", "%", "secret")
         self._sessions: dict[str, Session] = {}
         self.tell(START)

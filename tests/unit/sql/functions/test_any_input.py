@@ -13,9 +13,10 @@ from fauna.sql.functions import load
 from fauna.sql.functions.registry import Arg, ArgInfo, Function
 from fauna.sql.functions.sqlite import wrapped
 from fauna.sqltypes import Kind, SqlType
+from tests.extent import extent
 from tests.unit.sql.functions.evaluate import COLLATION, SESSION
 
-ROUNDS = 1500
+ROUNDS = extent(300, 1500)
 TEXTS = (
     "", " ", "a", "é", "😀", "\0", "abc\0def", "ß", "0", "-1", "12", "1e400", "2024-01-01", "2024-02-30 25:61:61", "0000-00-00",
     "10:11:12.123456", "-838:59:59", "99999999999999999999", "$", "$.a", "$[0]", "$**", "$[", "{", '{"a":1}', "[1,[2]]", '"\\u00', "null",
