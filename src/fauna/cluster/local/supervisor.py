@@ -27,6 +27,7 @@ from fauna.errors import StartError
 from fauna.printable import start_logging
 
 log = logging.getLogger("fauna")
+_MODULE: Final = "fauna.cluster.local.supervisor"
 _LOCK: Final = "LOCK"
 _PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
 _KEY_FILE: Final = "FAUNADB_MASTER_KEY_FILE"
@@ -120,7 +121,7 @@ def start_supervisor(directory: Path, password: str) -> None:
         environment[name] = environment[name] and os.path.abspath(environment[name])
     with open(directory / LOG_NAME, "ab") as output:
         subprocess.Popen(
-            [sys.executable, "-P", "-m", "fauna.cluster.local.supervisor", str(directory.absolute())], stdin=subprocess.DEVNULL,
+            [sys.executable, "-P", "-m", _MODULE, str(directory.absolute())], stdin=subprocess.DEVNULL,
             stdout=output, stderr=output, start_new_session=True, env={**environment, _PASSWORD: password},
         )  # fmt: skip
 
@@ -133,6 +134,15 @@ def supervisor_of(directory: Path) -> Process | None:
         except BlockingIOError:
             return Process.of(int(lock.read()))
     return None
+
+
+def must_know_shards(supervisor: Process) -> None:
+    """Refuse a supervisor of the release before shards, which survives a rolling upgrade and would stop all nodes."""
+    if _MODULE.encode() not in Path(f"/proc/{supervisor.pid}/cmdline").read_bytes():
+        raise StartError(
+            "this cluster was started by an earlier release, whose supervisor cannot run several shards",
+            "restart it with faunadb cluster down and faunadb cluster up, then try again",
+        )
 
 
 def stop_leftovers(directory: Path) -> None:

@@ -19,7 +19,8 @@ from fauna.txn.history import Past, not_kept
 
 _TIMES_CACHED: Final = 256
 _NO_HISTORY: Final = (
-    "the history of a table that only MariaDB understands, or that has no key or an unsupported collation, on a cluster"
+    "a table's history, on a cluster, for a period in which only MariaDB understood the table or it had no key or an "
+    "unsupported collation"
 )
 
 
