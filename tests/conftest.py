@@ -3,7 +3,7 @@
 Several processes may run tests at the same time (pytest-xdist), each with those servers of its own.
 
 `server` runs a test twice, once on each.  On MariaDB it shows that the test is right, on FaunaDB that the product is.
-The MariaDB half does not depend on the product, so it is a long test.
+With a third-party client, the MariaDB half involves no FaunaDB code, so it is a long test.
 Without MariaDB, the tests that need it are skipped, and the summary says so.
 """
 
@@ -85,7 +85,7 @@ def faunadb_server(_faunadb_session: list[Server]) -> Server:
     return _faunadb_session[0]
 
 
-@pytest.fixture(params=[pytest.param("mariadb", marks=pytest.mark.long), "faunadb"])
+@pytest.fixture(params=["mariadb", "faunadb"])
 def server(request: pytest.FixtureRequest) -> Server:
     found: Server = request.getfixturevalue(f"{request.param}_server")
     return found
@@ -155,9 +155,17 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+def _checks_only_its_expectations(item: pytest.Item) -> bool:
+    is_third_party = item.nodeid.startswith(("tests/drivers/", "tests/apps/")) and item.path.name != "test_node_package.py"
+    on_mariadb = hasattr(item, "callspec") and item.callspec.params.get("server") == "mariadb"
+    return is_third_party and on_mariadb and "faunadb_server" not in item.fixturenames
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark the tests that use the real MariaDB as `oracle`, and give long tests a generous time limit."""
     for item in items:
+        if _checks_only_its_expectations(item):
+            item.add_marker(pytest.mark.long)
         if item.get_closest_marker("long"):
             item.add_marker(pytest.mark.timeout(LONG_MAX_S), append=False)
         if "mariadb_server" in getattr(item, "fixturenames", ()) or "[mariadb" in item.name:
