@@ -44,4 +44,5 @@ def test_no_write_is_lost(tmp_path: Path, old_sources: Path, monkeypatch: pytest
         assert query(cluster.connect, only_in_this_release)
         query(cluster.connect, "ALTER TABLE kept.t ADD b INT")
         assert "faunadb cluster down" in cluster.run("add-shard", succeeds=False)
+        cluster.run("add-node")
         cluster.run("check")

@@ -263,9 +263,11 @@ def _told(
         values = tuple([_value(each.values.get(column.number), sql_type, zone) for column, sql_type in columns])
         end = None if each.row_end == CURRENT else each.row_end
         before = told[-1] if told else None
-        follows = before is not None and before.row_end_us == each.row_start
+        until = (before.row_end_us or CURRENT) if before is not None else 0
+        follows = until >= each.row_start  # a cluster copies a row to its new shard before it deletes the original
         if before is not None and follows and before.values == values and not _was_written(before, each):
-            told[-1] = replace(before, row_end_us=end, table=each.table, stored=each.stored)  # the row only moved
+            if each.row_end >= until:  # otherwise the move was undone
+                told[-1] = replace(before, row_end_us=end, table=each.table, stored=each.stored)  # the row only moved
             continue
         if before is not None and before.row_end_us is not None and not follows:
             told.append(deleted(before, each.row_start))

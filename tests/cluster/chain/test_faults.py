@@ -75,7 +75,9 @@ def test_no_sum_is_wrong_at_any_instant_and_heads_are_equal(shards):
                 _await_transfers(clients)
                 assert _sum(client, "NOW(6)") == _WHOLE
                 ledger = partial(_ledger, cluster, f"node{random.randint(1, 3 * shards)}")
-                os.kill(until(ledger, "the ledger does not answer")["pid"], signal.SIGKILL)
+                os.kill(
+                    until(ledger, "the ledger process, which keeps this node's history, does not answer")["pid"], signal.SIGKILL
+                )
                 victim = cluster.primary(round_ % shards)
                 cluster.run("kill", victim, *["--machine"] * (round_ % 3 == 2))
                 _await_transfers(clients)
@@ -149,6 +151,10 @@ def test_history_and_streams_span_resharding():
         _await_whole(cluster)
         timeline.record("two shards")
         timeline.check()
+        for account in range(bank.ACCOUNTS):
+            *later, first = versions = run(client, f"CALL fauna.history('shop.accounts', {account})")
+            assert first[0] == "INSERT" and all(each[0] == "UPDATE" for each in later)
+            assert [each[2] for each in versions] == [None, *[each[1] for each in later]]
         query = f"SELECT time, user FROM fauna.blocks WHERE time > {timeline.states[0][1]}"
         blocks, answered = rows(client, query), 0
         for at, _ in [each for place, each in enumerate(blocks) if each[1] == "resharding" or place % 20 == 0]:
