@@ -345,3 +345,7 @@ def test_large_rows_are_streamed(server: Server) -> None:
 
 def test_a_regular_expression_without_enough_memory_is_an_error_and_no_mismatch(cursor: Any) -> None:
     assert answer(cursor, "SELECT REPEAT('a', 400000) REGEXP '^(a|b)*$'") == (1139, [])
+
+
+def test_a_short_sleep_meets_the_time_limit(cursor: Any) -> None:
+    assert answer(cursor, "SET STATEMENT max_statement_time = 0.02 FOR DO SLEEP(0.09)") == (None, [1969])

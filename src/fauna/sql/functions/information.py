@@ -66,10 +66,10 @@ def wait_interruptibly(seconds: float) -> None:
     stopped = current().session.interrupted
     deadline = time.monotonic() + seconds
     while (left := deadline - time.monotonic()) > 0:
+        time.sleep(min(left, POLL_S))
         reason = stopped() if stopped is not None else None
         if reason is not None:
             raise reason
-        time.sleep(min(left, POLL_S))
 
 
 def _sleep(seconds: float | None) -> int:
