@@ -265,7 +265,9 @@ def check(proof: Proof, checkpoint: Checkpoint) -> VerifiedProof:
 def _check_names(naming: Naming, header: Header, change: ProvedChange | None, checkpoint: Checkpoint) -> ProvedChange:
     definition, creation = check(naming.definition, checkpoint), check(naming.creation, checkpoint)
     if change is None or definition.change is None or creation.change is None:
-        raise ProofError("a proof with names must prove a change, the table's definition and its creation")
+        raise ProofError(
+            "a proof that names its table must include proofs of the change, the table's definition and its creation"
+        )
     if (definition.header.shard, definition.change.table, creation.header.shard) != (0, ENTRIES, header.shard):
         raise ProofError("the definition in the proof is not from the catalog, or the creation is from another shard")
     if definition.header.time_us > header.time_us:

@@ -60,7 +60,7 @@ def query(p: Stream) -> Query:
     if with_ is not None and isinstance(found, Select | SetOperation | ValuesQuery):
         inner = found.with_ or With((), with_.recursive)  # of a query in parentheses
         if inner.recursive != with_.recursive:
-            raise unsupported("WITH directly around WITH RECURSIVE, or the reverse; list all expressions in one clause")
+            raise unsupported("WITH and WITH RECURSIVE on the same query; list all common table expressions in one clause")
         found = replace(found, with_=With((*with_.ctes, *inner.ctes), with_.recursive))
     return found
 

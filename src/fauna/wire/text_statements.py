@@ -111,7 +111,9 @@ class TextStatements:
 
         def keep(texts: list[str]) -> None:
             if len(texts) != len(next(iter(decoded.values()))):
-                raise unsupported("a multi-statement text that splits differently after its SET; send the SET on its own")
+                raise unsupported(
+                    "a SET that changes where the following statements in the same request end; send the SET on its own"
+                )
             decoded[charset.name] = texts
             self._run_later(payload, decoded, flags, at)
 

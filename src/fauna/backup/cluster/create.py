@@ -140,7 +140,9 @@ class Backup:
                 if not to_copy:
                     break
             else:
-                raise BackupError(f"the members purge their binlogs before a copy ends, and '{self._target}' is unchanged")
+                raise BackupError(
+                    f"the data nodes purged the needed binlogs before the backup finished; '{self._target}' is unchanged"
+                )
         except BaseException:
             self._discard(backup, before)
             raise

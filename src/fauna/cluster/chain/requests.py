@@ -44,7 +44,7 @@ class LedgerConnection:
         line.settimeout(_CONNECT_S_MAX)
         if line.connect_ex(path):
             line.close()
-            raise Unreachable("the ledger is not running")
+            raise Unreachable("the ledger process, which keeps this node's history, is not running")
         return cls(line)
 
     @classmethod
@@ -80,7 +80,7 @@ class LedgerConnection:
                 working()
             reply: dict[str, Any] = decoded(line)
         except (OSError, ValueError):
-            raise Unreachable("the ledger does not answer") from None
+            raise Unreachable("the ledger process, which keeps this node's history, does not answer") from None
         if "error" in reply:
             raise SqlError(*reply["error"])
         if "unable" in reply:

@@ -25,7 +25,7 @@ async def open_tunnel(client: asyncio.Transport, ledger_socket: str) -> None:
     try:
         ledger, _ = await asyncio.get_running_loop().create_unix_connection(lambda: _End(client), ledger_socket)
     except OSError:
-        raise FaunaError("the ledger is not running") from None
+        raise FaunaError("the ledger process, which keeps this node's history, is not running") from None
     if client.is_closing():
         ledger.abort()
     else:

@@ -60,7 +60,7 @@ class LocalCluster:
         """
         if not 1 <= nodes <= NODES_MAX:
             raise StartError(
-                f"a cluster on one machine has 1 to {NODES_MAX} data nodes, not {nodes}", "--nodes counts one shard's"
+                f"a cluster on one machine has 1 to {NODES_MAX} data nodes, not {nodes}", "--nodes is the number per shard"
             )
         must_be_count(shards, SHARDS_MAX)
         if port and not is_free(port):

@@ -159,7 +159,7 @@ class _Change:
         if find_nondeterministic(timeless) is None:
             return ""
         if any(name.lower() not in self._old_names for name in names_in(expr)):
-            raise unsupported("a nondeterministic default that names a column added by the same ALTER TABLE, on a cluster")
+            raise unsupported("a nondeterministic default that refers to a column added by the same ALTER TABLE, on a cluster")
         return definitions.expression(_with_names(column.default_expr, self._old_names))
 
     def _row_key(self, place: str) -> list[str]:

@@ -505,7 +505,7 @@ def _over_new_row(work: DdlWork, old: Table, new: Table, text: str, column: Colu
         named = new.by_name[name]
         if named.number not in before and _varies(work, named):  # it would be computed a second time
             raise unsupported(
-                f"adding '{named.name}' together with '{column.name}', which names it; use two ALTER TABLE statements"
+                f"adding '{named.name}' together with '{column.name}', which refers to it; use two ALTER TABLE statements"
             )
         if named.generated:
             values.append(f"{_over_new_row(work, old, new, named.generated, named)} AS {named.physical}")

@@ -71,7 +71,7 @@ def acquire(node: Node) -> Store:
     node.lost = start
     if _copy_from_peer(node, start):
         return acquire(node)
-    raise Waiting("the binlog does not continue this ledger, which waits for a copy from another node")
+    raise Waiting("the binlog does not continue from this ledger's position; waiting for a copy of another node's ledger")
 
 
 def _set_aside(node: Node, store: Store) -> None:

@@ -99,7 +99,7 @@ class Publisher:
         if not ask(server, "START TRANSACTION", f"{_STATE} WHERE digest = '{known[0]}' FOR UPDATE", update, effect=Effect.WRITES)[
             1
         ].rows:
-            raise FaunaError("a new chain has started meanwhile")
+            raise FaunaError("the history was restarted with a new chain during this request")
         for statement in schema.sending(message):
             ask(server, statement, effect=Effect.WRITES)
         ask(server, self._stamp(shard).savepoint(), COMMIT, effect=Effect.COMMITS)

@@ -39,7 +39,9 @@ def gathering(before: Catalog, plan: DdlPlan, transaction: Transaction, shards: 
     if not any(_count(transaction, shard, old, ordered.condition) for shard in range(shards)):
         return None
     if sum([_count(transaction, shard, old, "1") for shard in range(1, shards)]) > ROWS_MAX:
-        raise unsupported(f"ALTER TABLE that numbers or skips rows in a table of more than {ROWS_MAX} rows, with several shards")
+        raise unsupported(
+            f"ALTER IGNORE or filling an AUTO_INCREMENT column in a table of more than {ROWS_MAX} rows, with several shards"
+        )
     names = written_names(old)
     select, insert = COMPILER.row_statement(ReadTable(old, names)), COMPILER.row_statement(AddRow(old, names))
     rows = [row for shard in range(1, shards) for row in transaction.writer(shard).query(select, (), (), inline=False)]

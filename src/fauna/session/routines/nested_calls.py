@@ -75,7 +75,7 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
         with transaction.aside() if transaction is not None else nullcontext():
             yield
         if "insert_id" in session.bodies.overwritten and session.variables.values["insert_id"]:
-            raise unsupported("SET insert_id in a trigger or function that does not use it")
+            raise unsupported("SET insert_id in a trigger or function that then generates no AUTO_INCREMENT value")
         if tells and diagnostics.context.warnings_count:
             _pass_on(diagnostics.context, context)
     except BaseException as problem:

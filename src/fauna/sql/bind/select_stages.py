@@ -31,7 +31,7 @@ def in_stages(
     own, depth = scope.aliases() | {state.anchor} - {""}, 0
     if rownum:
         if any((p.source, p.physical) == (rownum, OF_RESULT) for p in everything(select.group_by) if isinstance(p, ColumnRef)):
-            raise unsupported("GROUP BY a result column with ROWNUM(); group by ROWNUM() itself")
+            raise unsupported("GROUP BY a result column that contains ROWNUM(); group by ROWNUM() itself")
         parts = everything((select, tuple(groups.outputs) if groups is not None else ()))
         if not is_grouped or any(isinstance(p, ColumnRef) and (p.source, p.physical) == (rownum, OF_ROW) for p in parts):
             stage = Stage(context.new_alias())

@@ -149,7 +149,11 @@ class Runner:
 
     def _enter(self, database: str | None) -> None:
         if self.has_more and (failure := self.discard()) is not None:
-            raise SqlError(failure.errno, failure.sqlstate, f"The statement of the discarded cursor failed: {failure.message}")
+            raise SqlError(
+                failure.errno,
+                failure.sqlstate,
+                f"The previous statement, whose unread rows were discarded, failed: {failure.message}",
+            )
         if database is not None and database != self.connection.state().database:
             self.connection.use(database)
 

@@ -145,5 +145,5 @@ def _returned(values: Sequence[Typed]) -> str:
     emitter = Emitter()
     texts = [emitter.value(value) for value in values]
     if emitter.params:  # the statement's parameters are the row's values
-        raise unsupported("a parameter, a variable or a function of the session in RETURNING")
+        raise unsupported("a parameter, a variable or a session-dependent function in RETURNING")
     return ", ".join(texts)
