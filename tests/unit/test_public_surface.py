@@ -23,6 +23,8 @@ def test_nothing_public_is_removed_or_renamed() -> None:
     [
         "from fauna.database import connect; import fauna.client.database as same; assert fauna.database is same",
         "import fauna.aio, fauna.client.aio; assert fauna.aio is fauna.client.aio",
+        "from fauna.client import comma_separated, many, packed; comma_separated.comma_separated, many.run_many, packed.unpacked",
+        "from fauna.link.interface import Answer; Answer.must_end_well",
         "import fauna; fauna.settings.Settings, fauna.errors.StartError",
         "import fauna, sys; assert [name for name in sys.modules if name.startswith('fauna.')] == []",
     ],
