@@ -29,7 +29,7 @@ PORT ?= 3306
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-demo: .venv/.sources ## run the blog, shop and inventory scenarios on a fresh server
+demo: .venv/.sources ## run the blog, shop, inventory and ledger scenarios on a fresh server
 	$(BIN)/faunadb demo
 
 install: .venv/.sources ## install FaunaDB in .venv

@@ -63,7 +63,7 @@ COMMANDS: Final = (
     Command("proof", "fauna.cli.proof", "create or verify a proof that a change is in the history"),
     Command("doctor", "fauna.cli.doctor", "check this machine and a data directory for problems"),
     Command("cluster", "fauna.cli.cluster", "run a trial cluster on this machine, or manage a cluster"),
-    Command("demo", "fauna.cli.demo", "run the blog, shop and inventory scenarios on a fresh server"),
+    Command("demo", "fauna.cli.demo", "run the blog, shop, inventory and ledger scenarios on a fresh server"),
     Command("bench", "fauna.cli.bench", "compare speed with MariaDB (needs a source checkout)"),
 )
 

@@ -1,7 +1,7 @@
-"""Run the blog, shop and inventory scenarios and report the results.
+"""Run the blog, shop, inventory and ledger scenarios and report the results.
 
 By default they run on a fresh embedded server in a temporary directory, which is removed afterwards. With --uri they run on
-an existing server, where they drop and recreate the databases demo_blog, demo_shop and demo_inventory.
+an existing server, where they drop and recreate the databases demo_blog, demo_shop, demo_inventory and demo_ledger.
 
 With --console, it opens the web console on a temporary shop that has a past, until Ctrl-C.
 """
