@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
+import random
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -10,6 +12,7 @@ from collections.abc import Callable, Iterator
 import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import Cluster, cluster
 from tests.router.test_statements import run
@@ -284,10 +287,18 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
         "CREATE VIEW d.emoji AS SELECT '😀' AS a, X'FF' AS b, _latin1 X'E9' AS c, 1.5e0 / 7 AS d",
         "CREATE FUNCTION d.emoji() RETURNS TEXT RETURN '😀'",
         "CREATE TABLE d.fired (c TEXT)", "CREATE TRIGGER d.emoji BEFORE INSERT ON d.fired FOR EACH ROW SET NEW.c = '😀'",
+        "SET collation_connection = utf8mb4_bin", "CREATE VIEW d.exact AS SELECT 'a' = 'A' AS a",
+        "SET collation_connection = latin1_german2_ci", "CREATE VIEW d.german AS SELECT 'ä' = 'ae' AS a, LENGTH('ä') AS b, 'ä' AS c",
+        "SET NAMES latin1", b"CREATE VIEW d.latin AS SELECT '\xe4' AS `\xe4`",
+        b"CREATE FUNCTION d.latin() RETURNS TEXT RETURN '\xe4'",
+        b"CREATE TRIGGER d.latin BEFORE INSERT ON d.fired FOR EACH ROW SET NEW.c = CONCAT(NEW.c, '\xe4')", "SET NAMES utf8mb4",
+        "ALTER DATABASE d COLLATE latin1_bin", "CREATE FUNCTION d.collated(x TEXT) RETURNS TEXT RETURN COLLATION(x)",
+        "ALTER DATABASE d COLLATE utf8mb4_general_ci",
     ]  # fmt: skip
     queries = [
         *[f"REPLACE INTO m{at} (id) VALUES (1) RETURNING HEX(c), c + 0e0" for at in range(len(MISPRINTED))],
         "SELECT *, emoji() FROM emoji", "INSERT INTO fired VALUES ('') RETURNING c",
+        "SELECT * FROM exact, german", "SELECT ä, latin() FROM latin", "SELECT collated(''), @@collation_database",
     ]  # fmt: skip
     with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
         found.node.stop()
@@ -300,6 +311,43 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
             different = [(query, ours, theirs) for query, theirs in expected.items() if (ours := run(root, query)) != theirs]
             assert not different, str(different)
         assert "Check the table" not in "".join(found.node.output)
+
+
+KEYLESS_WRITES = (
+    "UPDATE {t} SET a = (a + 1) % 4", "UPDATE {t} SET a = {n}, b = UPPER(b) WHERE a < 2", "UPDATE IGNORE {t} SET a = 3 - a",
+    "UPDATE {t} SET a = a - 1 ORDER BY a DESC, BINARY b LIMIT {n}", "DELETE FROM {t} ORDER BY a, BINARY b LIMIT {n}",
+    "INSERT INTO {t} VALUES ({n}, 'x'), ({n}, 'x'), (1, 'X'), (NULL, NULL) RETURNING a, b", "REPLACE INTO {t} VALUES ({n}, 'x')",
+    "UPDATE {t} JOIN (SELECT 1 AS n UNION SELECT {n}) s ON a = n SET a = a + 1", "DELETE FROM {t} WHERE a = {n} RETURNING a",
+    "DELETE {t} FROM {t} JOIN (SELECT {n} AS n) s ON a = n", "INSERT INTO {t} SELECT * FROM {t} WHERE a = {n}",
+    "SELECT COUNT(*) FROM {t} WHERE a = {n} OR b = 'x' FOR UPDATE",
+)  # fmt: skip
+
+
+def test_a_migrated_table_without_a_key_tells_equal_rows_apart() -> None:
+    definitions = [
+        *[f"CREATE TABLE {name} (a INT, b VARCHAR(3), KEY (a), KEY (b))" for name in ("plain", "fired", "log")],
+        *[f"CREATE TRIGGER {time}_{event} {time} {event} ON fired FOR EACH ROW INSERT INTO log VALUES ({row}.a, {row}.b)"
+          for time in ("BEFORE", "AFTER") for event, row in (("INSERT", "NEW"), ("UPDATE", "NEW"), ("DELETE", "OLD"))],
+    ]  # fmt: skip
+    dice = random.Random(1)
+    choices = [(dice.choice(KEYLESS_WRITES), dice.randrange(4)) for _ in range(extent(40, 200))]
+
+    def outcomes(connection):
+        with connection.cursor() as cursor:
+            for (text, n), table in itertools.product(choices, ("plain", "fired")):
+                for sql in (text.format(t=table, n=n), f"SELECT * FROM {table}", "DELETE FROM log RETURNING a, b"):
+                    yield text, sql, cursor.execute(sql), sorted(map(str, cursor.fetchall()))
+
+    with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
+        found.node.stop()
+        run(direct, *OLD_CLUSTER, "USE d", *definitions, "BEGIN")
+        expected = list(outcomes(direct))
+        run(direct, "ROLLBACK")
+        found.node = found.start_node("query1")
+        with found.node.connect(database="d", autocommit=True) as root:
+            run(root, "SET plan_all_statements = ON")
+            for ours, theirs in zip(outcomes(root), expected, strict=True):
+                assert ours == theirs, (ours, theirs)
 
 
 def test_a_node_starts_between_the_creation_of_the_accounts_table_and_its_row() -> None:

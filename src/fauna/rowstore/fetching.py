@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
 from itertools import islice
 from typing import Final
 
@@ -70,12 +71,13 @@ class Fetcher:
     def _of_keyless(
         self, layout: Layout, scan: Scan, arguments: Sequence[Argument], rows: Iterator[FetchedRow]
     ) -> Iterator[FetchedRow]:
-        """Number equal rows. Any of them can stand for the one with a given rowid."""
+        """Add each row's rowid, before any write changes which rows are equal. Equal rows can stand for each other."""
         for (position, _), argument in zip(scan.conditions, arguments, strict=True):
             if position == ROWID and not isinstance(argument, set):
-                key = self._numbers.key(layout, argument)
-                return iter([(*row, key[-1]) for row in islice(rows, 1) if key is not None])
-        return _counted(rows, [scan.fetched.index(at) for at in layout.identity])
+                return iter([(*row, argument) for row in islice(rows, 1)])
+        places = [scan.fetched.index(at) for at in layout.identity]
+        rowids = cache(partial(self._numbers.of_equal_rows, layout))
+        return iter([(*row, next(rowids(_at(row, places)))) for row in rows])
 
     def _pages(self, layout: Layout, scan: Scan, conditions: Sequence[str], lock: str) -> Iterator[FetchedRow]:
         decoders = [layout.codecs[at].decode for at in scan.fetched]
@@ -120,14 +122,6 @@ class Fetcher:
 
 def _at(row: FetchedRow, places: Sequence[int]) -> FetchedRow:
     return tuple([row[place] for place in places])
-
-
-def _counted(rows: Iterator[FetchedRow], places: Sequence[int]) -> Iterator[FetchedRow]:
-    seen: Counter[FetchedRow] = Counter()
-    for row in rows:
-        identity = _at(row, places)
-        seen[identity] += 1
-        yield (*row, seen[identity])
 
 
 class _CachedTable:

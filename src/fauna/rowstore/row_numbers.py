@@ -26,6 +26,8 @@ class _Change(NamedTuple):
 class RowNumbers:
     """The numbers of the rows that a statement has met on one shard, in the order in which it met them.
 
+    In a table without a key, a row's identity is its values followed by its number, which tells equal rows apart.
+
     unused  the numbers to assign, which all shards of a transaction share
     copies  the numbers on all shards; a row of a BROADCAST table has the same number on each
     """
@@ -35,6 +37,7 @@ class RowNumbers:
         self._copies = copies if copies is not None else (self,)
         self._numbers: dict[tuple[int, Key], int] = {}
         self._keys: dict[Stored, Key] = {}
+        self._holders: dict[tuple[int, Key], dict[int, None]] = {}  # the rows without a key that have had these values
         self._changes: list[_Change] = []
 
     def number(self, layout: Layout, key: Key) -> int:
@@ -44,12 +47,28 @@ class RowNumbers:
             return key[0]
         if layout.stores_rowid:
             return rowid_of(key[0])
+        if not layout.key:
+            assert isinstance(key[-1], int)
+            return key[-1]
         number = self._numbers.get((layout.table.id, key))
         if number is None:
             number = next(self._unused)
-            for each in self._copies if layout.table.placement == "BROADCAST" else (self,):
+            for each in self._sharing(layout):
                 each._keep(layout.table.id, key, number)
         return number
+
+    def of_equal_rows(self, layout: Layout, values: Key) -> Iterator[int]:
+        """Yield rowids for the rows with these values in a table without a key: first the known ones, then new ones."""
+        table = layout.table.id
+        yield from [known for known in self._holders.get((table, values), ()) if self._keys.get(known) == (*values, known)]
+        for number in self._unused:
+            for each in self._sharing(layout):
+                each._keep(table, (*values, number), number)
+                each._holders.setdefault((table, values), {})[number] = None
+            yield number
+
+    def _sharing(self, layout: Layout) -> Sequence[RowNumbers]:
+        return self._copies if layout.table.placement == "BROADCAST" else (self,)
 
     def unused(self) -> int:
         """Return a number that no row has or will get."""
@@ -69,6 +88,13 @@ class RowNumbers:
             if old_key is not None:
                 self._numbers.pop((table, old_key), None)
             self._keep(table, key, rowid)
+            if not layout.key:
+                self._holders.setdefault((table, key[:-1]), {})[rowid] = None
+
+    def deleted(self, layout: Layout, rowid: int) -> None:
+        """Retire the rowid of a deleted row without a key, which would otherwise find an equal row."""
+        if not layout.key:
+            self.assign(layout, (), rowid)
 
     def mark(self) -> int:
         """Return the state for `undo`."""
@@ -91,7 +117,7 @@ class RowNumbers:
             return (rowid,)
         if layout.stores_rowid:
             return (row_key_of(rowid),) if isinstance(rowid, int) and rowid > 0 else None
-        return self._keys.get(rowid)
+        return self._keys.get(rowid) or None
 
     def changed(self, layout: Layout, rowid: int, values: Mapping[int, Stored]) -> None:
         """Let a row keep its rowid after an update of its identity."""
@@ -106,4 +132,5 @@ class RowNumbers:
     def clear(self) -> None:
         self._numbers.clear()
         self._keys.clear()
+        self._holders.clear()
         self._changes.clear()

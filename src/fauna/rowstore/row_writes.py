@@ -72,9 +72,12 @@ class RowWriter:
         (reply,) = self._send(layout, [layout.insert([row], asked)], self._has_enum_error)
         if asked:
             key = tuple([layout.codecs[at].decode(raw or b"") for at, raw in zip(asked, reply.rows[0], strict=True)])
+        if not layout.key:
+            rowid = rowid or self._numbers.unused()
+            key = (*key, rowid)
         if rowid is not None:
             self._numbers.assign(layout, key, rowid)
-        self.inserted = self._numbers.number(layout, key if layout.key else (*key, 0))
+        self.inserted = self._numbers.number(layout, key)
         return self.inserted
 
     def update(self, layout: Layout, rowid: int, values: Mapping[int, Stored]) -> None:
@@ -90,6 +93,7 @@ class RowWriter:
     def delete(self, layout: Layout, rowid: int) -> None:
         key = self._numbers.key(layout, rowid)
         assert key is not None
+        self._numbers.deleted(layout, rowid)
         self.deleted = self.deleted or 0
         self._add(layout, layout.delete(key))
 

@@ -17,7 +17,7 @@ from fauna.rowstore.scans import ROWID, Argument, Condition, Scan, is_usable, pl
 from fauna.sqltypes import Stored
 
 FetchedRow = tuple[Stored, ...]
-"""The values of `Scan.fetched`. In a table without a key, the number of equal rows before it follows."""
+"""The values of `Scan.fetched`. In a table without a key, the rowid follows."""
 _OPERATORS: Final = {
     apsw.SQLITE_INDEX_CONSTRAINT_EQ: "=",
     apsw.SQLITE_INDEX_CONSTRAINT_LT: "<",

@@ -169,10 +169,16 @@ class Importer:
         statement = parse(text)
         assert isinstance(statement, ast.CreateView)
         algorithm = statement.algorithm if header.keeps_algorithm else header.algorithm
-        planned = self.plan(replace(statement, algorithm=algorithm, security=header.security), catalog, name[0], user=user)
+        statement = replace(statement, algorithm=algorithm, security=header.security)
+        planned = self.plan(statement, catalog, name[0], user=user, **self._creator_settings(name))
         view = planned.catalog.relation(*name)
         assert isinstance(view, View)
         return planned.catalog.with_relation(replace(view, on_server=algorithm == statement.algorithm and may_copy(view)))
+
+    def _creator_settings(self, name: Name) -> dict[str, Any]:
+        """Return the settings that give a view's literals their collation."""
+        *_, charset, collation = self._ask(f"SHOW CREATE VIEW {quote_name(*name)}")[0]
+        return {"character_set_client": charset, "collation_connection": collation}
 
     def unbound_view(self, catalog: Catalog, view: View, text: str, problem: SqlError) -> Catalog:
         """Record a view whose query cannot be bound: it is native, or it names something that no longer exists."""
@@ -185,6 +191,7 @@ class Importer:
         except SqlError:
             own, is_native = _UNREADABLE, True
         changes: dict[str, Any] = {"algorithm": found[1], "check_option": found[3] or ""}
+        changes |= self._creator_settings((view.schema, view.name))
         columns = self.columns_of(catalog, (view.schema, view.name))
         view = replace(view, text=own, native=found[2] * is_native, on_server=is_native, result_columns=columns, **changes)
         return catalog.with_relation(view)

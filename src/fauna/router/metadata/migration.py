@@ -147,7 +147,10 @@ class Import:
     # ── routines, triggers and events ──
 
     def _planned(self, text: str, database: str, user: tuple[str, str], session: list[str], created: str) -> Catalog:
-        """Plan a routine or trigger; it is native if its body cannot run here.  session: sql_mode, character set, collation."""
+        """Plan a routine or trigger; it is native if its body cannot run here.
+
+        session  the sql_mode, the character set, the connection's collation and the database's collation at its creation"""
+        then = self._catalog.with_database(replace(self._catalog.databases[database], collation=session[3]))
         statement = parse(text, parse_flags_of(session[0]))
         assert isinstance(statement, (ast.CreateProcedure, CreateTrigger))
         plan = partial(
@@ -157,15 +160,15 @@ class Import:
         is_trusted = self._importer.session.instance.accounts.acl.definer_privileges("@".join(user)) is None
         if not (is_trusted and calls_server_function(statement, self._importer.server_functions)):
             try:
-                return plan(statement, self._catalog).catalog
+                return plan(statement, then).catalog
             except SqlError as problem:
                 log.info("Only MariaDB understands a routine or trigger in %s: %s", quote_name(database), problem)
-        return plan_program(statement, self._catalog, plan).catalog
+        return plan_program(statement, then, plan).catalog
 
     def _routines(self) -> None:
         listed = (
-            "SELECT db, name, type, created, param_list, returns, body, sql_mode, character_set_client, collation_connection "
-            f"FROM mysql.proc WHERE db NOT IN {_NOT_CLIENTS} AND type IN ('PROCEDURE', 'FUNCTION') ORDER BY 1, 2"
+            "SELECT db, name, type, created, param_list, returns, body, sql_mode, character_set_client, collation_connection, "
+            f"db_collation FROM mysql.proc WHERE db NOT IN {_NOT_CLIENTS} AND type IN ('PROCEDURE', 'FUNCTION') ORDER BY 1, 2"
         )
         for database, name, kind, created, parameters, returns, body, *session in self._rows(listed):
             header, user = self._header(database, name.lower(), kind)
@@ -173,8 +176,8 @@ class Import:
             if _DISABLED in text:
                 text = text.replace(_DISABLED, "", 1).removesuffix("; END")
             try:
-                self._catalog = self._planned(text, database, user, session, created)
-                routine = self._catalog.routine("PROCEDURE" if kind == "PROCEDURE" else "FUNCTION", database, name)
+                planned = self._planned(text, database, user, session, created)
+                routine = planned.routine("PROCEDURE" if kind == "PROCEDURE" else "FUNCTION", database, name)
                 assert routine is not None
             except SqlError:
                 result = Parameter("", SqlType(Kind.LONGBLOB), returns) if kind == "FUNCTION" else None
@@ -212,12 +215,12 @@ class Import:
 
     def _trigger(self, row: list[str], *, is_guarded: bool) -> Trigger:
         database, table, time, event, name, created, body = row
-        _, mode, text, charset, collation, *_ = self._rows(f"SHOW CREATE TRIGGER {quote_name(database, name)}")[0]
+        _, mode, text, *collations = self._rows(f"SHOW CREATE TRIGGER {quote_name(database, name)}")[0]
         lead, tail = f"TRIGGER {quote_name(name)} {time} {event} ON ", " FOR EACH ROW "
         if is_guarded:
             text = f"CREATE {lead}{quote_name(table)}{tail}" + text.partition(programs.GUARD)[2].removesuffix("\n; END IF")
         try:
-            found = self._planned(text, database, _ROOT, [mode, charset, collation], created).trigger(database, name)
+            found = self._planned(text, database, _ROOT, [mode, *collations[:3]], created).trigger(database, name)
         except SqlError:
             found = None
         if found is not None:
