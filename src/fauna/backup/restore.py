@@ -151,7 +151,7 @@ def _clear(unfinished: Path) -> None:
         directory.close()
         shutil.rmtree(unfinished)
     elif [each for each in unfinished.iterdir() if each.name != "LOCK"]:
-        raise BackupError(f"'{unfinished}' already exists: move it elsewhere")
+        raise BackupError(f"the restore's working directory '{unfinished}' already exists: move it elsewhere")
 
 
 def _check_time(manifest: Manifest, until: Until) -> None:

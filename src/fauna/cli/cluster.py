@@ -100,7 +100,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
             action.add_argument(
                 "--machine",
                 action="store_true",
-                help="also affect the FaunaDB process that runs the node's MariaDB server, to simulate a machine failure",
+                help="also signal the FaunaDB process that runs the node's MariaDB server, to simulate a machine failure",
             )
         if name in ("switchover", "resume"):
             action.add_argument("name", metavar="NAME", nargs="?", help=_OPTIONAL[name])
@@ -134,7 +134,9 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
     action.add_argument(
         "--nodes", type=int, default=3, metavar="N", help="number of data nodes per shard, each with a MariaDB server [3]"
     )
-    action.add_argument("--chain", choices=("on", "off"), help="keep the history of all commits; remembered [on]")
+    action.add_argument(
+        "--chain", choices=("on", "off"), help="keep the history of all commits; the choice is saved for later starts [on]"
+    )
     action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
     action.add_argument("--port", type=int, default=0, metavar="P", help="client port of a new cluster [any free port]")
     action.add_argument(
