@@ -66,6 +66,11 @@ def any_volatile(values: Iterable[Typed | None]) -> bool:
     return any(contains(value, is_volatile_call) for value in values)
 
 
+def _may_change(node: object) -> bool:
+    """Tell whether the node is volatile, or reads a user variable that the statement may assign."""
+    return is_volatile_call(node) or isinstance(node, Op) and node.name == "@"
+
+
 class AssignedValues:
     """The values of one row's assignments, which later assignments may read: `x = UUID(), y = x` generates one UUID.
 
@@ -80,7 +85,7 @@ class AssignedValues:
         return read_as_column(self._recalled(value), table, column)
 
     def _recalled(self, value: Typed) -> Typed:
-        if not contains(value, is_volatile_call) and next(islice(everything(value), _COPIED_PARTS_MAX, None), None) is None:
+        if not contains(value, _may_change) and next(islice(everything(value), _COPIED_PARTS_MAX, None), None) is None:
             return value
         if id(value) not in self._variables:
             self._variables[id(value)] = _variable(self._context, value)
