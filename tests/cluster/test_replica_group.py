@@ -124,6 +124,24 @@ def test_a_commit_that_waits_for_a_replica_cannot_be_killed(nodes: Nodes) -> Non
             killer.query("KILL 1")
 
 
+def test_an_old_query_node_is_fenced_when_the_catalog_migration_ends(nodes: Nodes) -> None:
+    def connect():
+        group = nodes.group()
+        hello = {"epoch": group.epoch, "catalog": group.catalog, "capabilities": 0}
+        return connect_through_proxy(group.leader.address, nodes.directory / "certificates" / "query", hello)
+
+    nodes.open(members=3)
+    old = connect()
+    old.query("DO 1")
+    with nodes.client() as client:
+        client.query("CREATE TABLE fauna_cluster.definitions (upgrade_this_query_node INT PRIMARY KEY)")
+        with pytest.raises(pymysql.OperationalError):
+            until(lambda: old.query("DO 1"), what="the end of the old node's session")
+        with pytest.raises(pymysql.OperationalError, match="upgrade this query node"):
+            connect()
+        client.query("DROP TABLE fauna_cluster.definitions")
+
+
 def test_a_person_has_another_node_lead(nodes: Nodes) -> None:
     old = nodes.open(members=3)
     until(lambda: _all_equal(nodes))

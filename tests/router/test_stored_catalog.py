@@ -239,7 +239,7 @@ OLD_CLUSTER = (
     "UPDATE mysql.event SET originator = originator + 1 WHERE name = 'replicated'",
     "INSERT INTO fauna_cluster.definers VALUES ('d', 'v', '', 'DEFINER=`root`@`%` SQL SECURITY DEFINER'), "
     "('d', 'f', 'FUNCTION', 'DEFINER=`ann`@`%`')",
-    "INSERT INTO fauna_cluster.table_options VALUES ('d', 't', ' ENABLE ROW LEVEL SECURITY POLICY own USING (id = 1)')",
+    "INSERT INTO fauna_cluster.table_options VALUES ('d', 't', ' ENABLE ROW LEVEL SECURITY POLICY own TO `renamed`@`%` USING (id = 1)')",
 )  # fmt: skip
 
 
@@ -256,6 +256,7 @@ def test_a_rolling_migration() -> None:
             assert "HASHED" in shown and "ENABLE ROW LEVEL SECURITY" in shown and "POLICY `own`" in shown
             assert "DEFINER=`ann`@`%`" in run(root, "SHOW CREATE FUNCTION f")[0][2]
             assert "EVERY 1 DAY STARTS '2036-01-01 00:00:00'" in run(root, "SHOW CREATE EVENT e")[0][3]
+            eventually(lambda: "unknown account renamed@%" in "".join(found.node.output))
             statuses = dict(run(root, "SELECT event_name, status FROM information_schema.events"))
             assert statuses == {"e": "ENABLED", "replicated": "SLAVESIDE_DISABLED"}
             assert errno(root, "CREATE TABLE n (a INT)") == 1290

@@ -74,6 +74,7 @@ class Import:
         self._routines()
         self._views(views)
         self._events()
+        self._check_policies()
         for table, trigger, following in self._triggers():
             run_step(runner, programs.create_trigger(table, trigger, precedes=following), _WAITING)
         return self._catalog
@@ -122,6 +123,16 @@ class Import:
                 previous = known if isinstance(known, Table) else None
                 self._catalog = self._importer.table(self._catalog, key, text, previous, self._options.get(key, ""))
                 self._amend(key, created=previous.created if previous is not None else created, triggers=())
+
+    def _check_policies(self) -> None:
+        """Warn of policies for unknown accounts, because the previous release did not store the effect of RENAME USER."""
+        known = {(name.user, name.host) for name, _ in self._importer.session.instance.accounts.acl.documents()}
+        for table in self._catalog.tables():
+            for account in sorted({each for policy in table.row_security.policies for each in policy.to} - known):
+                log.warning(
+                    "A row policy of %s names the unknown account %s; if that was renamed, use ALTER POLICY.",
+                    quote_name(table.schema, table.name), "@".join(account),
+                )  # fmt: skip
 
     def _amend(self, name: Name, **changes: Any) -> None:
         relation = self._catalog.relation(*name)
@@ -254,7 +265,7 @@ def finish(runner: Runner, ask: Ask, catalog: Catalog) -> None:
 
 
 def _leftovers(ask: Ask, catalog: Catalog) -> Iterator[Step]:
-    # An old query node cannot start with this table.  It would serve without policies and triggers.
+    # An old query node cannot start with this table, and the proxies end its sessions.  It would skip policies and triggers.
     yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} (upgrade_this_query_node INT PRIMARY KEY)")
     for table in catalog.tables():
         yield from [programs.drop_trigger(table.schema, trigger.name) for trigger in table.triggers if not trigger.native]
