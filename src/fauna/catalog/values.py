@@ -59,6 +59,7 @@ DOUBLE_POINT_MIN: Final = -14  # more zeros after the point than this: exponent 
 _PLAIN_BELOW: Final = 1e15
 FLOAT_DIGITS: Final = 6
 SECOND_US: Final = 1_000_000
+TIME_MAX_US: Final = 839 * 3600 * SECOND_US - 1
 DECIMAL_EXPONENT_MAX: Final = 400
 FLOAT_WIDTHS: Final = {Kind.FLOAT: 12, Kind.DOUBLE: 22}
 Text = Callable[[Any], Any]
@@ -339,7 +340,19 @@ def _from_time(value: datetime.time) -> tuple[SqlType, Stored]:
 
 
 def _from_timedelta(value: datetime.timedelta) -> tuple[SqlType, Stored]:
-    return time_type(6 if value.microseconds else 0), value // datetime.timedelta(microseconds=1)
+    return time_parameter(value // datetime.timedelta(microseconds=1))
+
+
+def time_parameter(microseconds: int) -> tuple[SqlType, Stored]:
+    """Return a client's duration as a TIME, or as text if it is out of range, so that its conversion reports that."""
+    digits = 6 if microseconds % SECOND_US else 0
+    if abs(microseconds) > TIME_MAX_US:
+        text = format_time(microseconds, digits)
+        return varchar(len(text)), text
+    return _TIME_TYPES[digits], microseconds
+
+
+_TIME_TYPES: Final = {digits: time_type(digits) for digits in (0, 6)}
 
 
 _FROM_PYTHON: Final[dict[type, Callable[[Any], tuple[SqlType, Stored]]]] = {

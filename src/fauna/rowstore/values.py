@@ -15,7 +15,7 @@ from fauna.catalog.charsets import charset_of, unfit_bytes
 from fauna.catalog.collation_revisions import is_outdated, public_name
 from fauna.catalog.mariadb import server_collation
 from fauna.catalog.schema import Column
-from fauna.catalog.values import format_scaled, format_time
+from fauna.catalog.values import TIME_MAX_US, format_scaled, format_time
 from fauna.errors import unsupported
 from fauna.parser.deparse import quote_name
 from fauna.sql.convert.timestamp import is_repeated, is_zero
@@ -38,7 +38,6 @@ from fauna.sqltypes import (
 AMBIGUOUS_TIME: Final = "3600360036003600"
 """The marker in a deliberate overflow error, which stops a statement whose local time is ambiguous; see `engine_error`."""
 _NUMBERED: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
-_TIME_MAX_US: Final = (839 * 3600) * 1_000_000 - 1
 _EXACT_IN_DOUBLE: Final = 1 << 53
 _YEARS: Final = range(1901, 2156)
 IRREGULAR_DATE: Final = "_ascii'"
@@ -253,7 +252,7 @@ def _is_integer_of(value: int, held: SqlType) -> bool:
     if held.kind is Kind.YEAR:  # MariaDB reads a smaller number as a two-digit year
         return value in _YEARS
     if held.kind is Kind.TIME:
-        return abs(value) <= _TIME_MAX_US
+        return abs(value) <= TIME_MAX_US
     if held.kind is Kind.SET:  # MariaDB compares the highest of 64 members as a sign
         return value >= 0 and len(held.members) < 53
     return not held.wide and (value >= 0 or held.kind not in _NUMBERED)

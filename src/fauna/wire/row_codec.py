@@ -17,7 +17,7 @@ from functools import lru_cache, partial
 from struct import Struct
 from typing import Any, Final
 
-from fauna.catalog.values import format_fixed
+from fauna.catalog.values import format_fixed, time_parameter
 from fauna.catalog.values import text_of as shown_text_of
 from fauna.session.charset import COLLATION_NAMES, Charset
 from fauna.sqltypes import (
@@ -516,7 +516,6 @@ def datetime_param(body: bytes, *, date: bool) -> Param:
 _DATETIME: Final = datetime_type()
 _DATETIME_MICROS: Final = datetime_type(6)
 _TIME: Final = time_type()
-_TIME_MICROS: Final = time_type(6)
 
 
 def time_param(body: bytes) -> Param:
@@ -527,7 +526,7 @@ def time_param(body: bytes) -> Param:
     hours = int.from_bytes(fields[1:5], "little") * 24 + fields[5]
     micros = int.from_bytes(fields[8:12], "little")
     total = ((hours * 60 + fields[6]) * 60 + fields[7]) * _MICROS + micros
-    return (_TIME_MICROS if micros else _TIME), -total if fields[0] else total
+    return time_parameter(-total if fields[0] else total)
 
 
 def _read_lenenc(data: bytes, position: int) -> tuple[bytes, int]:

@@ -6,10 +6,12 @@ from datetime import date, datetime, timedelta
 from decimal import Decimal
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from fauna.client import database
+from fauna.link.exceptions import Error
 
 TEXT = st.text(st.characters(exclude_categories=("Cs",)), max_size=40)
 TIMES = st.timedeltas(-timedelta(hours=838, minutes=59, seconds=59), timedelta(hours=838, minutes=59, seconds=59))
@@ -50,3 +52,14 @@ def test_bound_values_come_back(db: database.Database) -> None:
 def test_decimals_are_exact(db: database.Database) -> None:
     assert db.query("SELECT %s + %s", (Decimal("0.1"), Decimal("0.2"))).scalar() == Decimal("0.3")
     assert db.query("SELECT %s = 0.3", (Decimal("0.1") + Decimal("0.2"),)).scalar() == 1
+
+
+@pytest.mark.parametrize("days", [35, -40])
+def test_a_duration_beyond_the_range_of_time_is_not_stored(db: database.Database, days: int) -> None:
+    if "FaunaDB" not in db.query("SELECT VERSION()").scalar():
+        pytest.skip("MariaDB cuts such a parameter to 838:59:59")
+    db.execute("CREATE TABLE durations (t TIME)")
+    for _ in range(4):
+        db.execute("INSERT INTO durations VALUES (%s)", (timedelta(days=34),))
+    with pytest.raises(Error, match="1292"):
+        db.execute("INSERT INTO durations VALUES (%s)", (timedelta(days=days),))
