@@ -263,10 +263,13 @@ def test_a_rolling_migration() -> None:
             server.query("INSERT INTO d.t (id) VALUES (1)")  # as an old query node does
             run(root, "INSERT INTO t (id) VALUES (2)")
             server.query("CREATE TABLE d.late (a INT)")
+            server.query("CREATE TRIGGER d.late BEFORE INSERT ON d.late FOR EACH ROW SET NEW.a = 1")
             server.query("INSERT INTO fauna_cluster.definitions VALUES (1, '[]')")
             eventually(lambda: run(root, "SHOW TABLES LIKE 'late'"))
             (found.directory / "old_node").unlink()
             run(root, "CREATE TABLE n (a INT)")
+            eventually(lambda: "Only MariaDB can use the trigger `d`.`late`" in "".join(found.node.output))
+            run(root, "DROP TRIGGER late")
             assert run(root, "SHOW TRIGGERS")[0][3] == "INSERT INTO trail VALUES ('it''s 1')"
             assert not server.query("SHOW TRIGGERS IN d") and not server.query("SHOW EVENTS IN d")
             run(root, "INSERT INTO t (id) VALUES (3)")
@@ -285,11 +288,13 @@ MISPRINTED = (
 def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
     definitions = [
         *[f"CREATE TABLE d.m{at} (id INT PRIMARY KEY, c {each})" for at, each in enumerate(MISPRINTED)],
-        "CREATE VIEW d.emoji AS SELECT '😀' AS a, X'FF' AS b, _latin1 X'E9' AS c, 1.5e0 / 7 AS d",
+        "CREATE VIEW d.emoji AS SELECT '😀' AS a, X'FF' AS b, _latin1 X'E9' AS c, 1.5e0 / 7 AS d, HEX(_latin1'é') AS e",
         "CREATE FUNCTION d.emoji() RETURNS TEXT RETURN '😀'",
         "CREATE TABLE d.fired (c TEXT)", "CREATE TRIGGER d.emoji BEFORE INSERT ON d.fired FOR EACH ROW SET NEW.c = '😀'",
         "SET collation_connection = utf8mb4_bin", "CREATE VIEW d.exact AS SELECT 'a' = 'A' AS a",
         "SET collation_connection = latin1_german2_ci", "CREATE VIEW d.german AS SELECT 'ä' = 'ae' AS a, LENGTH('ä') AS b, 'ä' AS c",
+        "SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci", "CREATE TABLE d.u (id INT, s TEXT) COLLATE utf8mb4_unicode_ci",
+        "CREATE VIEW d.conflict AS SELECT id FROM d.u WHERE s = CAST(id AS CHAR)",
         "SET NAMES latin1", b"CREATE VIEW d.latin AS SELECT '\xe4' AS `\xe4`",
         b"CREATE FUNCTION d.latin() RETURNS TEXT RETURN '\xe4'",
         b"CREATE TRIGGER d.latin BEFORE INSERT ON d.fired FOR EACH ROW SET NEW.c = CONCAT(NEW.c, '\xe4')", "SET NAMES utf8mb4",
@@ -311,6 +316,7 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
             run(root, "SET plan_all_statements = ON, sql_mode = ''")
             different = [(query, ours, theirs) for query, theirs in expected.items() if (ours := run(root, query)) != theirs]
             assert not different, str(different)
+            run(root, "DROP VIEW conflict")
         assert "Check the table" not in "".join(found.node.output)
 
 

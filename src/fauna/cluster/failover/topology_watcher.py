@@ -77,9 +77,8 @@ class TopologyWatcher:
                     self.free_since_s = boottime_s()
                 self.holder = lease.holder if lease is not None else None
             except FaunaError as problem:
-                if self._closed:
-                    break
-                log.warning("cannot reach the coordinator: %s", problem)
+                if not self._closed:
+                    log.warning("cannot reach the coordinator: %s", problem)
                 self.holder = self.holder or ""  # do not request the lease while the coordinator is unreachable
                 idle_s = _RETRY_S
             group = self.seen[0]

@@ -23,11 +23,13 @@ from fauna.errors import SqlError
 from fauna.link.exact_definition import decoded, exact_table
 from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse_query
-from fauna.router.metadata.intents import Ask, show_create
+from fauna.parser.lexer import AS_SENT
+from fauna.router.metadata.intents import Ask, show_create, view_facts
 from fauna.router.metadata.native_ddl import UNKNOWN_HERE
 from fauna.router.metadata.probed_values import ProbedValues
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.ddl_context import columns_in, ddl_context
+from fauna.session.ddl.stored_expressions import independent_of_session
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 
@@ -166,7 +168,7 @@ class Importer:
 
     def view(self, catalog: Catalog, name: Name, text: str, header: ast.CreateView, user: tuple[str, str]) -> Catalog:
         """Record a view from SHOW CREATE VIEW, with the algorithm and security of `header`; raise SqlError if it is invalid."""
-        statement = parse(text)
+        statement = independent_of_session(parse(text, AS_SENT), self.session.current_scope().settings)
         assert isinstance(statement, ast.CreateView)
         algorithm = statement.algorithm if header.keeps_algorithm else header.algorithm
         statement = replace(statement, algorithm=algorithm, security=header.security)
@@ -177,8 +179,8 @@ class Importer:
 
     def _creator_settings(self, name: Name) -> dict[str, Any]:
         """Return the settings that give a view's literals their collation."""
-        *_, charset, collation = self._ask(f"SHOW CREATE VIEW {quote_name(*name)}")[0]
-        return {"character_set_client": charset, "collation_connection": collation}
+        settings = "character_set_client", "collation_connection"
+        return dict(zip(settings, next(iter(view_facts(self._ask, name, ", ".join(settings))), ()), strict=False))
 
     def unbound_view(self, catalog: Catalog, view: View, text: str, problem: SqlError) -> Catalog:
         """Record a view whose query cannot be bound: it is native, or it names something that no longer exists."""

@@ -32,6 +32,8 @@ from fauna.router.metadata.ddl_connection import Runner, Stop
 
 log = logging.getLogger("fauna")
 MISSING: Final = frozenset({1049, 1146})
+# A query with an ambiguous name, a lost index, or operands whose types or collations conflict.
+_INVALID_QUERY: Final = frozenset({1052, 1176, 1191, 1210, 1253, 1267, 1270, 1271, 1356, 4078, 4079})
 TRANSIENT: Final = STOPPED | {1021, 1040, 1114, 1180, 1213, 1290, 1429, 1927}
 """Errors after which a step may succeed later."""
 DEFAULTS: Final = {
@@ -237,7 +239,19 @@ def show_create(ask: Ask, name: Name) -> str | None:
     except SqlError as problem:
         if problem.errno in MISSING:
             return None
+        if problem.errno not in _INVALID_QUERY:
+            raise
+        # MariaDB cannot show a view whose query has become invalid.
+        for algorithm, query, check in view_facts(ask, name, "ALGORITHM, VIEW_DEFINITION, CHECK_OPTION"):
+            option = "" if check == "NONE" else f" WITH {check} CHECK OPTION"
+            return f"CREATE ALGORITHM={algorithm} SQL SECURITY INVOKER VIEW {quote_name(*name)} AS {query}{option}"
         raise
+
+
+def view_facts(ask: Ask, name: Name, columns: str) -> Sequence[Row]:
+    """Return the view's row in MariaDB's information_schema.VIEWS, if there is one."""
+    where = f"TABLE_SCHEMA = {quote_text(name[0])} AND TABLE_NAME = {quote_text(name[1])}"
+    return ask(f"SELECT {columns} FROM information_schema.VIEWS WHERE {where}")
 
 
 def _changing(catalog: Catalog, watched: Sequence[Name]) -> list[Name]:

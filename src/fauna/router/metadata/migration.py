@@ -31,8 +31,9 @@ from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.importing import Importer
 from fauna.router.metadata.intents import Ask, run_step, show_create
-from fauna.router.metadata.native_ddl import calls_server_function, plan_program
+from fauna.router.metadata.native_ddl import calls_server_function, collations_of, plan_program
 from fauna.session.privileges.definers import definer_of
+from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import Kind, SqlType
 
 log = logging.getLogger("fauna")
@@ -77,6 +78,8 @@ class Import:
         self._check_policies()
         for table, trigger, following in self._triggers():
             run_step(runner, programs.create_trigger(table, trigger, precedes=following), _WAITING)
+        for name in _only_for_mariadb(self._catalog):
+            log.warning("Only MariaDB can use %s, which limits it; see docs/reference/cluster-catalog.md.", name)
         return self._catalog
 
     def _rows(self, query: str) -> list[list[str]]:
@@ -110,7 +113,11 @@ class Import:
         listed = f"SELECT TABLE_NAME, CREATE_TIME FROM information_schema.TABLES WHERE TABLE_SCHEMA = {quote_text(database)}"
         for name, created in sorted(self._rows(listed)):
             key = database, name
-            text = show_create(self._ask, key)
+            try:
+                text = show_create(self._ask, key)
+            except SqlError:
+                log.error("Cannot migrate %s; repair or drop it through a query node of the earlier release.", quote_name(*key))
+                raise
             known = self._known.relation(*key) if self._known is not None else None
             if text is None:
                 continue
@@ -256,6 +263,14 @@ class Import:
             database = self._catalog.databases[schema]
             events = {**database.events, name.lower(): event}
             self._catalog = self._catalog.with_database(replace(database, events=events))
+
+
+def _only_for_mariadb(catalog: Catalog) -> Iterator[str]:
+    for table in catalog.tables():
+        if table.native or not all(map(is_supported, collations_of(table))):
+            yield f"the table {quote_name(table.schema, table.name)}"
+        yield from [f"the trigger {quote_name(table.schema, each.name)}" for each in table.triggers if each.native]
+    yield from [f"the routine {quote_name(each.schema, each.name)}" for each in programs.routines(catalog) if each.native]
 
 
 def finish(runner: Runner, ask: Ask, catalog: Catalog) -> None:

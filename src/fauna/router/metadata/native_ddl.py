@@ -138,15 +138,15 @@ def _is_text_of(statement: ast.Statement, text: str, sql_mode: str) -> bool:
 
 def must_be_readable(change: Change) -> None:
     """Refuse a new collation that only MariaDB has in a table whose statements cannot pass through."""
-    known = {each for table in difference.lost_tables(change.before, change.after) for each in _collations(table)}
+    known = {each for table in difference.lost_tables(change.before, change.after) for each in collations_of(table)}
     for table in difference.made_tables(change.before, change.after):
         if change.is_sharded or _is_protected(table):
-            for collation in sorted(_collations(table) - known):
+            for collation in sorted(collations_of(table) - known):
                 if not is_supported(collation):
                     raise unsupported(f"COLLATE {collation}")
 
 
-def _collations(table: Table) -> set[str]:
+def collations_of(table: Table) -> set[str]:
     return {column.sql_type.collation for column in table.columns if column.sql_type.kind in CHARS}
 
 
