@@ -200,7 +200,8 @@ class RouterSession:
                 return False
         elif transactions.next.isolation is not None or transactions.next.read_only is not None:
             return False
-        if not (route.relations or route.controls) and self._may_have_warnings():  # it may have to keep them
+        keeps_warnings = not (route.relations or route.controls or route.functions or route.procedure)
+        if keeps_warnings and self._may_have_warnings():
             return False
         if route.controls and (self._store.holds_table_locks or values["completion_type"] != "NO_CHAIN"):
             return False
