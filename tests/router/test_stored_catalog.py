@@ -295,6 +295,8 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
         "SET collation_connection = latin1_german2_ci", "CREATE VIEW d.german AS SELECT 'ä' = 'ae' AS a, LENGTH('ä') AS b, 'ä' AS c",
         "SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci", "CREATE TABLE d.u (id INT, s TEXT) COLLATE utf8mb4_unicode_ci",
         "CREATE VIEW d.conflict AS SELECT id FROM d.u WHERE s = CAST(id AS CHAR)",
+        "USE d", "CREATE VIEW calling AS SELECT id, f() AS x FROM u",
+        "CREATE FUNCTION dynamic() RETURNS TEXT RETURN COLUMN_JSON(COLUMN_CREATE('a', 1))",
         "SET NAMES latin1", b"CREATE VIEW d.latin AS SELECT '\xe4' AS `\xe4`",
         b"CREATE FUNCTION d.latin() RETURNS TEXT RETURN '\xe4'",
         b"CREATE TRIGGER d.latin BEFORE INSERT ON d.fired FOR EACH ROW SET NEW.c = CONCAT(NEW.c, '\xe4')", "SET NAMES utf8mb4",
@@ -316,7 +318,9 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
             run(root, "SET plan_all_statements = ON, sql_mode = ''")
             different = [(query, ours, theirs) for query, theirs in expected.items() if (ours := run(root, query)) != theirs]
             assert not different, str(different)
-            run(root, "DROP VIEW conflict")
+            run(root, "DROP VIEW conflict", "SET plan_all_statements = OFF")
+            assert errno(root, "SELECT missing FROM u") == 1054 and run(root, "SELECT dynamic()") == (('{"a":1}',),)
+            assert "`d`." not in run(root, "SHOW CREATE VIEW calling")[0][1]
         assert "Check the table" not in "".join(found.node.output)
 
 

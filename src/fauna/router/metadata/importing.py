@@ -75,7 +75,7 @@ class Importer:
         self.session.new_context(storing=False)
         context = replace(
             ddl_context(self.session), database=database, definer_privileges=DefinerPrivileges(),
-            select_columns=partial(columns_in, self.session, catalog), **settings,
+            select_columns=partial(columns_in, self.session, catalog, database), **settings,
         )  # fmt: skip
         return plan_ddl(statement, catalog, context)
 

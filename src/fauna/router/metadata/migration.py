@@ -220,12 +220,13 @@ class Import:
         )
         unguarded = []
         for row, following in zip(rows, [*rows[1:], [""] * 5], strict=False):
+            table = self._catalog.relation(row[0], row[1])
+            if not isinstance(table, Table):  # an old query node has just created or renamed it, so another import follows
+                continue
             is_guarded = row[6].startswith(programs.GUARD)
             trigger = self._trigger(row, is_guarded=is_guarded)
             if self._known is not None and not is_guarded:
                 trigger = replace(trigger, native=True)
-            table = self._catalog.relation(row[0], row[1])
-            assert isinstance(table, Table)
             self._amend((row[0], row[1]), triggers=(*table.triggers, trigger))
             if not (is_guarded or trigger.native):
                 unguarded.append((table, trigger, following[4] if following[:4] == row[:4] else ""))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from fauna.access.acl import PUBLIC, Name
 from fauna.access.privileges import RequiredPrivilege
@@ -128,10 +129,10 @@ def view_columns(session: State, statement: ast.Statement, query: ast.Query) -> 
     return columns_of_plan(session, planned(session, fresh_context(session), ast.QueryStatement(query), ask))
 
 
-def columns_in(session: State, catalog: Catalog, query: ast.Query) -> list[SelectedColumn]:
-    """Return the columns of a query on another catalog than the session's."""
+def columns_in(session: State, catalog: Catalog, database: str | None, query: ast.Query) -> list[SelectedColumn]:
+    """Return the columns of a query on another catalog and default database than the session's."""
     context = fresh_context(session)
-    context.catalog = catalog
+    context.catalog, context.scope = catalog, replace(context.scope, database=database)
     plan = planned(session, context, ast.QueryStatement(query))
     assert isinstance(plan, QueryPlan)
     return [_selected(catalog, column) for column in plan.columns]
