@@ -84,6 +84,12 @@ def test_json_lines(data: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> No
     assert [row["v"] for row in rows] == TEXTS
 
 
+def test_ddl_is_refused_before_it_runs(data: Path) -> None:
+    command = ["export", "--path", str(data), "-D", "shop", "--query"]
+    assert main([*command, "/* by mistake */ drop table t"]) == 1
+    assert main([*command, "SELECT COUNT(*) FROM t"]) == 0
+
+
 def test_an_answer(data: Path, capfdbinary: pytest.CaptureFixture[bytes]) -> None:
     assert exported(data, capfdbinary, "--query", "SELECT COUNT(*) AS n, MAX(id) AS id FROM t") == "n,id\r\n15,15\r\n"
 

@@ -16,6 +16,7 @@ from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.statements import statements
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.row import unique_names
+from fauna.link.sql_text import masked
 
 SCHEMA: Final = "schema.sql"
 DATA_FORMS: Final = ("csv", "tsv", "json", "jsonl")
@@ -31,6 +32,7 @@ _JSON_TYPES: Final = ("longtext", "json")
 _MAY_BE_JSON: Final = (*_JSON_TYPES, "varchar", "text", "mediumtext")  # the result types of JSON functions
 Told = Callable[[str, int], None]
 # MySQL's type codes, because the columns of a query result have no type names.
+_CHANGES_SCHEMA: Final = re.compile(r"\s*(?:ALTER|CREATE|DROP|GRANT|RENAME|REVOKE|TRUNCATE)\b", re.IGNORECASE)
 _TYPES: Final = {
     0: "decimal", 1: "tinyint", 2: "smallint", 3: "int", 4: "double", 5: "double", 8: "bigint", 9: "mediumint", 13: "year",
     7: "timestamp", 10: "date", 11: "time", 12: "datetime", 16: "bit", 245: "json", 246: "decimal", 255: "geometry",
@@ -59,6 +61,8 @@ class Form:
 
 def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form, told: Told) -> list[str]:
     """Write the rows of a SELECT; return what the file does not keep."""
+    if _CHANGES_SCHEMA.match(masked(sql)):  # DDL would commit the snapshot's transaction and take effect
+        raise InterfaceError(0, "this statement returns no result set to export; it was not run")
     zone = _unused_time_zone(source)
     answer = source.link.run(sql, stream=True, as_text=True)
     if answer.shape is None:
