@@ -30,7 +30,10 @@ from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
 from fauna.verification import wal_check
 from fauna.verification.files import log_of, open_to_read
 
-_OBJECTS: Final = "SELECT name, sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'"
+_OBJECTS: Final = (
+    "SELECT name, iif(type = 'table' AND tbl_name = name, sql, type || ' of ' || tbl_name || ': ' || sql) "
+    "FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'"
+)
 _META: Final = "SELECT key, value FROM coordinator_meta"
 _OF_GTRID: Final = f"{SELECT_PREPARED} WHERE gtrid = ?1"
 # The exceptions that reading a tampered file can raise.
