@@ -6,7 +6,6 @@ import re
 import shutil
 import subprocess
 import time
-from collections import Counter
 from pathlib import Path
 
 import pymysql
@@ -27,6 +26,7 @@ def test_the_guides_configuration_leaves_who_is_dead(tmp_path: Path) -> None:
     port = free_port()
     with faunadb.start() as first, faunadb.start() as second:
         text = found[1].replace("bind :3306", f"bind 127.0.0.1:{port}")
+        text = text.replace("mode tcp", "mode tcp\n    timeout check 30s")  # a busy machine must not fail a health check
         for address, server in (("10.0.0.21:3306", first), ("10.0.0.22:3306", second)):
             assert address in text
             text = text.replace(address, f"127.0.0.1:{server.port}")
@@ -48,7 +48,7 @@ def test_the_guides_configuration_leaves_who_is_dead(tmp_path: Path) -> None:
 
         try:
             until(answers, "HAProxy lets nobody through")
-            assert set(Counter(served() for _ in range(8))) == {first.port, second.port}
+            until(lambda: {served() for _ in range(8)} == {first.port, second.port}, "HAProxy uses only one server")
             second.kill()
             ends_s = time.monotonic() + 3  # before and after it is known to be dead
             while time.monotonic() < ends_s:

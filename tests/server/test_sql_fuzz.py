@@ -118,8 +118,9 @@ class Until:
     new ones, from a seed that they print, until their time is up.
     """
 
-    def __init__(self, fuzzer: Fuzzer, seconds: float) -> None:
+    def __init__(self, fuzzer: Fuzzer, seconds: float, statements: int = STATEMENTS) -> None:
         self._fuzzer = fuzzer
+        self._statements = statements
         self._end = time.monotonic() + seconds if seconds else 0.0
         if seconds:
             seed = random.randrange(1 << 30)
@@ -130,7 +131,7 @@ class Until:
         fuzzer = self._fuzzer
         if len(fuzzer.bad) >= BAD_MAX:
             return False
-        return time.monotonic() < self._end if self._end else fuzzer.sent < STATEMENTS
+        return time.monotonic() < self._end if self._end else fuzzer.sent < self._statements
 
 
 @pytest.mark.timeout(600)
@@ -149,7 +150,7 @@ def test_mutated_statements(fuzzer: Fuzzer, seconds: float) -> None:
     texts = [
         s.sql for name in script.names() for s in script.load(name).statements if "SLEEP" not in s.sql and "KILL" not in s.sql
     ]
-    until = Until(fuzzer, seconds)
+    until = Until(fuzzer, seconds, 3000)  # few mutations are valid
     while until.going_on():
         sql = mutated(fuzzer.dice, fuzzer.dice.choice(texts), texts)
         if not any(word in sql.upper() for word in ("SLEEP", "KILL", "BENCHMARK", "DROP DATABASE", "GLOBAL", "SHUTDOWN")):
