@@ -11,13 +11,15 @@ from fauna.link.exact_definition import StoredValues
 from fauna.router.metadata.intents import Ask
 
 _PROBE: Final = f"{SHARED}.probe"
+# The client whose ALTER TABLE is being recorded may itself hold LOCK TABLES, so a probe must give up.
+_BRIEFLY: Final = "SET STATEMENT lock_wait_timeout = 5 FOR "
 
 
 class ProbedValues(StoredValues):
     """A reader that gets texts from a temporary copy of the column, so it needs no rows.  A copy would round a FLOAT default."""
 
     def __init__(self, ask: Ask, table: Name) -> None:
-        super().__init__(lambda sql: next(iter(ask(sql)), (None,))[0], quote_name(*table))
+        super().__init__(lambda sql: next(iter(ask(_BRIEFLY + sql)), (None,))[0], quote_name(*table))
         self._ask = ask
 
     def member(self, column: str, place: int, *, is_set: bool) -> str | None:
@@ -30,7 +32,7 @@ class ProbedValues(StoredValues):
     def _probe(self, column: str, value: str) -> str | bytes | None:
         """Store a value in the copy, and read it back."""
         [(text, charset)] = self._ask(
-            f"BEGIN NOT ATOMIC CREATE OR REPLACE TEMPORARY TABLE {_PROBE} SELECT {column} FROM {self._table} LIMIT 0; "
+            f"BEGIN NOT ATOMIC {_BRIEFLY}CREATE OR REPLACE TEMPORARY TABLE {_PROBE} SELECT {column} FROM {self._table} LIMIT 0; "
             f"SET STATEMENT check_constraint_checks = 0 FOR INSERT INTO {_PROBE} VALUES ({value}); "
             f"SELECT {column}, CHARSET({column}) FROM {_PROBE}; DROP TEMPORARY TABLE {_PROBE}; END"
         )
