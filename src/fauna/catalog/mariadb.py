@@ -14,6 +14,8 @@ from fauna.sqltypes import BLOBS, TEXTS, Kind
 
 SHARED: Final = "fauna_cluster"
 """The internal database of agents and query nodes in the replica group."""
+MIGRATED_MARK: Final = "upgrade_this_query_node"
+"""The column of the table `definitions` in that database which marks the end of the catalog migration."""
 ROW_KEY: Final = "fauna_row"
 """The invisible BINARY(16) key column of a table with `row_key`.  `Table.columns` does not list it.
 

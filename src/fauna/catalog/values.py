@@ -344,7 +344,7 @@ def _from_timedelta(value: datetime.timedelta) -> tuple[SqlType, Stored]:
 
 
 def time_parameter(microseconds: int) -> tuple[SqlType, Stored]:
-    """Return a client's duration as a TIME, or as text if it is out of range, so that its conversion reports that."""
+    """Return a client's duration as a TIME.  An out-of-range one becomes text, whose conversion reports the overflow."""
     digits = 6 if microseconds % SECOND_US else 0
     if abs(microseconds) > TIME_MAX_US:
         text = format_time(microseconds, digits)

@@ -12,7 +12,7 @@ from typing import Any, Final
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.exporting.portable import portable_table
-from fauna.link.exact_definition import STRING, StoredValues, decoded, exact_table, misprinted_literals
+from fauna.link.exact_definition import STRING, DefinitionValues, decoded, exact_table, misprinted_literals
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 from fauna.link.sql_text import masked
@@ -286,7 +286,7 @@ class Snapshot:
         shown = self.shown("TABLE", table)
         doubts = misprinted_literals(shown) if self.is_mariadb and not self.is_faunadb else []
         is_exact = "?" not in shown or self.is_faunadb and not is_pass_through_only(self.link, quote_name(table))
-        shown = exact_table(StoredValues(self._value, quote_name(table)), shown, doubts, exact_texts=is_exact)
+        shown = exact_table(DefinitionValues(self._value, quote_name(table)), shown, doubts, exact_texts=is_exact)
         notes += [f"{table}: {doubt}" for doubt in doubts]
         return portable_table(shown) if self.is_mariadb else shown
 

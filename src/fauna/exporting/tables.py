@@ -31,8 +31,8 @@ _SCALE_MAX: Final = 30  # a greater one means that none is declared
 _JSON_TYPES: Final = ("longtext", "json")
 _MAY_BE_JSON: Final = (*_JSON_TYPES, "varchar", "text", "mediumtext")  # the result types of JSON functions
 Told = Callable[[str, int], None]
-# MySQL's type codes, because the columns of a query result have no type names.
 _CHANGES_SCHEMA: Final = re.compile(r"\s*(?:ALTER|CREATE|DROP|GRANT|RENAME|REVOKE|TRUNCATE)\b", re.IGNORECASE)
+# MySQL's type codes, because the columns of a query result have no type names.
 _TYPES: Final = {
     0: "decimal", 1: "tinyint", 2: "smallint", 3: "int", 4: "double", 5: "double", 8: "bigint", 9: "mediumint", 13: "year",
     7: "timestamp", 10: "date", 11: "time", 12: "datetime", 16: "bit", 245: "json", 246: "decimal", 255: "geometry",

@@ -55,7 +55,7 @@ def misprinted_literals(definition: str) -> list[str]:
     ]
 
 
-def exact_table(values: StoredValues, definition: str, doubts: list[str], *, exact_texts: bool) -> str:
+def exact_table(values: DefinitionValues, definition: str, doubts: list[str], *, exact_texts: bool) -> str:
     """Replace inexact values by those that queries return, and add the ones that no query returns to `doubts`.
 
     exact_texts  the server prints all characters, so a question mark is a real one"""
@@ -82,7 +82,7 @@ def _quoted(text: str) -> str:
 class _ColumnReader:
     """Corrections to the definition of one column, whose name is quoted."""
 
-    def __init__(self, values: StoredValues, name: str, doubts: list[str]) -> None:
+    def __init__(self, values: DefinitionValues, name: str, doubts: list[str]) -> None:
         self._values = values
         self._name = name
         self._doubts = doubts
@@ -129,7 +129,7 @@ class _ColumnReader:
         )
 
 
-class StoredValues:
+class DefinitionValues:
     """Read-only queries for the values in a table's definition.  Names are quoted, and None means that a value is unknown.
 
     value  returns the first value of a query, or None if the query has no row or is refused"""

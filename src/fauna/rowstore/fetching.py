@@ -76,7 +76,7 @@ class Fetcher:
             if position == ROWID and not isinstance(argument, set):
                 return iter([(*row, argument) for row in islice(rows, 1)])
         places = [scan.fetched.index(at) for at in layout.identity]
-        rowids = cache(partial(self._numbers.of_equal_rows, layout))
+        rowids = cache(partial(self._numbers.of_equal_rows, layout))  # equal rows draw from one iterator
         return iter([(*row, next(rowids(_at(row, places)))) for row in rows])
 
     def _pages(self, layout: Layout, scan: Scan, conditions: Sequence[str], lock: str) -> Iterator[FetchedRow]:

@@ -12,6 +12,7 @@ import weakref
 from collections.abc import Callable
 from typing import Final
 
+from fauna.catalog.mariadb import MIGRATED_MARK, SHARED
 from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
 from fauna.cluster.proxy.sessions import ProxySession
 from fauna.errors import FaunaError
@@ -19,7 +20,7 @@ from fauna.errors import FaunaError
 _POLL_S: Final = 0.1
 _MARK: Final = (
     "SELECT 1 FROM information_schema.COLUMNS "
-    "WHERE TABLE_SCHEMA = 'fauna_cluster' AND TABLE_NAME = 'definitions' AND COLUMN_NAME = 'upgrade_this_query_node'"
+    f"WHERE TABLE_SCHEMA = '{SHARED}' AND TABLE_NAME = 'definitions' AND COLUMN_NAME = '{MIGRATED_MARK}'"
 )
 
 

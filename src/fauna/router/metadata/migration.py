@@ -19,7 +19,7 @@ from typing import Any, Final
 from fauna.access.acl import ROOT
 from fauna.catalog.events import Event
 from fauna.catalog.literals import quote_name, quote_text
-from fauna.catalog.mariadb import SHARED
+from fauna.catalog.mariadb import MIGRATED_MARK, SHARED
 from fauna.catalog.schema import Catalog, Parameter, Procedure, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import programs
@@ -282,7 +282,7 @@ def finish(runner: Runner, ask: Ask, catalog: Catalog) -> None:
 
 def _leftovers(ask: Ask, catalog: Catalog) -> Iterator[Step]:
     # An old query node cannot start with this table, and the proxies end its sessions.  It would skip policies and triggers.
-    yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} (upgrade_this_query_node INT PRIMARY KEY)")
+    yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} ({MIGRATED_MARK} INT PRIMARY KEY)")
     for table in catalog.tables():
         yield from [programs.drop_trigger(table.schema, trigger.name) for trigger in table.triggers if not trigger.native]
     for database in catalog.databases.values():

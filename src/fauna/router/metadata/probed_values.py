@@ -7,7 +7,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.catalog.mariadb import SHARED
 from fauna.ddl.mariadb.script import Name
-from fauna.link.exact_definition import StoredValues
+from fauna.link.exact_definition import DefinitionValues
 from fauna.router.metadata.intents import Ask
 
 _PROBE: Final = f"{SHARED}.probe"
@@ -15,7 +15,7 @@ _PROBE: Final = f"{SHARED}.probe"
 _BRIEFLY: Final = "SET STATEMENT lock_wait_timeout = 5 FOR "
 
 
-class ProbedValues(StoredValues):
+class ProbedValues(DefinitionValues):
     """A reader that gets texts from a temporary copy of the column, so it needs no rows.  A copy would round a FLOAT default."""
 
     def __init__(self, ask: Ask, table: Name) -> None:

@@ -130,7 +130,7 @@ def view_columns(session: State, statement: ast.Statement, query: ast.Query) -> 
 
 
 def columns_in(session: State, catalog: Catalog, database: str | None, query: ast.Query) -> list[SelectedColumn]:
-    """Return the columns of a query on another catalog and default database than the session's."""
+    """Return the columns of a query that is bound to `catalog` and `database` instead of the session's."""
     context = fresh_context(session)
     context.catalog, context.scope = catalog, replace(context.scope, database=database)
     plan = planned(session, context, ast.QueryStatement(query))

@@ -6,9 +6,10 @@ import datetime
 from collections.abc import Callable
 from typing import Any, Final
 
+from fauna.catalog.values import TIME_MAX_US
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.temporal import SECOND_US, cut_time, message_text, with_digits, zero_datetime
-from fauna.sql.functions.temporal_parse import HALF_A_MICROSECOND, TIME_MAX_US, fields_of
+from fauna.sql.functions.temporal_parse import HALF_A_MICROSECOND, fields_of
 from fauna.sqltypes import Kind, SqlType
 
 Converter = Callable[[Any], Any]

@@ -12,11 +12,10 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
-from fauna.catalog.values import format_double, format_scaled, format_time, member_text, set_text
+from fauna.catalog.values import TIME_MAX_US, format_double, format_scaled, format_time, member_text, set_text
 from fauna.plan.context import current
 from fauna.sql.convert.numbers import exact_of_double, exact_reader, is_exact, is_float, text_of_bytes
 from fauna.sql.functions.temporal_parse import (
-    TIME_MAX_US,
     Fields,
     TimeFields,
     datetime_fields,

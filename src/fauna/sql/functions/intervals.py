@@ -7,7 +7,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from itertools import islice
 from typing import Any, Final
 
-from fauna.catalog.values import format_double
+from fauna.catalog.values import TIME_MAX_US, format_double
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.calendar import (
     US_PER_DAY,
@@ -16,7 +16,7 @@ from fauna.sql.functions.calendar import (
     set_from_microseconds,
 )
 from fauna.sql.functions.temporal_arguments import as_text
-from fauna.sql.functions.temporal_parse import TIME_MAX_US, Fields
+from fauna.sql.functions.temporal_parse import Fields
 from fauna.sqltypes import INT64_MAX, INT64_MIN
 
 # unit -> microseconds of each of its parts, in the order they are written

@@ -8,7 +8,7 @@ from datetime import date, datetime, timedelta
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
-from fauna.catalog.values import format_time
+from fauna.catalog.values import TIME_MAX_US, format_time
 from fauna.errors import error
 from fauna.ir.operations import SAME, Native, Operation
 from fauna.plan.context import current
@@ -59,7 +59,6 @@ from fauna.sql.functions.temporal_format import (
     parse_by_format,
 )
 from fauna.sql.functions.temporal_parse import (
-    TIME_MAX_US,
     Fields,
     datetime_fields,
     fields_from_number,

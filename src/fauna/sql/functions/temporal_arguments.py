@@ -6,12 +6,11 @@ from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
-from fauna.catalog.values import format_double
+from fauna.catalog.values import TIME_MAX_US, format_double
 from fauna.plan.context import current
 from fauna.sql.convert.modes import note, report
 from fauna.sql.functions.temporal_parse import (
     HALF_A_MICROSECOND,
-    TIME_MAX_US,
     Fields,
     TimeFields,
     datetime_fields,

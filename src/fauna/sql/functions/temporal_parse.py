@@ -12,10 +12,10 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
+from fauna.catalog.values import TIME_MAX_US
 from fauna.plan.context import current
 
 YEAR_PIVOT: Final = 70
-TIME_MAX_US: Final = 838 * 3_600_000_000 + 59 * 60_000_000 + 59_999_999
 TIMESTAMP_TEXT_MIN: Final = 12  # a string this long may be a full timestamp where a time is wanted
 _PUNCTUATION: Final = frozenset("!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~")
 _TEXT_MAX: Final = 16_384
