@@ -40,7 +40,7 @@ from fauna.shard.shard import LATEST, FixedColumns, Into, Isolation, MatchCheck,
 from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import translate
-from fauna.sqltypes import MustMove, Row, Stored
+from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored
 
 EXCLUSIVE: Final = " FOR UPDATE"
 SHARED_LOCK: Final = " LOCK IN SHARE MODE"
@@ -52,6 +52,7 @@ _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_ti
 _PROBE: Final = "fauna_reservation"
 _PINNED_WAIT_S: Final = 1.5
 _OFFSET: Final = re.compile(r"[+-][0-9]{1,2}:[0-9]{1,2}")
+_COUNTER_EXHAUSTED: Final = 167
 _NOT_LOCKED: Final = 1100
 
 
@@ -259,9 +260,11 @@ class Transaction(RemoteTransaction):
         statements = [probe] if count > 1 else [f"SAVEPOINT {_PROBE}", probe, f"ROLLBACK TO {_PROBE}"]
         replies = self._request_on(layout, statements, Effect.WRITES)
         problem, rows = replies[-1].error, [row for reply in replies for row in reply.rows]
-        if rows and (problem is None or problem.errno == OVERFLOW):
+        if rows and (problem is None or problem.errno in (OVERFLOW, _COUNTER_EXHAUSTED)):
             return int(rows[0][0] or 0)
         assert problem is not None
+        if problem.errno == _COUNTER_EXHAUSTED:
+            return UINT64_MAX + 1  # past every limit, so the caller reports the row, or skips it under IGNORE
         refusal = engine_error(problem, table, self.host.catalog)
         if isinstance(refusal, (CheckViolation, RaisedByTrigger)):
             return 0
