@@ -159,6 +159,16 @@ def test_every_way_to_read_a_table_names_it(session: Session) -> None:
     assert sorted(text for (text,) in recorded) == sorted(reads)
 
 
+def test_a_failed_execute_is_recorded_once(session: Session) -> None:
+    run_on(session, "INSERT INTO t VALUES (1, 'a')")
+    run_on(session, "SET GLOBAL server_audit_events = 'QUERY_DML'")
+    for _ in range(3):
+        with pytest.raises(SqlError):
+            run_on(session, "EXECUTE IMMEDIATE 'INSERT INTO t VALUES (1, NULL)'")
+    session.instance.audit._journal.flush()
+    assert rows(session, "SELECT COUNT(*) FROM fauna.audit WHERE statement LIKE 'INSERT%NULL)'") == [(3,)]
+
+
 def test_indirect_writes_to_an_audited_table_are_recorded(session: Session) -> None:
     run_on(session, "CREATE TABLE pay (id INT PRIMARY KEY, a INT, FOREIGN KEY (a) REFERENCES t (a) ON DELETE CASCADE)")
     run_on(session, "INSERT INTO t VALUES (1, 'a')")

@@ -266,6 +266,8 @@ def failed(session: State, problem: BaseException) -> None:
     if isinstance(note, Note):
         note.errno = errno
         return
+    if session.statement.errno == errno and not session.statement.runs:
+        return  # the statement that EXECUTE ran has ended, and has recorded this failure
     audit, text = session.instance.audit, session.statement.text
     event = DML if text.lstrip().upper().startswith(_ROWS) else OTHER
     wanted = session.security.audited and audit.rules.wants(session.client.user, event, writes=True, tables=("*.*",))
