@@ -47,15 +47,19 @@ def must_go_on(session: State, text: str, *, again: bool) -> None:
 def _counts_as_update(session: State, text: str) -> bool:
     """Return whether MAX_UPDATES_PER_HOUR counts the statement: any that is not known to only read."""
     word = next(iter(text.split(None, 1)), "").upper()
-    if word not in ("SET", "BEGIN"):
-        return bool(word) and word not in _READS
+    if not word or word in _READS:
+        return False
+    if word.isalpha() and word not in ("SET", "BEGIN", "WITH"):
+        return True
     try:
         statement = parse(text, session.current_scope().flags)
     except SqlError:
-        return False
-    if not isinstance(statement, ast.SetForStatement):
+        return word not in ("SET", "BEGIN")
+    if isinstance(statement, ast.SetForStatement):
+        statement = statement.statement
+    elif word in ("SET", "BEGIN"):
         return isinstance(statement, Compound)
-    return not isinstance(statement.statement, (ast.QueryStatement, ast.Show, ast.Describe, ast.Explain, ast.Do))
+    return not isinstance(statement, (ast.QueryStatement, ast.Show, ast.Describe, ast.Explain, ast.Do))
 
 
 def _changes_password(session: State, text: str) -> bool:

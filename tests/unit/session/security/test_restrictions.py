@@ -80,6 +80,9 @@ def test_wrapped_updates_are_counted(story):
         ann: BEGIN
         ann: SET @a = 1
         ann: SET STATEMENT max_statement_time = 9 FOR SELECT i FROM t => [(3,)]
+        ann: WITH w AS (SELECT i FROM t) SELECT * FROM w => [(3,)]
+        ann: /* report */ SELECT i FROM t => [(3,)]
+        ann: /* report */ DELETE FROM t => 1226
     """)
 
 
