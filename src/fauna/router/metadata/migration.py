@@ -271,6 +271,9 @@ def _only_for_mariadb(catalog: Catalog) -> Iterator[str]:
         if table.native or not all(map(is_supported, collations_of(table))):
             yield f"the table {quote_name(table.schema, table.name)}"
         yield from [f"the trigger {quote_name(table.schema, each.name)}" for each in table.triggers if each.native]
+    for database in catalog.databases.values():
+        views = [each for each in database.relations.values() if isinstance(each, View) and each.native]
+        yield from [f"the view {quote_name(each.schema, each.name)}" for each in views]
     yield from [f"the routine {quote_name(each.schema, each.name)}" for each in programs.routines(catalog) if each.native]
 
 
