@@ -78,3 +78,12 @@ def test_a_lost_definer_is_reported(tmp_path: Path, capfd: pytest.CaptureFixture
         "left out: the definer ann@% of the view limited",
         "left out: the definer ann@% of the routine f",
     ]
+
+
+@pytest.mark.parametrize("sql", ["TRUNCATE t", "/* old */ DROP TABLE t", "DELETE FROM t"])
+def test_a_query_without_a_result_changes_nothing(tmp_path, sql):
+    with database.connect(path=tmp_path, database="r") as db:
+        db.execute("CREATE TABLE t SELECT 1 AS a")
+    assert main(["export", "--path", str(tmp_path), "-D", "r", "--query", sql]) == 1
+    with database.connect(path=tmp_path, database="r") as db:
+        assert len(list(db.query("SELECT a FROM t"))) == 1
