@@ -47,6 +47,26 @@ def test_every_state_is_read_back(client):
     assert problems(client) == []
 
 
+def test_past_rows_of_a_migrated_versioned_table_are_not_changes(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE) BROADCAST")
+    until(lambda: not problems(client), "a node does not have the table")
+    for node in [name for name in cluster.nodes() if name.startswith("node")]:
+        with behind_the_back(cluster, node) as server:
+            run(server, "ALTER TABLE shop.t ADD SYSTEM VERSIONING")
+    timeline = Timeline(client)
+    for planned in ("OFF", "ON"):
+        timeline.run(
+            f"SET plan_all_statements = {planned};; INSERT INTO t {SIX}",
+            "UPDATE t SET n = n + 10;; UPDATE t SET n = n",
+            "BEGIN;; UPDATE t SET id = 9 WHERE id = 1;; DELETE FROM t WHERE id IN (2, 9);; INSERT INTO t VALUES (2, 0);; COMMIT",
+            "REPLACE INTO t VALUES (3, 14), (5, 5)",
+            "INSERT INTO t VALUES (6, 1), (7, 7) ON DUPLICATE KEY UPDATE n = 60",
+            "DELETE FROM t",
+        )
+    timeline.check()
+    assert problems(client) == []
+
+
 def test_history_follows_ddl(client):
     timeline = Timeline(client)
     timeline.run(

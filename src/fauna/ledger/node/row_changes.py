@@ -12,13 +12,12 @@ from typing import Any, Final
 
 from fauna.binlog.cursor import BinlogError
 from fauna.binlog.events import Rows
-from fauna.binlog.rows import RowDecoder
 from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import ForeignKey, Table
 from fauna.ledger.node.logged_ddl import ALTERED
 from fauna.ledger.node.store import Store
-from fauna.ledger.node.tables import LedgerTable, first_rowid, has_history, key_of
+from fauna.ledger.node.tables import ImageDecoder, LedgerTable, first_rowid, has_history, key_of
 from fauna.sqltypes import Row
 
 log = logging.getLogger(__name__)
@@ -45,7 +44,7 @@ class RowChanges:
     def forget_definitions(self) -> None:
         self._tables: dict[int, LedgerTable | None] = {}  # like the next, bounded by the catalog
         self._children: dict[int, list[tuple[Table, ForeignKey]]] = {}
-        self._decoders: BoundedCache[TableMap, tuple[RowDecoder, list[int]]] = BoundedCache(_TABLES_CACHED)
+        self._decoders: BoundedCache[TableMap, ImageDecoder] = BoundedCache(_TABLES_CACHED)
 
     def form_of(self, table: Table) -> LedgerTable | None:
         """Return a table's form, or None if the ledger does not hold it."""
@@ -81,12 +80,15 @@ class RowChanges:
             self._state.written[name] = True
 
     def _apply(self, form: LedgerTable, event: Rows) -> None:
-        decoder, order = self._decoders.get(event.table) or self._decoders.put(event.table, form.decoder(event.table))
-        rows = (form.stored(tuple([image[at] for at in order])) for image in decoder.images(event))
-        for row in rows:
+        decode = self._decoders.get(event.table) or self._decoders.put(event.table, form.decoder(event.table))
+        images = decode(event)
+        for image in images:
             before, after = (
-                (None, row) if event.operation == "INSERT" else (row, next(rows) if event.operation == "UPDATE" else None)
+                (None, image) if event.operation == "INSERT" else (image, next(images) if event.operation == "UPDATE" else None)
             )
+            row = before or after
+            if row is None:
+                continue
             held = self._find(form, row)
             if (held and held[:-1]) != before and form.table.physical not in self._state.copying:
                 self._note_overwritten(form, row)

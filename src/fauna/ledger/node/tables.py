@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from fauna.binlog.events import Rows
 from fauna.binlog.rows import LayoutMismatch, RowDecoder, has_type
 from fauna.binlog.table_map import LoggedColumn, TableMap, read_columns
 from fauna.catalog.mariadb import ROW_KEY, server_collation
@@ -15,10 +16,14 @@ from fauna.ledger.row_copy import selection
 from fauna.rowstore.layout import Layout, rowid_of
 from fauna.rowstore.values import held_type
 from fauna.sql.runtime.collation import is_supported
-from fauna.sqltypes import CHARS, Kind, Row
+from fauna.sqltypes import CHARS, Kind, Row, SqlType
 
 _SCRATCH_COLUMNS: Final = ("fauna_new_", f"{ROW_KEY}_new", "db_row_hash_")  # of a running ALTER TABLE, or of a long unique key
 _SHARD_BITS: Final = 48
+# A migrated table WITH SYSTEM VERSIONING has these hidden columns, and MariaDB logs its past versions as rows.
+_PERIOD: Final = {name: Column(name, 0, SqlType(Kind.TIMESTAMP, scale=6)) for name in ("row_start", "row_end")}
+_OPEN_ENDS: Final = ("2038-01-19 03:14:07.999999", "2106-02-07 06:28:15.999999")  # before and since MariaDB 11.5
+ImageDecoder = Callable[[Rows], Iterator[Row | None]]
 
 
 def key_of(database: str, name: str) -> str:
@@ -105,16 +110,23 @@ class LedgerTable:
     def stored(self, row: Row) -> Row:
         return (*row[:-1], rowid_of(row[-1])) if self.table.row_key else row
 
-    def decoder(self, logged: TableMap) -> tuple[RowDecoder, list[int]]:
-        """Return a decoder for images, and the place of each of a row's values in them. Raise LayoutMismatch."""
+    def decoder(self, logged: TableMap) -> ImageDecoder:
+        """Return the decoder of an event's images, which yields None for a past row version. Raise LayoutMismatch."""
         wanted = list(self._matched(read_columns(logged)))
         order = [column.name for column in wanted if column is not None]
-        if len(order) != len(self.names):
+        if not {column.name for column in self._on_server}.issubset(order):
             raise LayoutMismatch("the binlog lacks a column")
-        return RowDecoder(logged, None, wanted), [order.index(column.name) for column in self._on_server]
+        decoder, places = RowDecoder(logged, None, wanted), [order.index(column.name) for column in self._on_server]
+        end = order.index("row_end") if len(order) > len(places) else None
+        return lambda event: (
+            self.stored(tuple([image[at] for at in places])) if end is None or image[end] in _OPEN_ENDS else None
+            for image in decoder.images(event)
+        )
 
     def _matched(self, logged: Sequence[LoggedColumn]) -> Iterator[Column | None]:
         known = {column.name.lower(): column for column in self._on_server}
+        if {each.name for each in logged if self.table.column(each.name) is None}.issuperset(_PERIOD):
+            known |= _PERIOD
         for each in logged:
             column = known.get(each.name.lower())
             if column is None:
