@@ -33,6 +33,7 @@ from fauna.link.surrogate_utf8 import ANY_BYTES
 
 STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the least used is closed first
 _SECURE_TRANSPORT_REQUIRED: Final = 3159
+_TOO_MANY_STATEMENTS: Final = 1461
 _SERVER_LOST: Final = 2013
 _TRY_ANOTHER: Final = frozenset({1040, 1053, 1429, 2002, 2003, 2006, 2013})  # the host is down or busy
 _NEVER_COMMITS: Final = frozenset(
@@ -281,7 +282,14 @@ class ServerLink:
             return found
         if len(self._prepared) >= STATEMENTS_MAX:
             self._close_statement()
-        self._prepared[text] = made = self._prepare(text)
+        try:
+            made = self._prepare(text)
+        except pymysql.MySQLError as problem:
+            if problem.args[:1] != (_TOO_MANY_STATEMENTS,) or not self._prepared:
+                raise
+            self._outdated = True  # closing all of them also makes room for the server's other clients
+            return self._statement(text)
+        self._prepared[text] = made
         return made
 
     def _close_statement(self) -> None:

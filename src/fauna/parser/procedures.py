@@ -117,5 +117,7 @@ def alter_routine(p: Stream) -> AlterRoutine:
 
 def compound(p: Stream) -> Compound:
     """Parse a compound statement that a client sends outside a routine body."""
-    p.markers_allowed = False
-    return Compound(body(p))
+    found = Compound(body(p))
+    if p.markers:
+        raise unsupported("parameters in a compound statement; use user variables or a procedure")
+    return found

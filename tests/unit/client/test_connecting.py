@@ -169,3 +169,11 @@ def test_who_asks_for_the_password_itself_gets_it_inside_tls_alone(way: str) -> 
             database.connect(host="127.0.0.1", port=listening.getsockname()[1], password="a secret", tls="prefer")
         thread.join(10)
     assert caught.value.errno == 2061 and came[1:] == [b""]
+
+
+def test_cached_statements_make_room_at_the_servers_limit() -> None:
+    with faunadb.start() as server, database.connect(host=server.host, port=server.port, password=server.password) as db:
+        db.execute("SET GLOBAL max_prepared_stmt_count = 3")
+        assert [db.query(f"SELECT ? + {n}", [1])[0][0] for n in range(10)] == list(range(1, 11))
+        with pytest.raises(fauna.Error, match="parameters in a compound statement"):
+            db.execute("BEGIN NOT ATOMIC DO ?; END", [1])
