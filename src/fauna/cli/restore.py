@@ -122,9 +122,7 @@ def run(args: argparse.Namespace) -> int:
         f"{shown_utc(restored.time_us)}; {restored.changes:,} row changes applied, {seconds:.1f} s"
     )
     if restored.prepared:
-        print(
-            f"{restored.prepared} transactions were prepared when the files were copied; only those that committed are restored"
-        )
+        print(f"the copied files held {restored.prepared} prepared transaction branches; only those that committed are restored")
     if restored.shredded is not None:
         print(_told(restored.shredded))
     if made:

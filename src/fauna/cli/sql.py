@@ -114,7 +114,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add("--local-infile", nargs="?", const="on", metavar="on|off", help="let LOAD DATA LOCAL read this machine's files [off]")
     add("--pager", nargs="?", const="", metavar="PROGRAM", help="pager for long or wide results [PAGER, or less]")
     add("--skip-pager", action="store_true", help="do not use a pager")
-    add("--tee", metavar="FILE", help="also append the output to this file")
+    add("--tee", metavar="FILE", help="also append the output of an interactive session to this file")
     add("--prompt", metavar="TEXT", help="prompt text; \\d is the database, \\u the user, \\h the host")
     add(
         "--defaults-extra-file",
