@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 import pymysql
 import pytest
 
+from fauna.sql.bind.functions import NOT_IN_MARIADB
 from tests.extent import extent
 from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import Cluster, cluster
@@ -322,6 +323,27 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
             assert errno(root, "SELECT missing FROM u") == 1054 and run(root, "SELECT dynamic()") == (('{"a":1}',),)
             assert "`d`." not in run(root, "SHOW CREATE VIEW calling")[0][1]
         assert "Check the table" not in "".join(found.node.output)
+
+
+def test_migrated_functions_keep_their_meaning() -> None:
+    names = [*sorted(NOT_IN_MARIADB), "`my f`"]
+    calls = ", ".join(f"{name}('a') AS c{at}" for at, name in enumerate(names))
+    definitions = [
+        *[f"CREATE FUNCTION {name}(x TEXT) RETURNS TEXT RETURN 'mine'" for name in names],
+        f"CREATE VIEW calling AS SELECT {calls}", f"CREATE PROCEDURE calling() SELECT {calls}",
+        "CREATE FUNCTION czech(a TEXT, b TEXT) RETURNS INT RETURN a COLLATE utf8mb4_czech_ci < b",
+    ]  # fmt: skip
+    with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
+        found.node.stop()
+        run(direct, *OLD_CLUSTER, "USE d", *definitions)
+        found.node = found.start_node("query1")
+        with found.node.connect(database="d", autocommit=True) as root:
+            run(root, "CREATE OR REPLACE FUNCTION is_uuid(x TEXT) RETURNS TEXT RETURN 'mine'")
+            for query in (f"SELECT {calls}", "SELECT * FROM calling", "CALL calling"):
+                assert run(root, query) == (("mine",) * len(names),)
+            assert run(root, "SELECT czech('ch', 'd')") == ((0,),)
+            run(root, "DROP FUNCTION is_uuid", "CREATE FUNCTION is_uuid(x TEXT) RETURNS TEXT RETURN 'new'")
+            assert run(root, "SELECT is_uuid('a')") == ((0,),)
 
 
 KEYLESS_WRITES = (

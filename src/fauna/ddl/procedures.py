@@ -61,6 +61,7 @@ def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
         work.context.collation_connection,
         database.collation,
         _parameter(work, database, statement.returns) if statement.returns is not None else None,
+        hides_builtin=name.lower() in existing and existing[name.lower()].hides_builtin,
     )
     _put(work, database, kind, {**existing, name.lower(): procedure})
 

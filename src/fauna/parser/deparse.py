@@ -373,7 +373,8 @@ def _call(expr: Call) -> tuple[str, int]:
     if expr.schema is not None:
         return f"{quote_name(expr.schema)}.{quote_name(expr.name.lower())}({_list(expr.args)})", _ATOM
     arguments = _operands(expr.args, True) if expr.name.startswith("JSON_") else _list(expr.args)
-    return f"{_FUNCTIONS.get(expr.name, expr.name.lower())}({arguments})", _ATOM
+    name = _FUNCTIONS.get(expr.name, expr.name.lower())
+    return f"{name if name.replace('$', '_').isidentifier() else quote_name(name)}({arguments})", _ATOM
 
 
 def _date_arithmetic(expr: Call) -> tuple[str, int]:

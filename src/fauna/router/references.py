@@ -8,7 +8,7 @@ from fauna.catalog.mariadb import ROW_KEY
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.router.hazards import Hazard, hazard_of
-from fauna.sql.bind.functions import is_native
+from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
 
 Name = tuple[str | None, str]
 """A database, or None for the session's, and a name in it."""
@@ -72,6 +72,7 @@ class StatementReferences:
                     self.asks.add(node.name)
                 self.reads_local_time |= node.name == "UNIX_TIMESTAMP" and bool(node.args)
                 self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
+                self._differs |= node.name in NOT_IN_MARIADB
             else:
                 self.functions[node.schema, node.name] = None
         elif isinstance(node, ast.Name):

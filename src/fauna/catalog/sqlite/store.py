@@ -186,7 +186,14 @@ _PROCEDURE_FIELDS: Final = (
     "deterministic",
     "data_access",
 )
-_PROCEDURE_SURROUNDINGS: Final = ("character_set_client", "collation_connection", "database_collation", "altered", "native")
+_PROCEDURE_SURROUNDINGS: Final = (
+    "character_set_client",
+    "collation_connection",
+    "database_collation",
+    "altered",
+    "native",
+    "hides_builtin",
+)
 _TABLE_FIELDS: Final = ("id", "collation", "comment", "engine", "placement", "next_column", "created", "row_format")
 _COLUMN_FIELDS: Final = (
     "name",

@@ -17,7 +17,7 @@ from fauna.ddl.mariadb.definitions import OF_THE_SESSION, expression
 from fauna.ddl.mariadb.script import Step
 from fauna.parser import ast, parse
 from fauna.parser.trees import walk
-from fauna.sql.bind.functions import is_native
+from fauna.sql.bind.functions import is_always_native
 from fauna.sql.show.routines import parameters_text, returns_text
 
 OWN_TRIGGERS: Final = "@fauna_runs_triggers"
@@ -30,7 +30,7 @@ _OF_THE_QUERY_NODE: Final = (ast.SystemTime, ast.NextValue, ast.SetValue)
 def may_copy(view: View) -> bool:
     """Tell whether the view would mean the same on MariaDB, if MariaDB accepts it."""
     for node in walk(parse(view.text)):
-        if isinstance(node, ast.Call) and (node.schema is not None or not is_native(node.name) or node.name in OF_THE_SESSION):
+        if isinstance(node, ast.Call) and (not is_always_native(node) or node.name in OF_THE_SESSION):
             return False
         if isinstance(node, _OF_THE_QUERY_NODE) or isinstance(node, ast.TableName) and is_reserved(node.schema or ""):
             return False

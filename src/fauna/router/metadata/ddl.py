@@ -131,7 +131,7 @@ class ClusterDdl:
                 raise unsupported("this ALTER TABLE of a table that only MariaDB understands")
             planned = plan(statement, draft)
             if is_trusted and self._needs_server(statement):
-                raise unsupported("a function that only MariaDB has")
+                raise unsupported("a function or collation that only MariaDB has")
         except SqlError as problem:
             if not is_trusted or problem.errno not in native_ddl.UNKNOWN_HERE:
                 raise
@@ -154,7 +154,7 @@ class ClusterDdl:
         if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
             return False
         self._server_functions = self._server_functions or server_functions(self._ask)
-        return native_ddl.calls_server_function(statement, self._server_functions)
+        return native_ddl.needs_server(statement, self._server_functions)
 
     def _native(self, session: State, statement: ast.Statement, plan: Planner, change: Change, refusal: SqlError) -> _Work:
         """Plan a statement that only MariaDB may understand; raise `refusal` if it cannot go there."""

@@ -31,8 +31,9 @@ from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.importing import Importer
 from fauna.router.metadata.intents import Ask, run_step, show_create
-from fauna.router.metadata.native_ddl import calls_server_function, collations_of, plan_program
+from fauna.router.metadata.native_ddl import collations_of, needs_server, plan_program
 from fauna.session.privileges.definers import definer_of
+from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
 from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import Kind, SqlType
 
@@ -176,7 +177,7 @@ class Import:
             character_set_client=session[1], collation_connection=session[2], now_utc=created,
         )  # fmt: skip
         is_trusted = self._importer.session.instance.accounts.acl.definer_privileges("@".join(user)) is None
-        if not (is_trusted and calls_server_function(statement, self._importer.server_functions)):
+        if not (is_trusted and needs_server(statement, self._importer.server_functions)):
             try:
                 return plan(statement, then).catalog
             except SqlError as problem:
@@ -201,6 +202,9 @@ class Import:
                 result = Parameter("", SqlType(Kind.LONGBLOB), returns) if kind == "FUNCTION" else None
                 routine = Procedure(database, name, (), body, session[0], definer="@".join(user), created=created)
                 routine = replace(routine, parameter_list=parameters, returns=result, native=True)
+            if kind == "FUNCTION" and is_native(name.upper()):
+                routine = replace(routine, hides_builtin=name.upper() in NOT_IN_MARIADB - self._importer.server_functions)
+                log.warning("The function %s has a built-in's name; call it with its database.", quote_name(database, name))
             self._put(routine if header.definer is not None else replace(routine, security="INVOKER"))
 
     def _put(self, routine: Procedure) -> None:

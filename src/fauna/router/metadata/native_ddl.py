@@ -41,12 +41,20 @@ class NativeTable(NamedTuple):
     name: Name
 
 
-def calls_server_function(statement: ast.Statement, server_functions: Collection[str]) -> bool:
-    """Tell whether a routine or trigger calls a built-in function that only MariaDB has."""
+def needs_server(statement: ast.Statement, server_functions: Collection[str]) -> bool:
+    """Tell whether a routine or trigger uses a built-in function or a collation that only MariaDB has."""
     return any(
         isinstance(node, ast.Call) and node.schema is None and not is_native(node.name) and node.name in server_functions
+        or isinstance(node, ast.Collate) and _is_only_on_server(node.collation)
         for node in walk(statement)
-    )
+    )  # fmt: skip
+
+
+def _is_only_on_server(collation: str) -> bool:
+    try:
+        return not is_supported(collation.lower())
+    except SqlError:
+        return False
 
 
 def needs_client_session(statement: ast.Statement) -> bool:

@@ -19,7 +19,7 @@ from fauna.session.state import State
 from fauna.session.statement import Params
 from fauna.session.statements import bulk
 from fauna.sql.bind.coerce import without_hex
-from fauna.sql.bind.functions import is_native
+from fauna.sql.bind.functions import is_always_native
 from fauna.sqltypes import CHARS, NULL_TYPE, MustMove, MustWait
 
 
@@ -74,7 +74,7 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
 def _has_effect(node: object) -> bool:
     """Tell whether a part of an expression assigns a variable or calls a stored function."""
     if isinstance(node, ast.Call):
-        return node.schema is not None or not is_native(node.name)
+        return not is_always_native(node)
     return isinstance(node, ast.AssignVariable)
 
 

@@ -130,6 +130,8 @@ _NAMED_LOCKS: Final = frozenset({"GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS"
 _NOT_SUPPORTED: Final = frozenset(
     "COLUMN_ADD COLUMN_CHECK COLUMN_CREATE COLUMN_DELETE COLUMN_EXISTS COLUMN_JSON COLUMN_LIST ROWNUM".split()
 )
+NOT_IN_MARIADB: Final = frozenset("ANY_VALUE BIN_TO_UUID FORMAT_BYTES FORMAT_PICO_TIME IS_UUID REGEXP_LIKE UUID_TO_BIN".split())
+"""The built-in functions that MariaDB 10.11 lacks, so that it looks for a stored function of that name."""
 CoreBinder = Callable[["Binder", list[Typed], ast.Call], Typed]
 
 
@@ -138,10 +140,19 @@ def is_native(name: str) -> bool:
     return name in _CORE or name in FUNCTIONS
 
 
+def is_always_native(call: ast.Call) -> bool:
+    """Return whether a call means a built-in function, whichever stored functions exist and whichever server runs it."""
+    return call.schema is None and is_native(call.name) and call.name not in NOT_IN_MARIADB
+
+
 def bind_call(binder: Binder, node: ast.Call) -> Typed:
     """Bind a call of a core or library function; raise error 1305 for an unknown function."""
     if _has_clauses(node):
         return _json_value(binder, node)
+    if node.schema is None and node.name in NOT_IN_MARIADB:
+        own = binder.context.catalog.routine("FUNCTION", binder.context.scope.database or "", node.name)
+        if own is not None and own.hides_builtin:
+            node = replace(node, schema=own.schema)
     core = _CORE.get(node.name) if node.schema is None else None
     if core is not None:
         low, high, function = core
