@@ -41,6 +41,8 @@ Measured {days} on {machine}.
 - **Bulk workloads** use a table of five columns, one of them a string of 20 to 40 letters. Both servers get the same files and
   MariaDB's clients: `LOAD DATA LOCAL`, `mariadb-dump`, and `mariadb --quick` for the full scan. Each multi-row INSERT has 5,000
   rows.
+- **ADD INDEX** runs on the only connection. Beside other connections it is built online, at a
+  [higher cost](decisions/0023-online-ddl.md#cost).
 - **Two shards**: one transaction runs two UPDATEs by key. The rows are on two shards, and for the baseline on one.
 - **The chain**: sysbench's `write_only` runs on two FaunaDB servers. The baseline server has `--chain off`.
 - MariaDB has a buffer pool that holds the data: 512 MiB, or 400 bytes for each row if that is more. Both servers otherwise use

@@ -35,7 +35,8 @@ def measure(path: Path, least: int, setup: tuple[str, ...]) -> None:
         return result
 
     settings = Settings(data=path, online_ddl_min_rows=least)
-    with closing(dbapi.connect(path=path, settings=settings, autocommit=True)) as db, patch.object(run_ddl, "_run_locked", timed):
+    db, idle = [dbapi.connect(path=path, settings=settings, autocommit=True) for _ in range(2)]  # a lone client gets no batches
+    with closing(db), closing(idle), patch.object(run_ddl, "_run_locked", timed):
         for sql in setup:
             db.cursor().execute(sql)
         for sql in STATEMENTS:

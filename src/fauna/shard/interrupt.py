@@ -24,11 +24,12 @@ class Watch:
     stats         those of the running or latest statement; passed to `worked` when the next one starts
     counts_stats  false if the statistics would reveal rows that the session may not see
     memory_max    max_statement_memory, in bytes; 0 for no limit
+    must_yield    tells whether the running work should stop as if interrupted; the code that sets it handles the error
     """
 
     __slots__ = (
         "_adding", "counts_stats", "deadline_s", "stats", "functions", "interrupted", "stop_waiting", "waited", "worked",
-        "_held", "_lists", "_unmeasured", "_used", "memory_max",
+        "_held", "_lists", "_unmeasured", "_used", "memory_max", "must_yield",
     )  # fmt: skip
 
     def __init__(self, memory_max: int = 0) -> None:
@@ -38,6 +39,7 @@ class Watch:
         self._unmeasured = 0
         self._used = 0  # process memory at the last measurement; 0: none in this statement
         self.interrupted = False
+        self.must_yield: Callable[[], bool] | None = None
         self.functions = 0
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
@@ -82,7 +84,7 @@ class Watch:
             self.worked(stats)
 
     def stop_reason(self) -> SqlError | None:
-        if self.interrupted:
+        if self.interrupted or self.must_yield is not None and self.must_yield():
             return error("QUERY_INTERRUPTED")
         if self.deadline_s and time.monotonic() > self.deadline_s:
             return error("STATEMENT_TIMEOUT")

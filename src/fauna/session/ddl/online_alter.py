@@ -3,18 +3,22 @@
 The cutover goes ahead once the shadows are nearly up to date.  If a row gives an error or a warning, the script is
 rehearsed without locks, so that it fails with the same error as for a small table.  If it only warns, it runs in full under
 the locks, because a row that is copied twice would warn twice.
+
+An index costs several times as much in batches.  The only session of a server therefore runs the ordinary script, and abandons
+it for the batches as soon as another session opens.
 """
 
 from __future__ import annotations
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.lineage import lineage
 from fauna.catalog.schema import Table
 from fauna.ddl.planned import DdlPlan, OnlineCopy
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.plan.context import current
 from fauna.session import table_access
@@ -32,6 +36,7 @@ if TYPE_CHECKING:
 
 # After this many rounds of catching up, the cutover copies whatever is left.
 _ROUNDS_MAX: Final = 200
+_INTERRUPTED: Final = 1317
 
 
 class OnlineAlter(OnlineDdl[Shadow]):
@@ -43,6 +48,8 @@ class OnlineAlter(OnlineDdl[Shadow]):
         self._source: Table | None = None  # the table that the copy reads
         self._rounds = 0
         self._rows = 0
+        self._was_alone = True  # no other session has been seen
+        self._may_yield = False  # this attempt builds indexes of a large table under the locks
         self._warnings = 0  # those of planning
         self._catalogs = (session.storage.catalog, session.storage.catalog)  # before and after, as planned at the start
 
@@ -55,7 +62,7 @@ class OnlineAlter(OnlineDdl[Shadow]):
             named = self._session.storage.catalog.relation(source.schema, source.name)
             if not isinstance(named, Table) or lineage(named) != lineage(source):
                 raise error("TABLE_DEF_CHANGED")  # another start would alter the table that has taken the name
-        self._warnings = current().warnings_count
+        self._warnings, self._may_yield = current().warnings_count, False
         if self._plan is None:
             if online is not None and self._starts < STARTS_MAX:
                 self._start(plan, online, transaction)
@@ -75,13 +82,33 @@ class OnlineAlter(OnlineDdl[Shadow]):
         shadow = online.shadow(shadow_id())
         if not set(shadow.built) <= {sql for sql, _ in plan.script}:
             return
-        terms, self._rounds = self._begin(shadow, plan, transaction), 0
         self._source, self._catalogs = online.source, (storage.catalog, plan.catalog)
+        if not shadow.is_rebuild and not self._has_seen_other_session():
+            self._may_yield = True
+            return
+        terms, self._rounds = self._begin(shadow, plan, transaction), 0
         copies = len(storage.shards) if spread_of(storage.catalog, online.source) == "BROADCAST" else 1
         self._rows = estimated_rows(session, online.source) * copies * (1 + len(shadow.indexes))
         for shard in storage.shards:
             self._shadows.append(shard.shadow(shadow, terms, lambda: current().warnings_count > self._warnings))
         raise NotReady
+
+    def _has_seen_other_session(self) -> bool:
+        self._was_alone = self._was_alone and len(self._session.instance.sessions) <= 1
+        return not self._was_alone
+
+    @contextmanager
+    def running_script(self) -> Iterator[None]:
+        watch = self._session.watch
+        watch.must_yield = self._has_seen_other_session if self._may_yield else None
+        try:
+            yield
+        except SqlError as problem:
+            if self._may_yield and problem.errno == _INTERRUPTED and not watch.interrupted:
+                raise NotReady from None
+            raise
+        finally:
+            watch.must_yield = None
 
     def _copy(self) -> None:
         """Run batches on the shards in turn until all shadows are nearly up to date."""

@@ -11,7 +11,7 @@ import math
 import secrets
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Generic, Self, TypeVar
 
@@ -65,6 +65,10 @@ class OnlineDdl(ABC, Generic[_Kind]):
     @abstractmethod
     def prepare(self, plan: DdlPlan, transaction: Transaction) -> None:
         """Return if the plan's script should run now, with or without shadows."""
+
+    def running_script(self) -> AbstractContextManager[None]:
+        """Enclose the script that `prepare` has allowed."""
+        return nullcontext()
 
     def filled(self, plan: DdlPlan, insert: InsertPlan, transaction: Transaction) -> int | None:
         """Return the number of rows that a shadow has brought into the new table, or None if `insert` must run."""

@@ -165,7 +165,8 @@ def _run_locked(
     if plan.ordered_copy is not None and not context.strict:
         read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", counted)
     if not is_apart:
-        with nullcontext() if in_transaction or session.transactions.within else transaction.restarting():
+        restarting = nullcontext() if in_transaction or session.transactions.within else transaction.restarting()
+        with restarting, online.running_script() if online is not None else nullcontext():
             _run_script(session, transaction, plan, shards)
     if session.with_ddl is not None:
         session.with_ddl(transaction.writer(SINGLE_SHARD), plan.catalog)
