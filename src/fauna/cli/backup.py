@@ -56,7 +56,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--scratch",
         metavar="DIR",
         type=Path,
-        help="with verify: temporary directory for unpacking the backup's full copies, one at a time",
+        help="with verify: temporary directory with room for one unpacked full backup",
     )
     parser.add_argument("--restore", action="store_true", help="with verify: also restore into --scratch and check every row")
     add_secret(parser)

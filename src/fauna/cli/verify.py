@@ -31,7 +31,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--checkpoint", action="append", default=[], metavar="FILE",
                         help="check that the history up to this saved checkpoint was not rewritten (repeatable)")  # fmt: skip
     parser.add_argument("--public-key", metavar="KEY", help="trusted public key for checkpoints, as a PEM file or 64 hex digits")
-    parser.add_argument("--table", default="", metavar="DATABASE.TABLE", help="compare only this table's rows with the chain")
+    parser.add_argument("--table", default="", metavar="DATABASE.TABLE", help="check only this table against its commit history")
     parser.add_argument("--processes", type=int, metavar="N", help="number of worker processes [one per core]")
     add_key(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document")
