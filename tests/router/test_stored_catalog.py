@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 import pymysql
 import pytest
 
+import fauna.database
 from fauna.sql.bind.functions import NOT_IN_MARIADB
 from tests.extent import extent
 from tests.harness import NotAvailable, Server, mariadb
@@ -71,6 +72,19 @@ def test_the_other_node_sees_ddl_at_once(pair: tuple[pymysql.Connection, pymysql
     assert "AUTO_INCREMENT=4" in shown and "PARTITION BY KEY (`id`)" in shown
     run(root, "REVOKE SELECT ON d.* FROM ann")
     assert errno(ann, "SELECT * FROM t0") == 1142
+
+
+def test_a_failed_preparation_replaces_the_diagnostics(two, pair) -> None:
+    run(pair[0], "CREATE TABLE t SELECT 1 AS n")
+    [[database]], node = run(pair[0], "SELECT DATABASE()"), two[1]
+    with fauna.database.connect(host=node.host, port=node.port, password=node.password, database=database) as db:
+        for change, column, number in (("DO 0", "missing", 1054), ("DROP TABLE t", "n", 1146)):
+            db.execute("UPDATE t SET n = n + ?", [1])
+            run(pair[0], change)
+            with pytest.raises(fauna.Error):
+                db.execute(f"UPDATE t SET n = {column} + ?", [1])
+            assert tuple(db.query("SELECT ROW_COUNT(), @@error_count")[0]) == (-1, 1)
+            assert [row[1] for row in db.query("SHOW ERRORS")] == [number]
 
 
 def test_the_other_node_sees_a_new_account_at_login(two: tuple[Cluster, Server]) -> None:

@@ -12,10 +12,11 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
 
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.router.backend.response_parser import PREPARED, ROWS
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.backend.session_state import Prepared
+from fauna.router.backend.text_rows import error_in
 from fauna.router.classify import LOCAL, Route
 from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.prepared_on_shards import ShardPrepared
@@ -123,9 +124,14 @@ class RouterPrepared:
 
     async def _prepare_there(self, command: bytes, statement: _OnServer) -> bytes | None:
         reply = await self._server.whole(command, _PREPARE)
-        if reply[4] != 0:
-            return None if int.from_bytes(reply[5:7], "little") in NOT_UNDERSTOOD else reply
         session = self._statements.session
+        if reply[4] != 0:
+            problem = error_in(reply[4:])
+            if problem.errno in NOT_UNDERSTOOD:
+                return None
+            await self._statements.take_outcome()  # read later, it would replace this error
+            session.refused(statement.text, problem)
+            return reply
         session.status_counters.count("Com_stmt_prepare")
         number = self._last = session.prepared.take_number()
         self._server.remembered.add_prepared(number, command, reply)
@@ -191,8 +197,12 @@ class RouterPrepared:
 
     def _prepare_in_session(self, number: int, statement: _OnServer) -> PreparedStatement:
         session, (home, flags, _, _) = self._statements.session, statement.context
-        with preparing(session, statement.text):
-            return session.prepared.add_as(number, statement.text, home, flags)
+        try:
+            with preparing(session, statement.text):
+                return session.prepared.add_as(number, statement.text, home, flags)
+        except SqlError as problem:
+            session.refused(statement.text, problem)
+            raise
 
     def _execute_locally(self, number: int, payload: bytes, here: Callable[[bytes], None]) -> None:
         self._on_server[number].is_local = True
