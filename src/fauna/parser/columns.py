@@ -9,10 +9,13 @@ from typing import Literal as OneOf
 from fauna.errors import error, unsupported
 from fauna.parser.ast import Call, CheckClause, ColumnDef, Expr, ForeignKeyDef, KeyDef, KeyPart, ReferenceClause, TableElement
 from fauna.parser.core import OR, UNARY, Stream
+from fauna.parser.deparse import quote_name
 from fauna.parser.expressions import operation
 from fauna.parser.names import any_word, at_identifier, identifier, table_name
 from fauna.parser.types import accept_compressed, type_name
 
+HASH_CHECK: Final = "{0} = '' or {0} like '$argon2id$%'"
+"""The CHECK that keeps plaintext out of a HASHED column on a data node.  Dumps of earlier clusters have only this mark."""
 _KEY_WORDS: Final = frozenset({"PRIMARY", "UNIQUE", "INDEX", "KEY", "FULLTEXT", "SPATIAL", "FOREIGN", "CONSTRAINT", "CHECK"})
 
 
@@ -162,7 +165,11 @@ def _parenthesised_text(p: Stream) -> tuple[Expr, str]:
 
 
 def _check(p: Stream, fields: dict[str, Any]) -> bool:
-    fields["checks"].append(check_clause(p, None))
+    check = check_clause(p, None)
+    if "secret" not in fields and check.text == HASH_CHECK.format(quote_name(fields["name"])):
+        fields["secret"] = "HASHED"
+    else:
+        fields["checks"].append(check)
     return True
 
 

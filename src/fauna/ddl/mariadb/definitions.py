@@ -20,6 +20,7 @@ from fauna.catalog.schema import Check, Column, Database, ForeignKey, Index, Ind
 from fauna.catalog.values import column_type_text, single
 from fauna.errors import unsupported
 from fauna.parser import ast, parse_expression
+from fauna.parser.columns import HASH_CHECK
 from fauna.parser.lexer import tokenize
 from fauna.parser.trees import walk
 from fauna.sql.fulltext.words import Rules
@@ -29,8 +30,6 @@ from fauna.sqltypes import BLOBS, BYTES, BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 ROW_KEY_VALUE: Final = r"unhex(regexp_replace(uuid(), '^(.{8})-(.{4})-(.{4})-(.{4})-', '\\3\\2\\1\\4'))"
 """A version 1 UUID with its time first.  It is unique across servers, grows with time, and leaves LAST_INSERT_ID() alone."""
 ROW_KEY_COLUMN: Final = f"binary(16) NOT NULL INVISIBLE DEFAULT ({ROW_KEY_VALUE})"
-HASH_CHECK: Final = "{0} = '' or {0} like '$argon2id$%'"
-"""The CHECK of a HASHED column, which keeps plaintext out whoever writes the table."""
 OF_THE_SESSION: Final = frozenset({
     "CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE", "VERSION", "LAST_INSERT_ID",
     "FOUND_ROWS", "ROW_COUNT", "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS", "IS_FREE_LOCK", "IS_USED_LOCK", "LOAD_FILE",
