@@ -1,8 +1,12 @@
 # Development tasks. Everything is installed in .venv, which is created if it is missing and updated when pyproject.toml changes.
 
 # The newest Python that runs; a version manager may put shims on the PATH that do not.
+# Of one version, the system's build comes first: version managers omit profile-guided optimization by default.
 ifndef PYTHON
+IS_COMPLETE := import ensurepip, sys, sysconfig; open(sysconfig.get_path("include") + "/Python.h"); \
+	sys.exit(sys.version_info < (3, 11))
 PYTHON := $(shell for p in python3.13 python3.12 python3.11 python3; do \
+	"/usr/bin/$$p" -c '$(IS_COMPLETE)' >/dev/null 2>&1 && echo "/usr/bin/$$p" && break; \
 	"$$p" -c 'import sys; sys.exit(sys.version_info < (3, 11))' >/dev/null 2>&1 && echo "$$p" && break; done)
 endif
 BIN := .venv/bin
