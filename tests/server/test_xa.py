@@ -13,6 +13,7 @@ from typing import Any
 import pymysql
 import pytest
 
+import fauna.database
 from tests.harness import Server, faunadb
 from tests.server import bank
 from tests.server.test_crash_recovery import integrity
@@ -148,3 +149,15 @@ def _audit(server: Server, managers: list[Manager]) -> None:
         amounts[a] -= 1
         amounts[b] += 1
     assert dict(server.query("SELECT id, amount FROM account", database="test")) == amounts
+
+
+def test_a_repeated_query_that_xa_refuses_sets_the_diagnostics() -> None:
+    with faunadb.start() as own, fauna.database.connect(host=own.host, port=own.port, password=own.password) as db:
+        for sql in ("CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY)", "XA START 'a'"):
+            db.execute(sql)
+        for _ in range(20):
+            db.query("SELECT id FROM d.t WHERE id = ?", [1])
+        db.execute("XA END 'a'")
+        with pytest.raises(fauna.Error, match="XAER_RMFAIL"):
+            db.query("SELECT id FROM d.t WHERE id = ?", [1])
+        assert tuple(db.query("SELECT ROW_COUNT(), @@error_count")[0]) == (-1, 1)

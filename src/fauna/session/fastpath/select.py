@@ -88,6 +88,8 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
     if not read.plan.tables and session.diagnostics.context.listed:  # the general path keeps these warnings
         return None
     transactions = session.transactions
+    if transactions.is_xa:  # its state may refuse the query
+        return None
     transaction = transactions.current if transactions.explicit else None
     if transaction is None or not transaction.is_open:
         transaction = transactions.for_reading()
