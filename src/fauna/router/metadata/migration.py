@@ -186,10 +186,11 @@ class Import:
 
     def _routines(self) -> None:
         listed = (
-            "SELECT db, name, type, created, param_list, returns, body, sql_mode, character_set_client, collation_connection, "
-            f"db_collation FROM mysql.proc WHERE db NOT IN {_NOT_CLIENTS} AND type IN ('PROCEDURE', 'FUNCTION') ORDER BY 1, 2"
+            "SELECT db, name, type, created, param_list, returns, body, comment, "
+            "sql_mode, character_set_client, collation_connection, db_collation "
+            f"FROM mysql.proc WHERE db NOT IN {_NOT_CLIENTS} AND type IN ('PROCEDURE', 'FUNCTION') ORDER BY 1, 2"
         )
-        for database, name, kind, created, parameters, returns, body, *session in self._rows(listed):
+        for database, name, kind, created, parameters, returns, body, comment, *session in self._rows(listed):
             header, user = self._header(database, name.lower(), kind)
             text = self._rows(f"SHOW CREATE {kind} {quote_name(database, name)}")[0][2]
             if _DISABLED in text:
@@ -202,6 +203,7 @@ class Import:
                 result = Parameter("", SqlType(Kind.LONGBLOB), returns) if kind == "FUNCTION" else None
                 routine = Procedure(database, name, (), body, session[0], definer="@".join(user), created=created)
                 routine = replace(routine, parameter_list=parameters, returns=result, native=True)
+            routine = replace(routine, comment=comment)  # SHOW CREATE escapes it even under NO_BACKSLASH_ESCAPES
             if kind == "FUNCTION" and is_native(name.upper()):
                 routine = replace(routine, hides_builtin=name.upper() in NOT_IN_MARIADB - self._importer.server_functions)
                 log.warning("The function %s has a built-in's name; call it with its database.", quote_name(database, name))
