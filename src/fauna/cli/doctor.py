@@ -67,6 +67,10 @@ KEY_FINDINGS: Final = {
         "foreign key", "warning", "{key} of {table} is not checked, because its columns are encrypted",
         "use a LEFT JOIN to find rows that have no parent",
     ),
+    "hidden": (
+        "function", "warning", "the stored function {table}.{key} has a built-in's name, so plain calls reach the built-in",
+        "call it as {table}.{key}(…), also in views, routines, triggers and row policies",
+    ),
     "weights": (
         "collation", "warning", "{table} still uses the approximate weights of {key} from an earlier release",
         "to use the exact weights, run ALTER TABLE {table} CONVERT TO CHARACTER SET with COLLATE {key}, or export "

@@ -23,6 +23,7 @@ from fauna.catalog.sqlite.columns import column_class, column_collation, key_par
 from fauna.encryption import keyring
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite_files import connect
+from fauna.sql.bind.functions import is_native
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import Stored
 from fauna.verification.files import hold_offline, open_to_read, register, shard_files
@@ -32,7 +33,7 @@ from fauna.verification.names import read_catalog
 ROWS_SHOWN_MAX: Final = 20
 _ATTEMPTS: Final = 3
 
-Kind = Literal["misplaced", "duplicates", "orphans", "copies", "unenforced", "unchecked", "weights"]
+Kind = Literal["misplaced", "duplicates", "orphans", "copies", "unenforced", "unchecked", "weights", "hidden"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,9 +71,18 @@ def find_broken_keys(directory: Path, configure: Configure, progress: Callable[[
                     again = {(each.kind, each.key) for each in check.table(table)} if broken else set()
                     broken = [each for each in broken if (each.kind, each.key) in again]
                 found += broken
+            found += _hidden_functions(catalog)
         except apsw.Error as problem:
             raise CannotVerify(str(problem)) from None
     return found
+
+
+def _hidden_functions(catalog: Catalog) -> Iterator[BrokenKey]:
+    """Yield the stored functions that a built-in hides, because a release can add built-ins.  `table` is the database."""
+    for database in catalog.databases.values():
+        for function in database.functions.values():
+            if is_native(function.name.upper()) and not function.hides_builtin:
+                yield BrokenKey("hidden", quote_name(database.name), quote_name(function.name))
 
 
 class _Check:
