@@ -43,8 +43,10 @@ class NativeTable(NamedTuple):
 
 def needs_server(statement: ast.Statement, server_functions: Collection[str]) -> bool:
     """Tell whether a routine or trigger uses a built-in function or a collation that only MariaDB has."""
+    windowed = {node.function.name for node in walk(statement) if isinstance(node, ast.WindowCall)}
+    functions = set(server_functions) - windowed
     return any(
-        isinstance(node, ast.Call) and node.schema is None and not is_native(node.name) and node.name in server_functions
+        isinstance(node, ast.Call) and node.schema is None and not is_native(node.name) and node.name in functions
         or isinstance(node, ast.Collate) and _is_only_on_server(node.collation)
         for node in walk(statement)
     )  # fmt: skip
