@@ -31,7 +31,7 @@ ENDED: Final = ("done", "stopped", "none")
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document when done")
-    parser.add_argument("--detach", action="store_true", help="start the operation and exit without waiting")
+    parser.add_argument("--detach", action="store_true", help="on a server, start the operation and exit without waiting")
     parser.add_argument("--to", type=int, metavar="SHARD", help="with move: the destination shard")
     parser.add_argument("action", nargs="?", default="status", choices=("status", "add", "move", "split", "stop"))
     parser.add_argument(

@@ -1,4 +1,4 @@
-"""Open a SQL shell on a server or on a data directory. It accepts the mariadb client's options.
+"""Open a SQL shell on a server or on a data directory. It accepts the mariadb client's common options.
 
   faunadb sql -h 127.0.0.1 -u root shop                    enter statements interactively
   faunadb sql --path ./shop-data -D shop -e "SELECT 1"     run one statement and exit; creates the directory if needed
