@@ -46,6 +46,8 @@ def create_event(work: DdlWork, statement: CreateEvent) -> None:
 def alter_event(work: DdlWork, statement: AlterEvent) -> None:
     database, before = _must_find(work, statement.event)
     event = replace(before, definer="@".join(work.context.user), **_made(work, database))
+    if statement.body is None:  # the body is parsed in the mode in which it was written
+        event = replace(event, sql_mode=before.sql_mode)
     if statement.times is not None:
         event = replace(event, **_scheduled(statement.times))
         event = event if event.execute_at or statement.times.ends else replace(event, ends=before.ends)

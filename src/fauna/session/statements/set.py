@@ -168,9 +168,10 @@ def set_for(session: State, statement: ast.SetForStatement) -> Result | LocalInf
 
 @contextmanager
 def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterator[None]:
-    """Apply the settings of SET STATEMENT … FOR within the context."""
+    """Apply the settings of SET STATEMENT … FOR within the context.  Other variables keep what the statement assigns."""
     before, told = dict(session.variables.values), dict(session.variables.names_set)
     insert_id = session.diagnostics.last_insert_id
+    applied = None
     try:
         if _assign_all(session, settings):
             table_access.check_commit(session)
@@ -179,8 +180,14 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
         session.current_scope()
         if session.bodies.frame is None:  # in a body, the client statement's time limit applies
             session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
+        applied = dict(session.variables.values)
         yield
     finally:
+        if applied is not None and applied != session.variables.values:
+            held = {must_variable(item.name).name for item in settings}
+            held |= {name for name, value in applied.items() if value != before.get(name)}  # those that are tied to them
+            before |= {name: value for name, value in session.variables.values.items() if name not in held}
+            told |= {name: None for name in session.variables.names_set if name not in held}
         session.variables.values, session.variables.names_set = before, told
         if any(item.name.lower() in ("last_insert_id", "identity") for item in settings):
             session.diagnostics.last_insert_id = insert_id
