@@ -162,16 +162,38 @@ def _variable_value(session: State, expr: ast.Expr) -> Any:
 
 
 def set_for(session: State, statement: ast.SetForStatement) -> Result | LocalInfile:
-    with holding(session, statement.settings):
-        return session.run_inner(statement.statement)
+    with holding(session, statement.settings) as held:
+        result = session.run_inner(statement.statement)
+        return _held_for_later_results(session, held, result) if isinstance(result, Result) else result
+
+
+def _held_for_later_results(session: State, held: set[str], result: Result) -> Result:
+    """Apply the current values of the `held` variables again when a CALL continues after this result."""
+    if result.then is None:
+        return result
+    then, inside = result.then, {name: session.variables.values[name] for name in held}
+
+    def go_on(*, inline: bool) -> Result:
+        outside = {name: session.variables.values[name] for name in held}
+        session.variables.values.update(inside)
+        session.scope_changed()
+        try:
+            return _held_for_later_results(session, held, then(inline=inline))
+        finally:
+            inside.update({name: session.variables.values[name] for name in held})  # a wait repeats this call
+            session.variables.values.update(outside)
+            session.scope_changed()
+
+    result.then = go_on
+    return result
 
 
 @contextmanager
-def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterator[None]:
-    """Apply the settings of SET STATEMENT … FOR within the context.  Other variables keep what the statement assigns."""
+def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterator[set[str]]:
+    """Apply the settings of SET STATEMENT … FOR within the context, and yield their names.  Only they are restored."""
     before, told = dict(session.variables.values), dict(session.variables.names_set)
     insert_id = session.diagnostics.last_insert_id
-    applied = None
+    held: set[str] = set()
     try:
         if _assign_all(session, settings):
             table_access.check_commit(session)
@@ -180,12 +202,11 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
         session.current_scope()
         if session.bodies.frame is None:  # in a body, the client statement's time limit applies
             session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
-        applied = dict(session.variables.values)
-        yield
+        held = {must_variable(item.name).name for item in settings}
+        held |= {name for name, value in session.variables.values.items() if value != before.get(name)}  # tied to those
+        yield held
     finally:
-        if applied is not None and applied != session.variables.values:
-            held = {must_variable(item.name).name for item in settings}
-            held |= {name for name, value in applied.items() if value != before.get(name)}  # those that are tied to them
+        if held:
             before |= {name: value for name, value in session.variables.values.items() if name not in held}
             told |= {name: None for name in session.variables.names_set if name not in held}
         session.variables.values, session.variables.names_set = before, told
