@@ -13,6 +13,7 @@ import apsw
 
 from fauna import native
 from fauna.catalog.sqlite.row_versions import SCHEMA
+from fauna.errors import error
 from fauna.metrics.engine_counters import StatementStats
 from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.interrupt import Watch
@@ -227,13 +228,24 @@ class Handle:
         self.end_reading()
         name = quote(str(self._versions))
         self.connection.cursor().execute(f"ATTACH 'file:{name}?mode=ro' AS {SCHEMA}")
-        self.has_versions = True
+        self.has_versions, self.reads_at = True, NOWHERE
         return True
 
     def end_reading(self) -> None:
         """End the transaction that `ReadTransactions` has left open."""
         if self.reads_at != NOWHERE and self.read_transaction is not None and self.read_transaction.end():
             self.reads_at = NOWHERE
+
+    def drop_snapshot(self) -> None:
+        """End whatever holds a snapshot, going by SQLite's state instead of `reads_at`.  Not thread-safe."""
+        self.reads_at = NOWHERE
+        if self.connection.txn_state():  # a statement that failed between rows is still open
+            self.renew_cursor().close(True)
+        until_s = time.monotonic() + _BUSY_TIMEOUT_MS / 1000
+        while self.connection.in_transaction and self.read_transaction is not None and not self.read_transaction.end():
+            if time.monotonic() > until_s:
+                raise error("UNKNOWN_ERROR", "a read connection cannot end its transaction")
+            time.sleep(0)  # the checkpointer is ending it
 
     def detach_versions(self) -> None:
         """Detach the row versions file. No transaction may be open."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from fauna.shard.sqlite.connection import NOWHERE, Handle
+from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.reader_pool import ReaderPool
 from fauna.shard.sqlite.reader_threads import ReaderThreads
@@ -38,12 +38,13 @@ class ReadTransactions:
         position = self._recent_commits.position
         if handle.reads_at == position and not committing or handle.read_transaction is None:
             return
-        if not handle.has_versions:
-            handle.reads_at = position if handle.read_transaction.begin() else NOWHERE
-            if handle.connection.txn_state("main"):  # a statement that failed between rows still holds the old snapshot
-                handle.renew_cursor().close(True)
-                handle.reads_at = position if handle.read_transaction.begin() else NOWHERE
-        if handle.has_versions or self._pool.ends_reading:  # checked last: `none` may begin in another thread at any time
+        # The previous statement's limits must not interrupt COMMIT or BEGIN.
+        handle.guard.watch, handle.guard.looks_left = None, 0
+        if not handle.has_versions and handle.read_transaction.begin() and not handle.connection.txn_state("main"):
+            handle.reads_at = position
+        else:
+            handle.drop_snapshot()
+        if self._pool.ends_reading:  # checked last: `none` may begin in another thread at any time
             handle.end_reading()
 
     def done(self, handle: Handle) -> None:
