@@ -338,7 +338,7 @@ class Procedure:
     returns: Parameter | None = None
     altered: str = ""  # UTC; '': never
     native: bool = False  # on a cluster, only MariaDB understands the body, and runs it
-    hides_builtin: bool = False  # migrated from MariaDB, which lacks the built-in function of this name and so called this one
+    hides_builtin: bool = False  # a migrated function that takes precedence over the built-in of the same name
 
     @property
     def kind(self) -> OneOf["PROCEDURE", "FUNCTION"]:

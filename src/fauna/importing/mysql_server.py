@@ -205,7 +205,7 @@ def _policies(link: Link) -> set[tuple[str, str]]:
     try:
         return {(row[1], row[2]) for row in link.run("SHOW POLICIES").rows}
     except Error as problem:
-        if problem.errno != _SYNTAX_ERROR:  # which a server without policies reports
+        if problem.errno != _SYNTAX_ERROR:  # MariaDB and MySQL have no SHOW POLICIES
             raise
         return set()
 

@@ -287,7 +287,7 @@ class ServerLink:
         except pymysql.MySQLError as problem:
             if problem.args[:1] != (_TOO_MANY_STATEMENTS,) or not self._prepared:
                 raise
-            self._outdated = True  # closing all of them also makes room for the server's other clients
+            self._outdated = True  # closing the cached statements also makes room for the server's other clients
             return self._statement(text)
         self._prepared[text] = made
         return made

@@ -129,7 +129,7 @@ class RouterPrepared:
             problem = error_in(reply[4:])
             if problem.errno in NOT_UNDERSTOOD:
                 return None
-            await self._statements.take_outcome()  # read later, it would replace this error
+            await self._statements.take_outcome()  # an outcome that is read later would replace this error
             session.refused(statement.text, problem)
             return reply
         session.status_counters.count("Com_stmt_prepare")

@@ -48,7 +48,7 @@ class OnlineAlter(OnlineDdl[Shadow]):
         self._source: Table | None = None  # the table that the copy reads
         self._rounds = 0
         self._rows = 0
-        self._was_alone = True  # no other session has been seen
+        self._saw_other_session = False
         self._may_yield = False  # this attempt builds indexes of a large table under the locks
         self._warnings = 0  # those of planning
         self._catalogs = (session.storage.catalog, session.storage.catalog)  # before and after, as planned at the start
@@ -94,8 +94,8 @@ class OnlineAlter(OnlineDdl[Shadow]):
         raise NotReady
 
     def _has_seen_other_session(self) -> bool:
-        self._was_alone = self._was_alone and len(self._session.instance.sessions) <= 1
-        return not self._was_alone
+        self._saw_other_session |= len(self._session.instance.sessions) > 1
+        return self._saw_other_session
 
     @contextmanager
     def running_script(self) -> Iterator[None]:

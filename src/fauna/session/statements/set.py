@@ -203,7 +203,8 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
         if session.bodies.frame is None:  # in a body, the client statement's time limit applies
             session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
         held = {must_variable(item.name).name for item in settings}
-        held |= {name for name, value in session.variables.values.items() if value != before.get(name)}  # tied to those
+        # Setting one variable can change another, as a collation changes its character set.
+        held |= {name for name, value in session.variables.values.items() if value != before.get(name)}
         yield held
     finally:
         if held:
