@@ -93,7 +93,7 @@ def _told(figure: Figure) -> Figure:
 
 def main() -> int:
     args = _arguments()
-    plan = Plan((20_000,), 1, 2, is_quick=True) if args.quick else Plan(tuple(args.rows), args.rounds, args.time)
+    plan = Plan(tuple(args.rows), args.rounds, args.time, is_quick=args.quick)
     begun = time.monotonic()
     figures: list[Figure] = []
     try:
@@ -124,6 +124,8 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--rows", default="100000,1000000,10000000", help="table sizes in rows (%(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="number of measurements of each server (%(default)s)")
     parser.add_argument("--time", type=int, default=8, help="seconds for each run of sysbench (%(default)s)")
+    if parser.parse_args().quick:
+        parser.set_defaults(rows="20000", rounds=1, time=2)
     args = parser.parse_args()
     args.only = args.only.split(",")
     if unknown := [name for name in args.only if name not in PARTS]:
