@@ -79,7 +79,7 @@ class Settings:
 
     # where the data is, and where the server listens
     data: Path = _setting(  # noqa: RUF009 (it is dataclasses.field with our columns)
-        Path("faunadb-data"), "directory", "data directory; created if it does not exist", variable="datadir"
+        Path("faunadb-data"), "directory", "data directory; the server creates it if necessary", variable="datadir"
     )
     host: str = _setting("127.0.0.1", "address", "address to listen on; anything but loopback requires TLS")
     port: int = _setting(3306, "port", "port for the MySQL protocol; 0 picks a free one", low=0, high=65_535, variable="port")
