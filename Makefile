@@ -1,8 +1,12 @@
 # Development tasks. Everything is installed in .venv, which is created if it is missing and updated when pyproject.toml changes.
 
 # The newest Python that runs; a version manager may put shims on the PATH that do not.
+# Of one version, the system's build comes first: version managers omit profile-guided optimization by default.
 ifndef PYTHON
+IS_COMPLETE := import ensurepip, sys, sysconfig; open(sysconfig.get_path("include") + "/Python.h"); \
+	sys.exit(sys.version_info < (3, 11))
 PYTHON := $(shell for p in python3.13 python3.12 python3.11 python3; do \
+	"/usr/bin/$$p" -c '$(IS_COMPLETE)' >/dev/null 2>&1 && echo "/usr/bin/$$p" && break; \
 	"$$p" -c 'import sys; sys.exit(sys.version_info < (3, 11))' >/dev/null 2>&1 && echo "$$p" && break; done)
 endif
 BIN := .venv/bin
@@ -10,11 +14,11 @@ PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 # Runs a command and shows its latest output line every few seconds.
 QUIETLY := tools/quietly.sh
 PYTEST := $(BIN)/python -m pytest
-# Three workers for two processors, because tests spend a third of their time waiting for servers. The tests of a file stay
+# Two workers for each processor, because tests spend much of their time waiting for servers. The tests of a file stay
 # in one worker, because they share its servers. Files run in name order, so the short unit tests come last.
 # A worker that tests/watchdog.py has ended is not replaced, because its successor would run the same test again.
 PROCESSORS := $(shell getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
-PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 3 / 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder \
+PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder \
 	--max-worker-restart 0
 SHORT_TESTS := tools/fast_test_env.sh $(PYTEST) $(PARALLEL) -m "not long"
 # The tests start hundreds of servers: without bytecode each would compile all modules again.
