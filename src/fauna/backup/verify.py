@@ -185,7 +185,7 @@ class _VerifyRun:
         try:
             handle = open_connection(path, self._configure, EngineSettings(), writer=False)
         except apsw.Error as failed:
-            raise Damaged(f"the copy cannot be opened: {failed}") from None
+            raise Damaged(f"the shard's copy in the backup cannot be opened: {failed}") from None
         try:
             rows: list[Any] = handle.connection.execute("SELECT key, value FROM fauna_meta").fetchall()
             meta = dict(rows)
@@ -196,7 +196,7 @@ class _VerifyRun:
                 raise Damaged(f"the copy failed SQLite's integrity check: {'; '.join(wrong)}")
             self._chain(BlockReader(handle.connection), element, known)
         except apsw.Error as failed:
-            raise Damaged(f"the copy cannot be read: {failed}") from None
+            raise Damaged(f"the shard's copy in the backup cannot be read: {failed}") from None
         finally:
             handle.close()
 

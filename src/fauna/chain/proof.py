@@ -268,10 +268,12 @@ def _check_names(naming: Naming, header: Header, change: ProvedChange | None, ch
         raise ProofError(
             "a proof that names its table must include proofs of the change, the table's definition and its creation"
         )
-    if (definition.header.shard, definition.change.table, creation.header.shard) != (0, ENTRIES, header.shard):
-        raise ProofError("the definition in the proof is not from the catalog, or the creation is from another shard")
+    if (definition.header.shard, definition.change.table) != (0, ENTRIES):
+        raise ProofError("invalid proof: the table definition is not from the catalog")
+    if creation.header.shard != header.shard:
+        raise ProofError("invalid proof: the CREATE TABLE record is from another shard than the row change")
     if definition.header.time_us > header.time_us:
-        raise ProofError("the definition in the proof is later than the change")
+        raise ProofError("the table definition in the proof is newer than the row change")
     names = table_names(change.table, definition.change.after, creation.change.statement)
     if naming.table != names.as_json():
         raise ProofError("the table and column names do not match the proved definition", "the names have been altered")

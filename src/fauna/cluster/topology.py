@@ -211,7 +211,7 @@ class Group:
         try:
             return cls._of(json.loads(text))
         except (ValueError, TypeError, KeyError, AttributeError) as problem:
-            raise UnreadableTopology(f"a value in the coordinator is not a replica group: {problem!r}") from None
+            raise UnreadableTopology(f"a replica group's record in the coordinator is invalid: {problem!r}") from None
 
     @classmethod
     def _of(cls, content: dict[str, Any]) -> Group:

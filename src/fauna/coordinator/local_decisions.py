@@ -60,7 +60,7 @@ class LocalDecisions:
         ticket = LocalDecisionTicket(self, gtrid, decision)
         with self._lists:
             if self._closed:
-                raise CoordinatorClosed("the coordinator is closed")
+                raise CoordinatorClosed("this process has closed its coordinator connection")
             self._waiting.append(ticket)
         return ticket
 

@@ -49,7 +49,7 @@ class FileCopies:
         done and the total, and may raise.
         """
         if not self._busy.acquire(blocking=False):
-            raise CannotCopy("another copy is in progress: try again when it has finished")
+            raise CannotCopy("a copy for another follower is in progress: try again when it has finished")
         try:
             for left in self._directory.glob(f"{_PREFIX}*"):
                 left.unlink(missing_ok=True)  # left by a killed process

@@ -209,7 +209,7 @@ class Applier:
         if writer is not None and writer.relation is relation:
             return writer
         if not isinstance(relation, (Table, Sequence)):
-            raise Mismatch("the table does not exist here")
+            raise Mismatch("the table does not exist in the ledger")
         try:
             writer = TableWriter(relation, logged) if isinstance(relation, Table) else SequenceWriter(relation, logged)
         except LayoutMismatch as problem:

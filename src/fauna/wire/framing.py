@@ -66,7 +66,7 @@ class Reader:
     def take(self, size: int) -> bytes:
         end = self.position + size
         if end > len(self.data):
-            raise malformed("a field is longer than the packet")
+            raise malformed("a field extends past the end of the packet")
         taken = self.data[self.position : end]
         self.position = end
         return taken

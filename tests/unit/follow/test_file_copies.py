@@ -49,12 +49,12 @@ def test_what_is_read_is_the_file(shard: SimpleNamespace, tmp_path: Path) -> Non
 def test_one_at_a_time(shard: SimpleNamespace, tmp_path: Path) -> None:
     copies = FileCopies(tmp_path)
     first = copies.make(shard, lambda done, total: None)
-    with pytest.raises(CannotCopy, match="another copy"):
+    with pytest.raises(CannotCopy, match="another follower"):
         copies.make(shard, lambda done, total: None)
     first.close()
     first.close()
     second = copies.make(shard, lambda done, total: None)
-    with pytest.raises(CannotCopy, match="another copy"):
+    with pytest.raises(CannotCopy, match="another follower"):
         copies.make(shard, lambda done, total: None)
     list(second.parts())  # to its end
     copies.make(shard, lambda done, total: None).close()

@@ -49,7 +49,7 @@ class MasterKey:
         try:
             secret = AESGCM(self.derived(_HANDING_OVER)).decrypt(given[:_NONCE_BYTES], given[_NONCE_BYTES:], None)
         except InvalidTag:
-            raise StartError("the keys of encrypted columns have been altered") from None
+            raise StartError("the stored keys of encrypted columns are damaged or have been altered") from None
         return MasterKey(secret)
 
 

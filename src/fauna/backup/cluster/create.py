@@ -195,7 +195,7 @@ class Backup:
                     with self._peers.asked(group.members[node].address, question, _IDLE_S_MAX) as (_, line):
                         taken = self._written(Given(node, line), number, since, group.epoch, key)
                     if position_of(taken.gtid) < position_of(until):
-                        raise BackupError(f"its binlog ends before {until}")
+                        raise BackupError(f"the node's binlog ends before {until}")
                 except BaseException as problem:
                     self._take_back(number)
                     if not isinstance(problem, FaunaError) or isinstance(problem, CannotWrite):
@@ -204,11 +204,11 @@ class Backup:
                 else:
                     return with_run(backup, replace(taken, group=id_, at_us=begun_us if since else taken.at_us))
             if problems and all(BEGINS_LATER in problem for problem in problems.values()):
-                raise ChangesGone(f"no member has the binlog since {since} any more")
+                raise ChangesGone(f"no data node still has the binlog from position {since}")
         said = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "no member answers"
         if list(givers) == [group.primary] and len(group.voters) > 1:
             said += "; no replica answers, and the primary needs one to acknowledge its commits: start a replica"
-        raise BackupError(f"no member could supply a backup, and '{self._target}' is unchanged ({said})")
+        raise BackupError(f"no data node could supply a backup, and '{self._target}' is unchanged ({said})")
 
     def _givers(self, group: Group) -> dict[str, str]:
         """Return the positions of the responding voters: replicas in order of lag, then the primary."""

@@ -48,6 +48,6 @@ def _attempt(peers: Peers, groups: Mapping[str, Group]) -> RestorePoint:
         if not isinstance(reply, dict):
             raise BackupError(f"{node}: {reply}")
         if reply != resumed[node]:
-            raise BackupError(f"the pause of {node} ended before all shards were paused")
+            raise BackupError(f"{node} resumed commits before all shards had paused them")
         gtids.append(str(reply["gtid"]))
     return RestorePoint(at_us, tuple(groups), tuple(gtids))

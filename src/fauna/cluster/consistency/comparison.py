@@ -155,7 +155,7 @@ class Comparison:
     def _checksums(self, table: StoredTable) -> dict[str, Reply]:
         agents, began_s, left_s = self._agents, time.monotonic(), self._left_s
         if left_s <= 0:
-            raise FaunaError("the time limit has passed")
+            raise FaunaError("the comparison of the nodes timed out")
         self._progress(min(self._bytes_done / self._bytes_total, 1), table.label)
         try:
             return agents.ask(

@@ -129,7 +129,7 @@ class Inspector:
         connection, gtid = self._reading(check), str(question["gtid"])
         [row] = connection.ask(f"SELECT MASTER_GTID_WAIT({quote_string(gtid)}, {CATCH_UP_S_MAX}) AS late")
         if row["late"] or position_of(self._take_snapshot(connection)) != position_of(gtid):
-            raise FaunaError("it did not catch up with the primary in time")
+            raise FaunaError("the replica did not catch up with the primary in time")
         return {}
 
     def _take_snapshot(self, connection: _Connection) -> str:

@@ -92,7 +92,7 @@ class Observer:
     def publish(self, group: Group) -> None:
         """Replace the observed group; raise FaunaError if it has changed since."""
         if not self._watcher.publish(self._seen, group):
-            raise FaunaError("the replica group was changed concurrently")
+            raise FaunaError("another process changed the replica group's record in the coordinator")
         self._seen = self._watcher.seen
 
     def publish_left(self, group: Group) -> None:

@@ -54,7 +54,7 @@ def _begun(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
 def _with_copy_lock(server: Server, sent: Iterator[bytes]) -> Iterator[bytes]:
     """Hold the copy lock while yielding `sent`. MariaDB allows one copy at a time, so a joining node waits."""
     if not server.process.copying.acquire(blocking=False):
-        raise BackupUnavailable("the node is already sending another copy")
+        raise BackupUnavailable("the node is already sending another copy of its data")
     try:
         yield from sent
     finally:
@@ -78,7 +78,7 @@ def _copy(server: Server) -> Iterator[bytes]:
         yield from stream(process, f"--extra-lsndir={process.run_as.seen(notes)}")
         told = "".join(file.read_text("utf-8", "replace") for file in notes.iterdir() if file.name.endswith("_info"))
         if (found := _GTID.search(told)) is None:
-            raise CopyFailed("the copy does not record its GTID position")
+            raise CopyFailed("the copy of the data directory does not record its GTID position")
         yield packed(json.dumps({"gtid": found[1]}).encode())
     finally:
         shutil.rmtree(notes, ignore_errors=True)

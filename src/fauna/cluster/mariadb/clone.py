@@ -80,7 +80,7 @@ def pieces(line: IO[bytes]) -> Iterator[bytes]:
         if not length:
             return
         if length > PIECE_BYTES_MAX:
-            raise CopyFailed("the received data is not a copy of a server")
+            raise CopyFailed("the received data is not a copy of a MariaDB data directory")
         piece = line.read(length)
         if len(piece) < length:
             raise CopyFailed("the transfer of the copy was interrupted in the middle of a chunk")
@@ -93,7 +93,7 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
     Nothing is deleted before the copy has begun to arrive: the source may be down for the same reason as this server."""
     data, first = process.place.data, next(copy, None)
     if first is None:
-        raise CopyFailed("the copy is empty")
+        raise CopyFailed("the sending node's copy of its data directory is empty")
     process.kill()
     if data.exists():
         (data / "incomplete").touch()
@@ -129,4 +129,4 @@ def copied_position(data: Path) -> str:
         if (data / name).exists():
             words = (data / name).read_text().split()
             return furthest(words[2] if len(words) > 2 else "")
-    raise CopyFailed("the copy does not record its GTID position")
+    raise CopyFailed("the copy of the data directory does not record its GTID position")

@@ -137,7 +137,7 @@ class ServerSql:
                     "the server cannot apply the changes that it received: " + str(self.replication()["Last_SQL_Error"])[:300]
                 )
             if time.monotonic() > end_s:
-                raise ServerFailed(f"the server did not apply the received changes within {APPLY_S_MAX:.0f} s")
+                raise ServerFailed(f"this replica did not apply its relay log within {APPLY_S_MAX:.0f} s")
             time.sleep(_STEP_S)
         return applied
 

@@ -167,7 +167,7 @@ class Comparison:
                     if change.table in forms:
                         self._take(change)
                 if (header.height, header.previous, header.root) != (height, previous, frontier.root()):
-                    raise Malformed("its changes or its link to the previous block do not match its header")
+                    raise Malformed("the block's changes or its link to the previous block do not match its header")
                 previous = block.hash
         except Malformed as problem:
             self._found(height, "", "", f"the block is damaged: {problem}")

@@ -115,7 +115,7 @@ class LedgerTable:
         wanted = list(self._matched(read_columns(logged)))
         order = [column.name for column in wanted if column is not None]
         if not {column.name for column in self._on_server}.issubset(order):
-            raise LayoutMismatch("the binlog lacks a column")
+            raise LayoutMismatch("the binlog's row event lacks a column of the table")
         decoder, places = RowDecoder(logged, None, wanted), [order.index(column.name) for column in self._on_server]
         end = order.index("row_end") if len(order) > len(places) else None
         return lambda event: (

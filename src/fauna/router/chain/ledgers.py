@@ -64,7 +64,7 @@ class ShardLedgers:
             raise MustMove
         group = self.group.primary.group
         if group is None or member not in group.members:
-            raise Unreachable("it has left the group")
+            raise Unreachable("the node has left the replica group")
         request = {"call": name, "arguments": arguments, "closed_us": closed_us or self.closed_us}
         connection = self._connection(member, group.members[member].address)
         try:

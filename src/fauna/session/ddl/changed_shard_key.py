@@ -50,7 +50,7 @@ def moves(
                     lines.setdefault(shard, deque()).appendleft((move.delete, (rowid,)))
                     lines.setdefault(there, deque()).append((move.insert, tuple(row)))
                 if count > ROWS_MAX:
-                    raise unsupported(f"changing the shard key of a table with more than {ROWS_MAX} rows, with several shards")
+                    raise unsupported(f"changing the shard key of a sharded table with more than {ROWS_MAX} rows")
     return {shard: list(own) for shard, own in lines.items()}
 
 

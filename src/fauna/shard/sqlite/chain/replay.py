@@ -148,7 +148,7 @@ class Applying:
         if header.shard != self._shard.number:
             raise _Misfit(f"the block belongs to shard {header.shard}, not to shard {self._shard.number}")
         if header.height != height + 1:
-            raise _Misfit(f"expected block {height + 1}")
+            raise _Misfit(f"the block is out of order: expected block {height + 1}")
         if header.previous != previous:
             raise _Misfit(
                 f"the block follows hash {header.previous.hex()}, but the last local block has hash "
