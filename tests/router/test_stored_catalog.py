@@ -347,6 +347,7 @@ def test_migrated_functions_keep_their_meaning() -> None:
         f"CREATE VIEW calling AS SELECT {calls}", f"CREATE PROCEDURE calling() SELECT {calls}",
         "CREATE FUNCTION czech(a TEXT, b TEXT) RETURNS INT RETURN a COLLATE utf8mb4_czech_ci < b",
         "CREATE PROCEDURE ranked() SELECT RANK() OVER (ORDER BY id), MEDIAN(id) OVER () FROM t",
+        "CREATE FUNCTION unloadable() RETURNS ENUM('😀', '😁') COLLATE utf8mb4_bin RETURN '😁'",
         "SET sql_mode = NO_BACKSLASH_ESCAPES", r"CREATE PROCEDURE noted() COMMENT 'a\b' DO 0",
     ]  # fmt: skip
     with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
@@ -361,8 +362,9 @@ def test_migrated_functions_keep_their_meaning() -> None:
             assert r"a\b" in run(root, "SHOW PROCEDURE STATUS LIKE 'noted'")[0]
             run(root, "DROP FUNCTION is_uuid", "CREATE FUNCTION is_uuid(x TEXT) RETURNS TEXT RETURN 'new'")
             assert run(root, "SELECT is_uuid('a')") == ((0,),)
+            run(root, "DROP FUNCTION unloadable")
         log = "".join(found.node.output)
-        assert "`czech`" in log and "`ranked`" not in log
+        assert "`czech`" in log and "`unloadable`" in log and "`ranked`" not in log
 
 
 KEYLESS_WRITES = (

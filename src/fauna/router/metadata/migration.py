@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import Any, Final
@@ -48,6 +49,8 @@ _DISABLED: Final = (
     "BEGIN SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1235, "
     "MESSAGE_TEXT = 'This routine is disabled: its creator was not allowed to run it. Create it again.'; "
 )
+# A syntax error, a duplicate or invalid ENUM member, or a damaged row of mysql.proc.  Other errors may be temporary.
+_INVALID_DEFINITION: Final = frozenset({1064, 1291, 1367, 1457})
 _WAITING: Final = {"lock_wait_timeout": "60"}
 
 
@@ -192,14 +195,12 @@ class Import:
         )
         for database, name, kind, created, parameters, returns, body, comment, *session in self._rows(listed):
             header, user = self._header(database, name.lower(), kind)
-            text = self._rows(f"SHOW CREATE {kind} {quote_name(database, name)}")[0][2]
-            if _DISABLED in text:
-                text = text.replace(_DISABLED, "", 1).removesuffix("; END")
-            try:
-                planned = self._planned(text, database, user, session, created)
-                routine = planned.routine("PROCEDURE" if kind == "PROCEDURE" else "FUNCTION", database, name)
-                assert routine is not None
-            except SqlError:
+            routine = None
+            if text := self._routine_text(kind, quote_name(database, name)):
+                with suppress(SqlError):
+                    planned = self._planned(text, database, user, session, created)
+                    routine = planned.routine("PROCEDURE" if kind == "PROCEDURE" else "FUNCTION", database, name)
+            if routine is None:
                 result = Parameter("", SqlType(Kind.LONGBLOB), returns) if kind == "FUNCTION" else None
                 routine = Procedure(database, name, (), body, session[0], definer="@".join(user), created=created)
                 routine = replace(routine, parameter_list=parameters, returns=result, native=True)
@@ -208,6 +209,17 @@ class Import:
                 routine = replace(routine, hides_builtin=name.upper() in NOT_IN_MARIADB - self._importer.server_functions)
                 log.warning("The function %s has a built-in's name; call it with its database.", quote_name(database, name))
             self._put(routine if header.definer is not None else replace(routine, security="INVOKER"))
+
+    def _routine_text(self, kind: str, quoted: str) -> str | None:
+        """Return a routine's CREATE statement; None if MariaDB cannot load the definition that it stored."""
+        try:
+            text = self._rows(f"SHOW CREATE {kind} {quoted}")[0][2]
+        except SqlError as problem:
+            log.error("MariaDB cannot load the routine %s: %s", quoted, problem)
+            if problem.errno not in _INVALID_DEFINITION:
+                raise
+            return None
+        return text.replace(_DISABLED, "", 1).removesuffix("; END") if _DISABLED in text else text
 
     def _put(self, routine: Procedure) -> None:
         database = self._catalog.databases[routine.schema]
