@@ -410,3 +410,16 @@ def test_a_node_starts_between_the_creation_of_the_accounts_table_and_its_row() 
         server.query("DELETE FROM fauna_cluster.accounts")
         with found.start_node("query2") as second:
             assert second.query("SELECT 1") == ((1,),)
+
+
+def test_only_mariadb_reads_a_migrated_two_digit_year() -> None:
+    with mariadb.start() as server, cluster(server) as found, server.connect(autocommit=True) as direct:
+        found.node.stop()
+        run(direct, *OLD_CLUSTER, "USE d", "CREATE TABLE y (id INT PRIMARY KEY, y YEAR(2))", "INSERT INTO y VALUES (1, 1999)")
+        found.node = found.start_node("query1")
+        with found.node.connect(database="d", autocommit=True) as root:
+            assert run(root, "SELECT y, y = 1999 FROM y") == ((99, 1),)
+            with pytest.raises(pymysql.Error, match="1235"):
+                run(root, "SELECT @y := y FROM y")
+            run(root, "ALTER TABLE y MODIFY y YEAR")
+            assert run(root, "SELECT id FROM y WHERE (@y := y) = 1999") == ((1,),)

@@ -19,7 +19,7 @@ from fauna.ddl.mariadb.programs import may_copy
 from fauna.ddl.mariadb.script import Name
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import DdlPlan, DefinerPrivileges
-from fauna.errors import SqlError
+from fauna.errors import SqlError, unsupported
 from fauna.link.exact_definition import decoded, exact_table
 from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse_query
@@ -41,6 +41,7 @@ _ROW_KEY: Final = re.compile(
 )
 _COUNTER: Final = re.compile(r"(?<=\n\) ENGINE=InnoDB) AUTO_INCREMENT=\d+")
 _COLUMN: Final = re.compile(rf"({_NAME}) (\w+(?:\((?:[^')]|'(?:[^'\\]|\\.)*')*\))?(?: unsigned)?)")
+_TWO_DIGIT_YEAR: Final = re.compile(rf"\n  {_NAME} year\(2\)")
 _COLLATION: Final = re.compile(r" CHARACTER SET \w+ COLLATE \w+")
 _TABLE_COLLATION: Final = re.compile(r"\n\) ENGINE=\w+ DEFAULT CHARSET=\w+( COLLATE=\w+)")
 _VIEW: Final = re.compile(
@@ -110,6 +111,8 @@ class Importer:
         text = _HASH_CHECK.sub(" HASHED", _COUNTER.sub("", _ROW_KEY.sub("", text) if has_row_key else text))
         without = catalog.without_relation(*name) if catalog.relation(*name) is not None else catalog
         try:
+            if _TWO_DIGIT_YEAR.search(text):  # FaunaDB would read it as YEAR(4)
+                raise unsupported("YEAR(2)")
             table = self._table(without, name, _with_options(text, options or ""))
         except SqlError as problem:
             log.info("Only MariaDB understands the table %s: %s", quote_name(*name), problem)
