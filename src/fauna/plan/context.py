@@ -115,6 +115,18 @@ LEFT: Final = "rows_left"
 """The key, with a table's SQL alias, of ANALYZE's row counts in `StatementContext.scratch`: see `sql.bind.analyze`."""
 
 
+@dataclass(frozen=True, slots=True)
+class Conditions:
+    """The conditions that SHOW WARNINGS lists, with their counts, which include those beyond max_error_count."""
+
+    listed: Sequence[Warning_] = ()
+    count: int = 0
+    errors: int = 0
+
+
+NO_CONDITIONS: Final = Conditions()
+
+
 @dataclass(slots=True)
 class StatementContext:
     """The modes, counters and warnings of a running statement.
@@ -124,6 +136,7 @@ class StatementContext:
     storing           the statement writes rows (MySQL raises some conditions only then)
     row               1-based number of the row being stored, for messages
     warnings_count    counts past `warnings_max` (max_error_count) too
+    unlisted_error    the message of an error that came after the list of warnings was full
     notes             whether notes are recorded (sql_notes)
     earlier           the warnings of earlier statements, which a statement without tables keeps unless it has its own
     """
@@ -152,12 +165,16 @@ class StatementContext:
     in_one_thread: bool = False  # it calls stored functions, or runs inside another statement
     warnings_max: int = 64
     notes: bool = True
-    earlier: Sequence[Warning_] = ()
+    unlisted_error: str | None = None
+    earlier: Conditions = NO_CONDITIONS
 
     @property
-    def listed(self) -> Sequence[Warning_]:
-        """The warnings that SHOW WARNINGS lists after this statement."""
-        return self.warnings if self.warnings_count else self.earlier
+    def conditions(self) -> Conditions:
+        """The conditions that the session reports after this statement."""
+        if not self.warnings_count:
+            return self.earlier
+        errors = sum([each.level == "Error" for each in self.warnings]) + (self.unlisted_error is not None)
+        return Conditions(self.warnings, self.warnings_count, errors)
 
     def warn(self, condition: str, *args: object, level: str = "Warning") -> None:
         """Add a warning: `condition` is a key of errors.CONDITIONS."""
@@ -181,6 +198,8 @@ class StatementContext:
                 warning = replace(warning, message=without_value(warning.errno, warning.message))
             if len(self.warnings) < self.warnings_max:
                 self.warnings.append(warning)
+            elif warning.level == "Error":
+                self.unlisted_error = warning.message
 
 
 this_thread: Final = statement_thread.this_thread

@@ -221,7 +221,7 @@ class RouterSession:
         """Tell whether SHOW WARNINGS could list something now, from the local session or from an unread outcome."""
         backend = self._answered.backend
         is_reported = self._answered.unread and backend is not None and (backend.end.warnings or backend.end.error)
-        return bool(is_reported or self.session.diagnostics.context.listed)
+        return bool(is_reported or self.session.diagnostics.context.conditions.count)
 
     def _is_autocommit_read(self, route: Route) -> bool:
         transactions = self.session.transactions
@@ -493,6 +493,8 @@ class RouterSession:
         codec = (charset_named(str(session.variables.values["character_set_results"])) or UTF8MB4).codec
         context.warnings = [self._warning(row, codec) for row in outcome.warnings]
         context.warnings_count = outcome.warnings_count
+        if outcome.failed and outcome.warnings_count and not context.conditions.errors:
+            context.unlisted_error = ""  # MariaDB does not keep the message
 
     def _warning(self, row: Sequence[bytes | None], codec: str) -> Warning_:
         level, number, message = [(cell or b"").decode(codec, "replace") for cell in row]

@@ -12,6 +12,7 @@ from fauna.errors import error
 from fauna.execute.executor import RowsMoved
 from fauna.parser import ast
 from fauna.parser.raw_text import of_statement
+from fauna.plan.context import NO_CONDITIONS
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.audit import hooks
@@ -110,7 +111,7 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
         plan = bind(session, statement, types, args, wide=True)
     assert isinstance(plan, QueryPlan)
     if plan.opens_tables:
-        session.diagnostics.context.earlier = ()
+        session.diagnostics.context.earlier = NO_CONDITIONS
         if session.security.audited:
             hooks.planned(session, plan)
     if is_kept:

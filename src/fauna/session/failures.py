@@ -82,7 +82,7 @@ def failed(
             session.new_context(storing=False)
         context = session.diagnostics.context
         context.muted = False
-        if not context.warnings or context.warnings[-1].message != problem.message:
+        if problem.message not in (context.unlisted_error, context.warnings[-1].message if context.warnings else None):
             context.warn_error(problem, "Error")
     if session.instance.audit.rules.on:
         hooks.failed(session, problem)

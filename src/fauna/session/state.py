@@ -283,9 +283,9 @@ class State:
         if name in ("last_insert_id", "identity"):
             return self.diagnostics.last_insert_id
         if name == "warning_count":
-            return self.diagnostics.context.warnings_count or len(self.diagnostics.context.listed)
+            return self.diagnostics.context.conditions.count
         if name == "error_count":
-            return sum(w.level == "Error" for w in self.diagnostics.context.listed)
+            return self.diagnostics.context.conditions.errors
         if name == "in_transaction":
             return int(self.transactions.explicit)
         if name == "last_commit":
@@ -325,7 +325,7 @@ class State:
         self.statement.has_context = True
         last, scope = self.diagnostics, self.scope
         context = None if self.statement.hides_values else last.reusable
-        if context is not None and context is last.context and not (context.warnings_count or context.scratch or context.earlier):
+        if context is not None and context is last.context and not (context.conditions.count or context.scratch):
             # The last statement left nothing that SHOW WARNINGS or a function might still need.
             context.strict = scope.strict
             context.storing = storing
@@ -363,7 +363,7 @@ class State:
             ),  # fmt: skip
         )
         if keeps_warnings and self.bodies.frame is None:  # a routine's interpreter applies this rule itself
-            context.earlier = last.context.listed
+            context.earlier = last.context.conditions
         if self.statement.hides_values:
             context.scratch[HIDING] = None
         context.warnings_max = values["max_error_count"]

@@ -19,7 +19,7 @@ INSERTS: Final = 4
 MAY_GIVE_IDS: Final = 8
 """An insert may have given its own AUTO_INCREMENT value, which its OK packet does not distinguish from a generated one."""
 # Numbers become text in character_set_connection, which may be UTF-16, unless a binary argument makes the result binary.
-_COUNTS: Final = "SELECT CONCAT_WS(X'20', ROW_COUNT(), FOUND_ROWS(), LAST_INSERT_ID()) LIMIT 1"
+_COUNTS: Final = "SELECT CONCAT_WS(X'20', ROW_COUNT(), FOUND_ROWS(), LAST_INSERT_ID(), @@warning_count) LIMIT 1"
 
 
 class Outcome(NamedTuple):
@@ -30,16 +30,18 @@ class Outcome(NamedTuple):
     insert_id: int
     warnings: Sequence[RawRow]
     warnings_count: int
+    failed: bool
 
 
 async def read_outcome(backend: BackendConnection) -> Outcome:
     """Read the outcome from an idle connection; raise BackendClosed or SqlError if that fails."""
-    count = backend.end.warnings if not backend.end.error else 1
-    statements = [_COUNTS, *["SHOW WARNINGS LIMIT 65535"] * bool(count), "DO LAST_INSERT_ID(0)"]
+    failed = bool(backend.end.error)
+    has_conditions = failed or backend.end.warnings > 0  # otherwise the server may list those of an earlier statement
+    statements = [_COUNTS, *["SHOW WARNINGS LIMIT 65535"] * has_conditions, "DO LAST_INSERT_ID(0)"]
     replies = replies_of(await backend.command(b"\x03" + ";".join(statements).encode()), backend.deprecate_eof)
     backend.end.insert_id = backend.end.warnings = 0
     if replies[-1].error is not None:
         raise replies[-1].error
-    row_count, found_rows, insert_id = map(int, (replies[0].rows[0][0] or b"").split())
-    warnings = replies[1].rows if count else ()
-    return Outcome(row_count, found_rows, insert_id, warnings, max(count, len(warnings)))
+    row_count, found_rows, insert_id, count = map(int, (replies[0].rows[0][0] or b"").split())
+    warnings = replies[1].rows if has_conditions else ()
+    return Outcome(row_count, found_rows, insert_id, warnings, count if has_conditions else 0, failed)

@@ -46,7 +46,7 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
         return system_procedures.call(session, statement.name[-1], [argument_value(session, arg) for arg in statement.args])
     pending = _pending(session, params)
     if pending is None:
-        session.new_context(storing=True).row = 0
+        session.new_context(storing=True, keeps_warnings=True).row = 0
         found = atomically(session, lambda: _with_arguments(session, statement))
         pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, found)
     return pending.step(inline=False)
@@ -61,7 +61,7 @@ def run_compound(session: State, statement: Compound) -> Result:
     if pending is None:
         code = compile_body(statement.body, Place("PROCEDURE"), is_new=True)
         if not any(isinstance(each, Diagnose) for each in code.instructions):
-            session.new_context(storing=False)
+            session.new_context(storing=False, keeps_warnings=True)
         collation = str(session.variables.values["collation_database"])
         linked = Linked(code, RoutineEnvironment(session.database, collation=collation), "")
         pending = ProcedureCall(session, Running(session, Frame(linked, [])), params)

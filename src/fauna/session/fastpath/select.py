@@ -85,7 +85,7 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
     """Run the cached SELECT; return None, having done nothing, to fall back."""
     if not may_run(session, read.scope_key, read.plan.requirements):
         return None
-    if not read.plan.tables and session.diagnostics.context.listed:  # the general path keeps these warnings
+    if not read.plan.tables and session.diagnostics.context.conditions.count:  # the general path keeps these warnings
         return None
     transactions = session.transactions
     if transactions.is_xa:  # its state may refuse the query

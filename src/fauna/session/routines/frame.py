@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from fauna.plan.context import Warning_
 from fauna.result import Result
 from fauna.sql.routines.code import Code, Row
 from fauna.sqltypes import NULL_TYPE, SqlType, Stored
@@ -20,11 +21,14 @@ _NOTHING: Value = (NULL_TYPE, None)
 
 
 class Handling(NamedTuple):
-    """A running handler: where the body continues after it, its condition, and its first instruction."""
+    """A running handler: where the body continues after it, its condition, and its first instruction.
+
+    raised: all conditions of the statement that activated the handler, which are removed when the handler ends."""
 
     goes_on: int
     caught: Caught
     entry: int
+    raised: tuple[Warning_, ...]
 
 
 class Frame:

@@ -218,7 +218,7 @@ class Running:
         while not handler.goes_on and handled and handler.entry < handled[-1].entry < handler.block_end:
             handled.pop()  # an EXIT handler abandons the running handlers of the block that it ends
         goes_on = (instruction.after_error or frame.at + 1) if handler.goes_on else handler.block_end
-        handled.append(Handling(goes_on, caught, handler.entry))
+        handled.append(Handling(goes_on, caught, handler.entry, tuple(self.session.diagnostics.context.warnings)))
         frame.at = handler.entry
         self.answered = self.session.diagnostics.context
         self.session.diagnostics.reusable = None
@@ -522,9 +522,9 @@ def _close(run: Running, frame: Frame, it: code.Close) -> None:
 
 
 def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
-    goes_on, caught, _ = frame.handled.pop()
-    signals.forget(run.session, caught)
-    return goes_on
+    ended = frame.handled.pop()
+    signals.forget_handled(run.session, ended)
+    return ended.goes_on
 
 
 def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:

@@ -10,7 +10,7 @@ from fauna.catalog.values import text_of
 from fauna.errors import SqlError, error
 from fauna.plan.context import Warning_
 from fauna.session.routines.conditions import Caught, of_warning
-from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.sql.routines.code import Diagnose, Signal, Target
 from fauna.sqltypes import BIGINT_TYPE, UBIGINT_TYPE, SqlType, Stored, varchar
 
@@ -52,7 +52,7 @@ def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]
     if not it.again:
         session.new_context(storing=False)
     elif it.condition is None:
-        forget(session, handled)
+        _forget(session, handled)
     raise problem
 
 
@@ -87,12 +87,22 @@ def _fitted(session: State, name: str, text: str, length: int) -> str:
     return text[:length]
 
 
-def forget(session: State, caught: Caught | None) -> None:
-    """Remove a handled condition from the warning list."""
+def _forget(session: State, caught: Caught | None) -> None:
+    """Remove the condition that RESIGNAL replaces from the warning list."""
     context = session.diagnostics.context
     left = [each for each in context.warnings if caught is None or (each.errno, each.message) != (caught.errno, caught.message)]
     context.warnings_count -= len(context.warnings) - len(left)
     context.warnings[:] = left
+    if caught is not None and context.unlisted_error == caught.message:
+        context.warnings_count -= 1
+        context.unlisted_error = None
+
+
+def forget_handled(session: State, ended: Handling) -> None:
+    """Remove the conditions of the statement that activated a handler, and keep those that the handler raised."""
+    context, raised = session.diagnostics.context, set(map(id, ended.raised))
+    context.warnings[:] = [each for each in context.warnings if id(each) not in raised]
+    context.warnings_count, context.unlisted_error = len(context.warnings), None
 
 
 def _row_number(warning: Warning_) -> int:
@@ -104,7 +114,7 @@ def _row_number(warning: Warning_) -> int:
 
 def diagnosed(session: State, number: Stored, it: Diagnose) -> Iterator[tuple[Target, Value]]:
     """Yield the target and value of each GET DIAGNOSTICS item."""
-    warnings = session.diagnostics.context.listed
+    warnings = session.diagnostics.context.conditions.listed
     if it.number is None:
         found: dict[str, tuple[SqlType, Any]] = {
             "NUMBER": (UBIGINT_TYPE, len(warnings)), "ROW_COUNT": (BIGINT_TYPE, session.diagnostics.row_count),

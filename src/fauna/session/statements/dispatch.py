@@ -45,7 +45,7 @@ from fauna.sqltypes import MustMove
 # Statements whose parameters are substituted: they inspect their expressions, and are too rare to need reusable plans.
 _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
-_WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.Do})
+_WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.SetForStatement, ast.Do, ast.Use})
 # Statements that `read_only` stops if the transaction has written.  A prepared XA transaction can always be committed.
 _COMMITS: Final = frozenset({ast.Commit, ast.XaPrepare, ast.XaCommit})
 _ID_DIGITS_MAX: Final = 18

@@ -80,14 +80,16 @@ def _of_tables(columns: tuple[ResultColumn, ...]) -> tuple[ResultColumn, ...]:
 
 
 def _show_warnings(session: State, statement: ast.Show) -> Result:
-    wanted = [w for w in session.diagnostics.context.listed if statement.what.endswith("WARNINGS") or w.level == "Error"]
+    conditions, shows_all = session.diagnostics.context.conditions, statement.what.endswith("WARNINGS")
     if statement.what.startswith("COUNT"):
         column = ResultColumn(
-            f"@@session.{'warning' if statement.what.endswith('WARNINGS') else 'error'}_count",
+            f"@@session.{'warning' if shows_all else 'error'}_count",
             SqlType(Kind.BIGINT, 21, unsigned=True),
         )
-        return Result((column,), iter([(len(wanted),)]), status=session.status, ready=True)
-    rows: list[Row] = [(w.level, w.errno, w.message) for w in wanted]
+        return Result(
+            (column,), iter([(conditions.count if shows_all else conditions.errors,)]), status=session.status, ready=True
+        )
+    rows: list[Row] = [(w.level, w.errno, w.message) for w in conditions.listed if shows_all or w.level == "Error"]
     if statement.limit is not None:
         count = getattr(statement.limit.count, "value", len(rows))
         offset = getattr(statement.limit.offset, "value", 0) if statement.limit.offset is not None else 0

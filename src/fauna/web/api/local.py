@@ -245,7 +245,7 @@ class LocalConnection:
         return SessionState.of(session.status, session.database, str(last_commit or "") or None)
 
     def conditions(self) -> list[Condition]:
-        return [Condition(each.level, each.errno, each.message) for each in self._session.diagnostics.context.listed]
+        return [Condition(each.level, each.errno, each.message) for each in self._session.diagnostics.context.conditions.listed]
 
     def interrupt(self) -> None:
         self._session.interrupt()
