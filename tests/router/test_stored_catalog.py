@@ -13,6 +13,7 @@ import pymysql
 import pytest
 
 import fauna.database
+from fauna.parser.columns import HASH_CHECK
 from fauna.sql.bind.functions import NOT_IN_MARIADB
 from tests.extent import extent
 from tests.harness import NotAvailable, Server, mariadb
@@ -423,3 +424,13 @@ def test_only_mariadb_reads_a_migrated_two_digit_year() -> None:
                 run(root, "SELECT @y := y FROM y")
             run(root, "ALTER TABLE y MODIFY y YEAR")
             assert run(root, "SELECT id FROM y WHERE (@y := y) = 1999") == ((1,),)
+
+
+def test_the_migration_warns_of_an_empty_default_password() -> None:
+    columns = f"a VARCHAR(200) DEFAULT '' CHECK ({HASH_CHECK.format('a')}), b VARCHAR(200) CHECK ({HASH_CHECK.format('b')})"
+    with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
+        found.node.stop()
+        run(direct, *OLD_CLUSTER, f"CREATE TABLE d.logins ({columns})")
+        found.node = found.start_node("query1")
+        log = "".join(found.node.output)
+        assert "`logins`.`a` accept the empty password" in log and "`logins`.`b`" not in log

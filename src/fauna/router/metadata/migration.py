@@ -80,6 +80,7 @@ class Import:
         self._views(views)
         self._events()
         self._check_policies()
+        self._check_passwords()
         for table, trigger, following in self._triggers():
             run_step(runner, programs.create_trigger(table, trigger, precedes=following), _WAITING)
         for name in _only_for_mariadb(self._catalog):
@@ -144,6 +145,16 @@ class Import:
                     "A row policy of %s names the unknown account %s; if that was renamed, use ALTER POLICY.",
                     quote_name(table.schema, table.name), "@".join(account),
                 )  # fmt: skip
+
+    def _check_passwords(self) -> None:
+        """Warn of HASHED columns with a default, which the previous release stored unhashed, so that it matched nothing."""
+        for table in self._catalog.tables():
+            for column in table.columns:
+                if column.is_hashed and column.default is not None:
+                    log.warning(
+                        "New rows with the default of %s accept the empty password; use DEFAULT NULL to prevent that.",
+                        quote_name(table.schema, table.name, column.name),
+                    )  # fmt: skip
 
     def _amend(self, name: Name, **changes: Any) -> None:
         relation = self._catalog.relation(*name)
