@@ -121,8 +121,12 @@ def has_random_column(query: BoundQuery, view: View | None = None) -> bool:
     runs_once = is_staged or not is_merged(query, view)  # a stage hides the LIMIT or the grouping that prevents merging
     if runs_once and any(isinstance(part, Op) and part.name == VARYING_CALL for part in everything(query)):
         return True
+    return _selects_random_value(query)
+
+
+def _selects_random_value(query: BoundQuery) -> bool:
     if isinstance(query, BoundSetOperation):
-        return has_random_column(query.left) or has_random_column(query.right)
+        return _selects_random_value(query.left) or _selects_random_value(query.right)
     if isinstance(query, BoundSelect):
         return any(contains(output.expr, is_random_call) for output in query.outputs)
     return any(contains(value, is_random_call) for row in query.rows for value in row)
