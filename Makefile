@@ -13,7 +13,8 @@ BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 # Runs a command and shows its latest output line every few seconds.
 QUIETLY := tools/quietly.sh
-PYTEST := $(BIN)/python -m pytest
+# Plugins are named, because pytest rewrites every module of a package whose plugin it discovers, and FaunaDB has one.
+PYTEST := $(BIN)/python -m pytest --disable-plugin-autoload -p xdist -p timeout -p hypothesispytest
 # Two workers for each processor, because tests spend much of their time waiting for servers. The tests of a file stay
 # in one worker, because they share its servers. Files run in name order, so the short unit tests come last.
 # A worker that tests/watchdog.py has ended is not replaced, because its successor would run the same test again.
