@@ -330,7 +330,9 @@ def _from_decimal(value: Decimal) -> tuple[SqlType, Stored]:
 
 
 def _from_datetime(value: datetime.datetime) -> tuple[SqlType, Stored]:
-    text = value.replace(tzinfo=None).isoformat(" ")
+    if value != value:  # pandas.NaT
+        raise error("UNKNOWN_ERROR", f"{value} can not be used with MySQL")
+    text = datetime.datetime.isoformat(value.replace(tzinfo=None), " ")  # a subclass may print nanoseconds
     return datetime_type(6 if value.microsecond else 0), text
 
 
@@ -366,7 +368,7 @@ _FROM_PYTHON: Final[dict[type, Callable[[Any], tuple[SqlType, Stored]]]] = {
     bytearray: lambda value: (varbinary(len(value)), bytes(value)),
     memoryview: lambda value: (varbinary(value.nbytes), bytes(value)),
     datetime.datetime: _from_datetime,
-    datetime.date: lambda value: (DATE_TYPE, value.isoformat()),
+    datetime.date: lambda value: (DATE_TYPE, datetime.date.isoformat(value)),
     datetime.time: _from_time,
     datetime.timedelta: _from_timedelta,
     UUID: lambda value: (varchar(36), str(value)),

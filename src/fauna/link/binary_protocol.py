@@ -15,7 +15,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from fauna.link.exceptions import ProgrammingError
-from fauna.link.stored_values import refuse_zone
+from fauna.link.stored_values import refuse_unstorable
 
 # Column types, as the protocol numbers them.
 DECIMAL, TINY, SHORT, LONG, FLOAT, DOUBLE, NULL, TIMESTAMP, LONGLONG, INT24 = range(10)
@@ -68,7 +68,7 @@ def _date(value: date) -> Param:
 
 
 def _datetime(value: datetime) -> Param:
-    refuse_zone(value)
+    refuse_unstorable(value)
     fields = (value.year, value.month, value.day, value.hour, value.minute, value.second)
     if value.microsecond:
         return DATETIME, struct.pack("<BHBBBBBI", 11, *fields, value.microsecond)

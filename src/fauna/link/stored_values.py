@@ -29,7 +29,7 @@ def _bind_int(value: int) -> Bound:
 
 
 def _bind_datetime(value: datetime) -> Bound:
-    refuse_zone(value)
+    refuse_unstorable(value)
     return from_python(value)
 
 
@@ -68,8 +68,10 @@ def _collated(text: str, collation: str) -> Bound:
     return _TEXT.with_(collation=collation), text
 
 
-def refuse_zone(value: datetime) -> None:
-    """Refuse a datetime with a time zone: the zone cannot be stored, and dropping it would store a different instant."""
+def refuse_unstorable(value: datetime) -> None:
+    """Refuse pandas.NaT, and a datetime with a time zone, because dropping the zone would store a different instant."""
+    if value != value:
+        raise ProgrammingError(0, f"{value} cannot be represented in SQL; pass None for a missing value")
     if value.tzinfo is not None:
         raise ProgrammingError(
             0, "cannot store a datetime that has a time zone: convert it first, "

@@ -63,3 +63,13 @@ def test_a_duration_beyond_the_range_of_time_is_not_stored(db: database.Database
         db.execute("INSERT INTO durations VALUES (%s)", (timedelta(days=34),))
     with pytest.raises(Error, match="1292"):
         db.execute("INSERT INTO durations VALUES (%s)", (timedelta(days=days),))
+
+
+def test_pandas_timestamps(db: database.Database) -> None:
+    pandas = pytest.importorskip("pandas")
+    db.execute("CREATE TABLE moments (at DATETIME(6))")
+    for _ in range(4):
+        db.execute("INSERT INTO moments VALUES (%s)", (pandas.Timestamp("2024-01-02 03:04:05.123456789"),))
+        with pytest.raises(Error, match="NaT"):
+            db.execute("INSERT INTO moments VALUES (%s)", (pandas.NaT,))
+    assert db.query("SELECT COUNT(*) FROM moments WHERE at = '2024-01-02 03:04:05.123456'").scalar() == 4
