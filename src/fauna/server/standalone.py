@@ -38,6 +38,7 @@ from fauna.server.secret_files import check_secret_files, environment_warnings
 from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
+from fauna.session.ddl.outdated_expressions import rebuild_advice
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
 from fauna.session.lifecycle import OBSERVERS
@@ -166,12 +167,21 @@ def serve(settings: Settings) -> int:
         try:
             initial = InitialSql(instance, scripts, FileMark(settings.data))
             first_start(instance, settings)
+            _log_outdated_tables(instance)
             initial.run(Backend(instance).open_session, 1)
             EventScheduler(instance)
         except BaseException:
             instance.close()
             raise
         return serve_instance(instance, settings, ports)
+
+
+def _log_outdated_tables(instance: Instance) -> None:
+    tables = [each for each in instance.storage.catalog.tables() if each.checks or any(c.generated for c in each.columns)]
+    if tables:
+        with contextlib.closing(Session(instance, ClientInfo(0, "root", "localhost", None))) as session:
+            for advice in rebuild_advice(session, tables):
+                log.warning("%s", advice)
 
 
 def follow(settings: Settings, address: Address) -> int:

@@ -14,6 +14,7 @@ from fauna.parser.deparse import quote_name
 from fauna.result import Result
 from fauna.rowstore.store import RowStore
 from fauna.session.accounts.changed_accounts import change
+from fauna.session.ddl.outdated_expressions import rebuild_advice
 from fauna.session.ddl.view_columns import present_columns
 from fauna.session.state import State
 from fauna.session.statements.lock_tables import lock_for_flush
@@ -93,6 +94,8 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         by = relation.partitioning if isinstance(relation, Table) else None
         if by is None and statement.partitions is not None:
             raise error("PARTITION_MGMT_ON_NONPARTITIONED")
+        if "UPGRADE" in statement.options and isinstance(relation, Table) and session.remote is None:
+            rows += [(label, verb, "warning", advice) for advice in rebuild_advice(session, [relation])]
         if by is not None and (found := _of_partitions(by, statement)):
             rows += [(label, verb, *each) for each in found]
         else:

@@ -1,0 +1,35 @@
+"""Detection of generated columns, functional indexes and checks that an earlier release compiled differently.
+
+SQLite stores the compiled text, so a correction of the compiler reaches a table only when it is rebuilt. The rebuild is left to
+the operator, because it can change stored values or refuse existing rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from fauna.catalog.literals import quote_name
+from fauna.catalog.schema import Table
+from fauna.ddl.sqlite.stored_expressions import compiled_expressions
+from fauna.errors import SqlError
+from fauna.session.ddl.ddl_context import ddl_context
+from fauna.session.state import State
+
+
+def rebuild_advice(session: State, tables: Iterable[Table]) -> Iterator[str]:
+    """Yield a message for each of the embedded tables whose stored expressions are outdated."""
+    query = "SELECT name, sql FROM sqlite_schema WHERE type = 'table'"
+    definitions = {name: str(sql) for name, sql in session.storage.shards[0].autocommit_query(query, (), inline=False)}
+    context = ddl_context(session)
+    for table in tables:
+        enforced = replace(table, checks=tuple(check for check in table.checks if check.enforced))
+        try:
+            is_current = all(f"{sql})" in definitions.get(table.physical, "") for sql in compiled_expressions(context, enforced))
+        except SqlError:
+            is_current = False
+        if not is_current:
+            yield (
+                "An earlier release compiled this table's generated columns, functional indexes or checks, which may give "
+                f"wrong results; run ALTER TABLE {quote_name(table.schema, table.name)} FORCE"
+            )

@@ -1,0 +1,40 @@
+"""Tables whose expressions an earlier release compiled differently are reported until they are rebuilt."""
+
+import pytest
+
+from fauna import database
+from fauna.ddl.sqlite import tables
+from tests.harness import faunadb
+
+TABLE = (
+    "CREATE TABLE t (id INT PRIMARY KEY, tm TIME, at TIMESTAMP NULL, s VARCHAR(9) CHECK (s <> 'x'), j JSON, "
+    "g INT AS (60 * HOUR(tm)), d DATE AS (DATE(at)), q DECIMAL(9,2) AS (id / 3) STORED, KEY ((LOWER(s))), "
+    "CHECK (id > 0), CHECK (id > 9) NOT ENFORCED)"
+)
+
+
+def test_an_outdated_table_is_reported(tmp_path, monkeypatch):
+    with monkeypatch.context() as patch, database.connect(path=tmp_path, database="d") as db:
+        patch.setattr(tables, "stored_expression", lambda *arguments: "7")
+        db.execute("CREATE TABLE t (a INT, g INT AS (a + 1))")
+        db.execute("INSERT INTO t (a) VALUES (1)")
+    with faunadb.start(data=tmp_path) as server:
+        assert "ALTER TABLE `d`.`t` FORCE" in "".join(server.output)
+        assert [row[2] for row in server.query("CHECK TABLE d.t FOR UPGRADE")] == ["warning", "status"]
+        server.query("ALTER TABLE d.t FORCE")
+        assert [row[2] for row in server.query("CHECK TABLE d.t FOR UPGRADE")] == ["status"]
+        assert server.query("SELECT g FROM d.t") == ((2,),)
+
+
+@pytest.mark.parametrize(
+    "change",
+    ["SET time_zone = '+02:00', sql_mode = '', NAMES latin1", "SET div_precision_increment = 9", "RENAME TABLE t TO u",
+     "ALTER TABLE t RENAME COLUMN s TO r", "ALTER TABLE t RENAME COLUMN g TO h", "ALTER TABLE t ADD k INT AS (id + 1) FIRST",
+     "ALTER TABLE t MODIFY s VARCHAR(20)", "ALTER TABLE t DROP j", "TRUNCATE t", "ALTER TABLE t COLLATE utf8mb4_bin"],
+)  # fmt: skip
+def test_a_current_table_is_not_reported(tmp_path, change):
+    with database.connect(path=tmp_path, database="d") as db:
+        db.execute(TABLE)
+        db.execute(change)
+        name = db.query("SHOW TABLES").scalar()
+        assert [row[2] for row in db.query(f"CHECK TABLE {name} FOR UPGRADE")] == ["status"]
