@@ -158,12 +158,18 @@ def test_it_has_all_that_was_acknowledged_and_any_moment_since(bank: Bank, tmp_p
     time.sleep(1.1)
     moment_us, before = time.time_ns() // 1000, set(bank.acknowledged)
     time.sleep(2.1)
+    with bank.nodes.client() as client:  # a logged replay would give each of the last two statements two GTIDs
+        client.query("CREATE SEQUENCE bank.s NOCACHE")
+        client.query("CREATE TABLE bank.copied SELECT 0 AS n")
+        client.query("INSERT INTO bank.copied VALUES (NEXTVAL(bank.s)), (NEXTVAL(bank.s))")
     after = set(bank.acknowledged)
     second = take(bank.nodes, tmp_path / "b")
     assert second.kind == CHANGES
     assert after > before
     with restored(bank, tmp_path / "b") as nodes:
         assert audit(nodes) >= after
+        found = nodes.server("a").sql.run("SELECT SUM(n) AS n, MAX(next_not_cached_value) AS next FROM bank.copied, bank.s")
+        assert list(found) == [{"n": 3, "next": 3}]
     with restored(bank, tmp_path / "b", moment_us) as nodes:
         assert before <= audit(nodes) < after
     with pytest.raises(BackupError, match="does not cover that time: the backup covers"):

@@ -170,13 +170,18 @@ def _binlogs(server: Server, source: Path, runs: Sequence[Taken], key: Key | Non
 
 
 def _apply(server: Server, position: str, files: Sequence[Path], *stop: str) -> None:
-    """Apply the files of one run from a position on. stop: mariadb-binlog's options for the end."""
+    """Apply the files of one run from a position on. stop: mariadb-binlog's options for the end.
+
+    The replay is not logged, because the server would give two GTIDs to a transaction such as CREATE TABLE … SELECT."""
+    paths = [server.process.run_as.seen(path) for path in files]
     try:
-        apply_logs(server.process, position, [server.process.run_as.seen(path) for path in files], *stop)
+        reached = apply_logs(server.process, position, paths, "--disable-log-bin", *stop)
     except ServerFailed as problem:
         if SAME_ZONE in str(problem):
             raise BackupError("an ALTER TABLE in the backup needs the cluster's system time zone: set TZ to it") from None
         raise
+    if reached != position:
+        server.sql.run(f"SET GLOBAL gtid_slave_pos = '{reached}'", answer_s_max=60.0)
 
 
 def _internal_rows(server: Server, table: str, columns: str) -> list[dict[str, Any]]:

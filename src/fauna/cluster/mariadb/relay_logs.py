@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator, Sequence
@@ -17,9 +18,11 @@ from fauna.cluster.chain.stamp import stamps_in
 from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.mariadb.process import ServerProcess
 from fauna.cluster.mariadb.run_as import client_environment
+from fauna.cluster.mariadb.sequence_replay import with_merged_sequence_rows
 from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
 
 _INDEX: Final = "relay.index"
+_GTID_HEADER: Final = re.compile(rb"#\d{6} [^\t]* end_log_pos [^\t]*\tGTID (\d+-\d+-\d+)")
 _PACKET_BYTES_MAX: Final = 1 << 30
 # The error that mariadb-binlog reports for files that end before the start position.
 _NOTHING_NEW: Final = b"never reached expected GTID state"
@@ -40,17 +43,21 @@ def apply_relay_logs(process: ServerProcess, sql: ServerSql) -> None:
         sql.run(f"SET GLOBAL gtid_slave_pos = '{logged}'")
 
 
-def apply_logs(process: ServerProcess, position: str, files: Sequence[str], *options: str) -> None:
-    """Apply log files from a GTID on. `files` are paths as the server's programs see them; `options` go to mariadb-binlog."""
+def apply_logs(process: ServerProcess, position: str, files: Sequence[str], *options: str) -> str:
+    """Apply log files from a GTID on, and return the last GTID that was applied, or `position` if there was none.
+
+    `files` are paths as the server's programs see them; `options` go to mariadb-binlog."""
     # mariadb-binlog turns all row events of a statement into one BINLOG statement, which may exceed the clients' packet limit.
     sql = ServerSql(lambda: process.socket)
     configured = sql.run("SELECT @@GLOBAL.max_allowed_packet AS size")[0]["size"]
     sql.run(f"SET GLOBAL max_allowed_packet = {_PACKET_BYTES_MAX}")
-    _replay(process, position, files, options)
+    reached = _replay(process, position, files, options)
     sql.run(f"SET GLOBAL max_allowed_packet = {configured}")
+    return reached
 
 
-def _replay(process: ServerProcess, position: str, files: Sequence[str], options: Sequence[str]) -> None:
+def _replay(process: ServerProcess, position: str, files: Sequence[str], options: Sequence[str]) -> str:
+    reached = position
     start = [f"--start-position={position}"] if position else []
     with tempfile.TemporaryFile() as errors:
         read = subprocess.Popen(
@@ -64,12 +71,16 @@ def _replay(process: ServerProcess, position: str, files: Sequence[str], options
         )  # fmt: skip
         assert read.stdout is not None and apply.stdin is not None
         with contextlib.suppress(BrokenPipeError), read.stdout, apply.stdin:  # the client's exit status reports a failure
-            apply.stdin.writelines(_replayed(read.stdout))
+            for line in with_merged_sequence_rows(_replayed(read.stdout)):
+                if header := _GTID_HEADER.match(line):
+                    reached = header[1].decode()
+                apply.stdin.write(line)
         unread, unapplied = read.wait(), apply.wait()
         errors.seek(0)
         trouble = errors.read()
     if unapplied or (unread and _NOTHING_NEW not in trouble):
         raise ServerFailed(f"the received changes cannot be applied: {trouble[-400:].decode('utf-8', 'replace').strip()}")
+    return reached
 
 
 def _replayed(lines: Iterable[bytes]) -> Iterator[bytes]:
