@@ -172,7 +172,7 @@ def connector(args: argparse.Namespace, *, ask: bool, existing: bool = False) ->
         key = {name: getattr(args, name, None) for name in (*KEYS, "local_infile", "multi_statements")}
         return lambda: open_link(args.uri, args.path, server, args.database, None, key)
     if server["password"] == "":
-        args.password = server["password"] = getpass.getpass("Password: ")
+        args.password = server["password"] = _typed_password()
     elif server["password"] is None and not _uri_has_password(args.uri):
         server["password"] = password_from("FAUNADB_PASSWORD") or os.environ.get("MYSQL_PWD")
     names = ("tls", "tls_ca", "tls_cert", "tls_key", "local_infile", "connect_timeout", "multi_statements")
@@ -185,10 +185,17 @@ def connector(args: argparse.Namespace, *, ask: bool, existing: bool = False) ->
         except Error as problem:
             if problem.errno != ACCESS_DENIED or server["password"] is not None or not ask or _uri_has_password(args.uri):
                 raise
-            args.password = server["password"] = getpass.getpass("Password: ")
+            args.password = server["password"] = _typed_password()
             return open_link(args.uri, None, server, args.database, None, given)
 
     return connect
+
+
+def _typed_password() -> str:
+    try:
+        return getpass.getpass("Password: ")
+    except EOFError:
+        raise StartError("no password was entered", "without a terminal, set FAUNADB_PASSWORD and omit -p") from None
 
 
 def _uri_has_password(uri: str | None) -> bool:
