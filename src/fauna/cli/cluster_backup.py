@@ -44,8 +44,8 @@ def take(args: argparse.Namespace, target: Path) -> int:
     if args.json:
         print(json.dumps({"state": "done", "target": str(target.absolute()), **_shown(taken)}, indent=1))
         return 0
-    what = "incremental" if taken.kind == CHANGES else "full copy"
-    size, at = shown_bytes(sum(file.size for file in taken.files)), shown_utc(taken.at_us)
+    what = "incremental" if all(run.kind == CHANGES for run in added.taken) else "full copy"
+    size, at = shown_bytes(sum(file.size for run in added.taken for file in run.files)), shown_utc(taken.at_us)
     print(f"{target.absolute()}: backup {taken.number}, {what}, {size} from {taken.node}; as of {at}")
     return 0
 
