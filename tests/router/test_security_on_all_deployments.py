@@ -44,6 +44,16 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "a policy compares -> by JSON value": """
+        CREATE TABLE levels (id INT PRIMARY KEY, j JSON)
+        INSERT INTO levels VALUES (1, '["secret", 7]'), (2, '["public", 7]'), (3, '["public", "7f"]')
+        CREATE POLICY p ON levels USING (j->'$[0]' NOT IN ('secret', 'internal') AND (SELECT j->'$[1]' = 7))
+        ALTER TABLE levels ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM levels => [(2,)]
+        ALTER TABLE levels RENAME COLUMN j TO k
+        ann: SELECT id FROM levels => [(2,)]
+        DROP TABLE levels
+    """,
     "names that would end a policy's comment in a dump": """
         CREATE USER dp_named
         CREATE POLICY named ON mine TO dp_named USING (TRUE)

@@ -19,6 +19,11 @@ def names_in(expr: ast.Expr) -> list[str]:
     return [node.parts[-1] for node in walk(expr) if isinstance(node, ast.Name)]
 
 
+def with_json_type(node: object) -> object:
+    """Put a CAST around `->`, which is printed as JSON_EXTRACT and would lose its JSON type."""
+    return ast.Cast(node, ast.TypeName("JSON")) if isinstance(node, ast.Call) and node.written == "->" else node
+
+
 def has_subquery(expr: ast.Expr) -> bool:
     return any(isinstance(node, ast.Query) for node in walk(expr))
 

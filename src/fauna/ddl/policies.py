@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, TypeVar
 
-from fauna.catalog.expressions import has_subquery, with_bare_columns
+from fauna.catalog.expressions import has_subquery, with_bare_columns, with_json_type
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.policies import Policy, RowSecurity
 from fauna.catalog.schema import Catalog, Column, Table, View
@@ -213,7 +213,7 @@ def _text(table: Table, expr: ast.Expr | None, context: DdlContext) -> str:
             raise error("BAD_FIELD", ".".join(node.parts), "POLICY")
         return with_bare_columns(node)
 
-    changed = replaced(expr, bare)
+    changed = rebuilt(replaced(expr, bare), with_json_type)
     assert isinstance(changed, ast.Expr)
     return context.deparse(changed)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from fauna.catalog.expressions import with_json_type
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Column, View
 from fauna.catalog.view_names import kept
@@ -49,7 +50,7 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     query = settled(resolved, work.context.select_columns, elsewhere)
     named = None if statement.columns and uses_names(query, names) else with_names(query, names)
     columns = described_columns(names, selected)
-    stored = rebuilt(kept(named or query, schema, work.catalog), _with_json_type)
+    stored = rebuilt(kept(named or query, schema, work.catalog), with_json_type)
     assert isinstance(stored, ast.Query)
     text = deparse_query(stored)
     updatable = is_updatable(statement.query, statement.algorithm)
@@ -79,11 +80,6 @@ def described_columns(names: Sequence[str], selected: Sequence[SelectedColumn]) 
         _with_default(_shown(selected_column(column, at, sql_type, nullable, form), sql_type, form), origin)
         for at, (column, (_, sql_type, nullable, form, _, origin)) in enumerate(zip(names, selected, strict=True), 1)
     )
-
-
-def _with_json_type(node: object) -> object:
-    """Put a CAST around `->`, which is printed as JSON_EXTRACT and would lose its JSON type."""
-    return ast.Cast(node, ast.TypeName("JSON")) if isinstance(node, ast.Call) and node.written == "->" else node
 
 
 def _has_base_table(work: DdlWork, query: ast.Query) -> bool:
