@@ -25,7 +25,7 @@ from fauna.client.database import open_link
 from fauna.client.sql_lines import sql_lines
 from fauna.directories.occupied import holds_database
 from fauna.errors import StartError
-from fauna.link.address import options_of
+from fauna.link.address import flag, options_of
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 from fauna.settings import KEYS, password_from
@@ -65,6 +65,8 @@ def words(arguments: Sequence[str]) -> list[str]:
     left = deque(arguments)
     while left and left[0] != "--":
         word = left.popleft()
+        if word == "--local-infile" and left and not isinstance(flag(left[0]), bool):  # the database follows, not a value
+            word += "=on"
         letters = word[1:] if word.startswith("-") and not word.startswith("--") else ""
         taking = next((place for place, letter in enumerate(letters) if letter in _WITH_VALUES + "p"), None)
         is_last = taking == len(letters) - 1
