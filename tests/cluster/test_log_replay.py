@@ -52,6 +52,7 @@ def state(server):
         "SELECT NEXTVAL(s), NEXTVAL(r) FROM t",
         "BEGIN; DELETE FROM t LIMIT 1; INSERT INTO t VALUES (NEXTVAL(s), 1), (NEXTVAL(s), 2); SAVEPOINT a; UPDATE t SET n = 5; COMMIT",
         "BEGIN; INSERT INTO t VALUES (NEXTVAL(s), 1), (NEXTVAL(s), 2); ROLLBACK",
+        "CREATE VIEW v AS SELECT 1 AS `\nSTART TRANSACTION\nBINLOG '\nx\ny`",
         "ALTER SEQUENCE s RESTART 50",
     ],
 )

@@ -8,6 +8,7 @@ number of the next transaction. One autocommit BINLOG statement with all the row
 from __future__ import annotations
 
 import base64
+import re
 import zlib
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -16,7 +17,7 @@ from fauna.cluster.chain.stamp import stamps_in
 
 _BEGIN: Final = b"START TRANSACTION\n"
 _EVENTS_BEGIN: Final = b"BINLOG '\n"
-_EVENTS_END: Final = b"'/*!*/;\n"
+_BASE64_LINE: Final = re.compile(rb"(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?\n")
 _DELIMITER: Final = b"/*!*/;\n"
 _SEQUENCE_COLUMN: Final = b"\x15next_not_cached_value"
 _TABLE_MAP: Final = 19
@@ -67,7 +68,7 @@ def _events(lines: Iterator[bytes], read: list[bytes]) -> Iterator[bytes]:
     event = bytearray()
     for line in lines:
         read.append(line)
-        if line == _EVENTS_END:
+        if not _BASE64_LINE.fullmatch(line):  # the closing quote, or a user's text that only resembles this statement
             return
         event += base64.b64decode(line)
         if event and len(event) == int.from_bytes(event[_SIZE], "little"):
