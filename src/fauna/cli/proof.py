@@ -36,7 +36,11 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--public-key", metavar="KEY", help="with verify: trusted public key, as a PEM file or 64 hex digits")
     parser.add_argument("--json", action="store_true", help="with verify: print one JSON document")
     parser.add_argument("what", help="number (height) of the block to prove, or the subcommand 'verify' or 'consistency'")
-    parser.add_argument("files", nargs="*", help="input files: 'verify' takes PROOF CHECKPOINT; 'consistency' takes CHECKPOINT")
+    parser.add_argument(
+        "files",
+        nargs="*",
+        help="input files: 'verify' takes PROOF CHECKPOINT; 'consistency' takes an earlier CHECKPOINT to compare with now",
+    )
 
 
 def run(args: argparse.Namespace) -> int:

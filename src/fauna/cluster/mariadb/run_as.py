@@ -78,7 +78,7 @@ class RunAs:
             return cls("", directory, directory, ())
         user = next((name for name in ("mysql", "nobody") if _exists(name)), None)
         if user is None:
-            raise StartError("there is no user to run MariaDB as", "MariaDB must not run as root: create the user mysql")
+            raise StartError("there is no user to run MariaDB as", "MariaDB must not run as root: create the system user mysql")
         entry = pwd.getpwnam(user)
         become: tuple[str, ...] = (must_find("setpriv"), f"--reuid={entry.pw_uid}", f"--regid={entry.pw_gid}", "--clear-groups")
         directory.chmod(directory.stat().st_mode | 0o011)

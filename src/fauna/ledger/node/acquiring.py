@@ -88,7 +88,7 @@ def _is_logged(position: str) -> bool:
     """Tell whether the binlog has all that follows a position."""
     with closing(connect()) as link:
         if position_of(value_of(link, "SELECT @@gtid_binlog_pos")) < position_of(position):
-            raise Waiting("the MariaDB server has not reached the ledger's GTID position yet")
+            raise Waiting("waiting for this node's MariaDB server to replicate the commits that its ledger already has")
         oldest = value_of(link, "SHOW BINARY LOGS")
         first = value_of(link, f"SELECT BINLOG_GTID_POS('{oldest}', 4)")
         for name in [] if first else [(row[0] or b"").decode() for row in link.raw_rows("SHOW BINARY LOGS")]:

@@ -91,7 +91,7 @@ def previewed(mode: ast.FlashbackMode, differences: Iterable[Difference]) -> Pre
     if mode.dry_run:
         return Preview(differences, LISTED if mode.limit is None else mode.limit)
     if mode.digest is not None and Preview(differences).digest != mode.digest:
-        raise SqlError(1020, "HY000", "Record has changed since the dry run that gave this digest; repeat the dry run")
+        raise SqlError(1020, "HY000", "Record has changed since the dry run whose digest EXPECT names; repeat the dry run")
     return None
 
 

@@ -89,7 +89,7 @@ def own_ctes(cte: ast.Cte) -> ast.With:
     if body.limit is not None and body.order_by:
         raise unsupported("ORDER BY with LIMIT in a recursive WITH; sort in the query that reads it")
     if body.with_ is not None and any(_mentions(body.with_, cte.name)):
-        raise unsupported("a recursive WITH that reads itself in another WITH clause")
+        raise unsupported("a recursive WITH that reads itself in a WITH clause nested in its own query")
     return body.with_ or ast.With(())
 
 
