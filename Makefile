@@ -15,11 +15,11 @@ PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 QUIETLY := tools/quietly.sh
 # Plugins are named, because pytest rewrites every module of a package whose plugin it discovers, and FaunaDB has one.
 PYTEST := $(BIN)/python -m pytest --disable-plugin-autoload -p xdist -p timeout -p hypothesispytest
-# Two workers for each processor, because tests spend much of their time waiting for servers. The tests of a file stay
+# Three workers for two processors, because tests spend a third of their time waiting for servers. The tests of a file stay
 # in one worker, because they share its servers. Files run in name order, so the short unit tests come last.
 # A worker that tests/watchdog.py has ended is not replaced, because its successor would run the same test again.
 PROCESSORS := $(shell getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
-PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder \
+PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 3 / 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder \
 	--max-worker-restart 0
 SHORT_TESTS := tools/fast_test_env.sh $(PYTEST) $(PARALLEL) -m "not long"
 # The tests start hundreds of servers: without bytecode each would compile all modules again.
