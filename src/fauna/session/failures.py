@@ -82,7 +82,8 @@ def failed(
             session.new_context(storing=False)
         context = session.diagnostics.context
         context.muted = False
-        if problem.message not in (context.unlisted_error, context.warnings[-1].message if context.warnings else None):
+        last_listed = context.warnings[-1].message if context.warnings else None
+        if problem.message not in (last_listed, context.unlisted_error):
             context.warn_error(problem, "Error")
     if session.instance.audit.rules.on:
         hooks.failed(session, problem)

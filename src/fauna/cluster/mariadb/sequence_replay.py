@@ -29,7 +29,9 @@ _STATEMENT_END: Final = 1
 
 
 def with_merged_sequence_rows(lines: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the output of mariadb-binlog, whose stamps are savepoints. Only such a transaction is buffered and rewritten."""
+    """Yield the output of mariadb-binlog, with each transaction that begins with a sequence row merged into one statement.
+
+    Commit stamps must already be SAVEPOINT lines. Other transactions are buffered only up to their first event."""
     rest = iter(lines)
     for line in rest:
         if line == _BEGIN:
@@ -50,10 +52,8 @@ def _transaction(lines: Iterator[bytes]) -> Iterable[bytes]:
                 events.append(event)
         elif events and line.startswith(b"COMMIT"):
             text = stamps.encode() + b"BINLOG '" + base64.encodebytes(_one_statement(events)) + b"'"
-            return [
-                *settings,
-                b"EXECUTE IMMEDIATE '%s'%s" % (text.replace(b"'", b"''"), _DELIMITER),
-            ]  # the client strips comments
+            # The stamps are comments, which the mariadb client strips unless they are inside a string.
+            return [*settings, b"EXECUTE IMMEDIATE '%s'%s" % (text.replace(b"'", b"''"), _DELIMITER)]
         elif found := list(stamps_in(line)):
             stamps += found[0].comment()
         elif line.startswith((b"SET ", b"/*!\\C ")):  # mariadb-binlog prints a setting only when it changes
@@ -64,7 +64,7 @@ def _transaction(lines: Iterator[bytes]) -> Iterable[bytes]:
 
 
 def _events(lines: Iterator[bytes], read: list[bytes]) -> Iterator[bytes]:
-    """Yield the events of a BINLOG statement, each of which ends with a line, and add its lines to `read`."""
+    """Yield the events of a BINLOG statement, and append its lines to `read`. Each event starts on a new line."""
     event = bytearray()
     for line in lines:
         read.append(line)

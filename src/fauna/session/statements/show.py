@@ -86,9 +86,8 @@ def _show_warnings(session: State, statement: ast.Show) -> Result:
             f"@@session.{'warning' if shows_all else 'error'}_count",
             SqlType(Kind.BIGINT, 21, unsigned=True),
         )
-        return Result(
-            (column,), iter([(conditions.count if shows_all else conditions.errors,)]), status=session.status, ready=True
-        )
+        total = conditions.count if shows_all else conditions.errors
+        return Result((column,), iter([(total,)]), status=session.status, ready=True)
     rows: list[Row] = [(w.level, w.errno, w.message) for w in conditions.listed if shows_all or w.level == "Error"]
     if statement.limit is not None:
         count = getattr(statement.limit.count, "value", len(rows))
