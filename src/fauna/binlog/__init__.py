@@ -2,6 +2,7 @@
 
     stream.py      the replication protocol: asks a server for its events after a GTID position
     decoder.py     event framing, checksums and compression; events.py: the decoded events
+    files.py       the locations of transactions in log files
     gtid.py        GTIDs and positions
     query.py       statements, with the session settings that they ran under
     table_map.py   the column types of a table
@@ -10,7 +11,7 @@
     cursor.py      bounds-checked reading, and `BinlogError`
 
 Invariants
-    - Only `stream` does I/O.
+    - Only `stream` and `files` do I/O.
     - Unknown or damaged input raises `BinlogError`. An event is skipped only if it is known to change no data.
     - Memory use is proportional to one event, not to a transaction.
 

@@ -142,3 +142,15 @@ class Decoder:
                     raise ValueError("the size of a compressed event is wrong")
                 if (event := self._event(time_s, code, server_id, flags, body)) is not None:
                     yield event
+
+
+class BoundaryDecoder(Decoder):
+    """A decoder of the MariaDB events that may begin or end a transaction. Of other events it verifies only the checksum."""
+
+    def __init__(self) -> None:
+        super().__init__(is_mariadb=True)
+
+    def _event(self, time_s: int, code: int, server_id: int, header_flags: int, body: bytes) -> Event | None:
+        if code not in (_MARIADB_GTID, _QUERY, _COMPRESSED_QUERY, _XID, _XA_PREPARE):
+            return None
+        return super()._event(time_s, code, server_id, header_flags, body)

@@ -7,7 +7,6 @@ from random import Random
 from fauna.cluster.chain.commit_times import in_time_order
 from fauna.cluster.chain.stamp import CommitStamp, stamps_in
 from fauna.cluster.chain.supervisor import purge_limit_s
-from fauna.cluster.mariadb.relay_logs import _replayed
 from fauna.cluster.mariadb.settings import binlog_expiry_s
 
 
@@ -28,12 +27,6 @@ def test_a_transaction_on_several_shards_overtakes_only_what_committed_under_its
         assert [*times.values()] == sorted({*times.values()}) and min(times.values()) > 5
         for place, stamp in enumerate(stamps):
             assert all(times[each] < times[place] for each in range(stamp.after + 1 if stamp.gtrid else place))
-
-
-def test_replayed_relay_logs_keep_their_stamps():
-    own, quoted = CommitStamp(7, "a@h"), CommitStamp(8, "b@h")
-    text = f"START TRANSACTION\n#1 \tAnnotate_rows:\n#Q> {own.comment()}INSERT '\tAnnotate_rows:\n#Q> {quoted.comment()}'\nCOMMIT/*!*/;\n"
-    assert [stamp for line in _replayed(text.encode().splitlines(True)) for stamp in stamps_in(line)] == [own]
 
 
 def test_binlogs_wait_for_the_ledger_unless_the_disk_fills(tmp_path):

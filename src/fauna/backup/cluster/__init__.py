@@ -7,6 +7,7 @@ file format and encryption of `fauna.backup`, which handles standalone servers a
     manifest.py     the backup's manifest
     restore_point.py  the positions of all shards at one instant
     restore.py      creates the directory of a new group's first node
+    replay.py       applies a backup's binlogs
     verify.py       checks that a backup can be restored
     new_cluster.py  creates a local cluster from a backup
 

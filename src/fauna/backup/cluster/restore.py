@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fauna.backup.cluster.manifest import CHANGES, File, GroupBackup, Taken, read
 from fauna.backup.cluster.moment import Moment
+from fauna.backup.cluster.replay import apply_logs
 from fauna.backup.container import FileReader
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
@@ -25,7 +26,6 @@ from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.local.ports import free_ports
 from fauna.cluster.mariadb.clone import replace_with
 from fauna.cluster.mariadb.process import Place
-from fauna.cluster.mariadb.relay_logs import apply_logs
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.sql import ServerFailed
 from fauna.ddl.mariadb.system_zone import SAME_ZONE

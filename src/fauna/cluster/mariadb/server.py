@@ -86,7 +86,7 @@ class Server:
             raise StartError(f"the server runs with settings that endanger data: {', '.join(wrong)}")
         reserve_connections(self.sql)
         self.sql.defer_transaction_limit()
-        apply_relay_logs(self.process, self.sql)
+        apply_relay_logs(self.process.place.data, self.sql)
         self._take_position_of_copy()
 
     def _review_own_settings(self) -> None:

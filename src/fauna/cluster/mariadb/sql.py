@@ -111,14 +111,14 @@ class ServerSql:
 
     # ── status ──
 
-    def replication(self) -> dict[str, Any]:
+    def replication(self, answer_s_max: float = ANSWER_S_MAX) -> dict[str, Any]:
         """Return the row of SHOW SLAVE STATUS, which is empty for a server that is not a replica."""
-        rows = self.run("SHOW SLAVE STATUS")
+        rows = self.run("SHOW SLAVE STATUS", answer_s_max=answer_s_max)
         return rows[0] if rows else {}
 
-    def positions(self) -> tuple[str, str]:
+    def positions(self, answer_s_max: float = ANSWER_S_MAX) -> tuple[str, str]:
         """Return the GTID positions of the server's binlog and of the changes that it has applied as a replica."""
-        row = self.run("SELECT @@gtid_binlog_pos AS logged, @@gtid_slave_pos AS applied")[0]
+        row = self.run("SELECT @@gtid_binlog_pos AS logged, @@gtid_slave_pos AS applied", answer_s_max=answer_s_max)[0]
         return row["logged"], row["applied"]
 
     # ── as a replica ──

@@ -1,0 +1,159 @@
+"""Relay log recovery keeps each complete transaction's rows, GTID and stamp, and applies nothing of an incomplete one."""
+
+import functools
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from pymysql.cursors import DictCursor
+
+from fauna.cluster.chain.stamp import CommitStamp, stamps_in
+from fauna.cluster.mariadb.relay_logs import apply_relay_logs
+from fauna.cluster.mariadb.settings import options
+from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
+from tests.cluster.replica_group import until
+from tests.harness import mariadb
+
+OPTIONS = (*options(acknowledges=False), "--slave-parallel-threads=4", "--max-relay-log-size=4096")
+STAMP = CommitStamp(7, "a@h", tag="1f").comment()
+SCHEMA = (
+    "CREATE OR REPLACE DATABASE d; USE d; CREATE SEQUENCE s NOCACHE; CREATE SEQUENCE r CACHE 2; "
+    "CREATE TABLE t (id INT PRIMARY KEY, n INT); CREATE TABLE log (id INT PRIMARY KEY); "
+    "CREATE TRIGGER logged AFTER UPDATE ON t FOR EACH ROW INSERT INTO log VALUES (NEXTVAL(r)); "
+    "INSERT INTO t VALUES (-1, 0), (-2, 0), (-3, 0)"
+)
+
+
+class Pair:
+    """A source, and a replica that receives its changes without applying them."""
+
+    def __init__(self, source, replica):
+        self.source, self.replica = source, replica
+        self.data = Path(replica.query("SELECT @@datadir")[0][0])
+        self.sql = ServerSql(str)
+        self.sql.connect = functools.partial(replica.connect, autocommit=True, cursorclass=DictCursor)
+
+    def write(self, statements):
+        with self.source.connect(autocommit=True) as client:
+            for sql in statements.split("; "):
+                client.cursor().execute(sql)
+        position = self.source.query("SELECT @@gtid_binlog_pos")[0][0]
+        until(lambda: self.sql.replication()["Gtid_IO_Pos"] == position)
+
+    def recover(self):
+        self.sql.run("STOP SLAVE", answer_s_max=30)
+        apply_relay_logs(self.data, self.sql)
+
+    def last_event(self):
+        """Return the relay log that has the last commit, and the offset of that event."""
+        for file in sorted(self.data.glob("relay.0*"), reverse=True):
+            for event in reversed(self.replica.query(f"SHOW RELAYLOG EVENTS IN '{file.name}'")):
+                if event[5].startswith("COMMIT"):
+                    return file, event[1]
+
+
+@pytest.fixture(scope="module")
+def servers():
+    if not mariadb.available():
+        pytest.skip("MariaDB is not installed")
+    with mariadb.start(*OPTIONS) as source, mariadb.start(*OPTIONS, "--server-id=2") as replica:
+        (replica.directory / "init.sql").write_text("")  # a restart must not log transactions of its own
+        yield source, replica
+
+
+@pytest.fixture
+def pair(servers):
+    source, _ = servers
+    source.query("RESET MASTER")
+    pair = Pair(*servers)
+    pair.sql.run(
+        "STOP SLAVE", "RESET SLAVE ALL", "RESET MASTER", "SET GLOBAL gtid_slave_pos = '', slave_parallel_threads = 4",
+        f"CHANGE MASTER TO MASTER_HOST = '{source.host}', MASTER_PORT = {source.port}, MASTER_USER = 'root', "
+        f"MASTER_PASSWORD = '{source.password}', MASTER_USE_GTID = slave_pos", "START SLAVE", answer_s_max=30,
+    )  # fmt: skip
+    pair.write(SCHEMA)
+    until(lambda: pair.sql.positions()[1] == pair.sql.replication()["Gtid_IO_Pos"])
+    pair.sql.run("STOP SLAVE SQL_THREAD", answer_s_max=30)
+    return pair
+
+
+def state(server):
+    stamps = {}
+    for file, *_ in server.query("SHOW BINARY LOGS"):
+        for _, _, kind, _, _, text in server.query(f"SHOW BINLOG EVENTS IN '{file}'"):
+            if kind == "Gtid":
+                gtid = text.partition("GTID ")[2].split()[0]
+                stamps[gtid] = set()
+            elif kind == "Annotate_rows":
+                stamps[gtid].update(stamps_in(text.encode()))
+    return stamps, {name: server.query(f"SELECT * FROM d.{name}") for (name,) in server.query("SHOW TABLES IN d")}
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        "DO 0",
+        f"{STAMP}INSERT INTO t VALUES (NEXTVAL(s), 1)",
+        f"{STAMP}INSERT INTO t SELECT NEXTVAL(s), NEXTVAL(r) FROM seq_1_to_300",
+        f"{STAMP}UPDATE t SET n = NEXTVAL(s)",
+        "SELECT NEXTVAL(s), NEXTVAL(r) FROM t",
+        "BEGIN; DELETE FROM t LIMIT 1; INSERT INTO t VALUES (NEXTVAL(s), 1); SAVEPOINT a; UPDATE t SET n = 5; COMMIT",
+        "BEGIN; INSERT INTO t VALUES (NEXTVAL(s), 1), (NEXTVAL(s), 2); ROLLBACK",
+        "ALTER SEQUENCE s RESTART 50",
+        "CREATE TABLE copy SELECT * FROM t; DELETE FROM t",
+        "XA START 'x'; DELETE FROM t; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'",
+        "DELETE FROM t LIMIT 1; FLUSH LOCAL BINARY LOGS; DELETE FROM t LIMIT 1",
+    ],
+)
+def test_complete_transactions(pair, statements):
+    pair.write(f"USE d; {statements}")
+    for _ in range(2):
+        pair.recover()
+        assert state(pair.replica) == state(pair.source)
+    assert pair.replica.query("SELECT @@slave_parallel_threads, @@relay_log_purge") == ((4, 1),)
+
+
+@pytest.mark.parametrize("last", ["CREATE TABLE d.copy SELECT * FROM d.t", "INSERT INTO d.log SELECT * FROM d.seq_1_to_5000"])
+def test_an_incomplete_transaction_is_left_out(pair, last):
+    pair.write("DELETE FROM d.t LIMIT 1")
+    expected = state(pair.source)
+    pair.write(last)
+    file, offset = pair.last_event()
+    pair.replica.kill()
+    file.write_bytes(file.read_bytes()[:offset])
+    pair.replica.restart()
+    pair.recover()
+    assert state(pair.replica) == expected
+
+
+def test_a_crash_during_recovery_loses_nothing(pair):
+    inserts = [f"{STAMP}INSERT INTO d.log VALUES ({n})" for n in range(100)]
+    pair.write("; ".join([*inserts[:50], "DELETE FROM d.t", *inserts[50:]]))
+    with ThreadPoolExecutor() as pool, pair.replica.connect() as blocker:
+        blocker.cursor().execute("LOCK TABLES d.t READ")
+        recovery = pool.submit(pair.recover)
+        until(lambda: len(pair.replica.query("SELECT * FROM d.log")) == 50)
+        pair.replica.kill()
+        assert isinstance(recovery.exception(), ServerFailed)
+    pair.replica.restart()
+    pair.recover()
+    assert state(pair.replica) == state(pair.source)
+
+
+@pytest.mark.parametrize("distance", [-6, 4, 10, 20], ids=["row", "type", "size", "commit"])
+def test_damage_is_refused(pair, distance):
+    pair.write("DELETE FROM d.t")
+    file, offset = pair.last_event()
+    content = bytearray(file.read_bytes())
+    content[offset + distance] ^= 64
+    file.write_bytes(content)
+    with pytest.raises(ServerFailed, match="cannot be applied"):
+        pair.recover()
+
+
+def test_a_transaction_that_cannot_be_applied_is_refused_every_time(pair):
+    pair.sql.run("SET sql_log_bin = 0", "DELETE FROM d.t")
+    pair.write("CREATE TABLE d.copy SELECT * FROM d.t; DELETE FROM d.t; INSERT INTO d.log VALUES (1)")
+    for _ in range(2):
+        with pytest.raises(ServerFailed, match="find record"):
+            pair.recover()
