@@ -439,8 +439,8 @@ def _library_op(
     context.needed.has_side_effects |= entry.name in _NAMED_LOCKS
     nullable = _may_be_null(entry, bound)
     all_args: list[Typed] = list(bound)
-    if entry.name in _DATED_ARGUMENT and bound[_DATED_ARGUMENT[entry.name]].type.kind in DATETIMES:
-        all_args.append(Const(varchar(64), False, ""))  # today is the date of a TIME alone, so a table may compute this
+    if _ignores_today(entry.name, bound):
+        all_args.append(Const(varchar(64), False, ""))  # without a session value, a table may compute this
     elif entry.name != "WEEK" or len(bound) == 1:  # with a mode, WEEK needs no setting
         for name in entry.session:
             all_args.append(session_value(context, name, _SESSION_TYPES.get(name, varchar(64))))
@@ -469,7 +469,13 @@ def _library_op(
     return Op(result, nullable, entry.name, tuple(all_args), operation, deterministic=entry.deterministic)
 
 
-_DATED_ARGUMENT: Final = {"EXTRACT": -1, "TIMESTAMP": 0}  # the position of an argument that gets today's date if it is a TIME
+def _ignores_today(name: str, args: list[Typed]) -> bool:
+    """Tell whether a call of EXTRACT or TIMESTAMP is independent of the current date, which only completes a TIME."""
+    if name == "EXTRACT":
+        return args[1].type.kind is not Kind.TIME or isinstance(args[0], Const) and args[0].value != "WEEK"
+    return name == "TIMESTAMP" and args[0].type.kind is not Kind.TIME
+
+
 _SESSION_TYPES: dict[str, SqlType] = {
     "now": datetime_type(6),
     "utc_now": datetime_type(6),
