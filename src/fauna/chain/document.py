@@ -141,7 +141,7 @@ def _read_file(what: str, path: str | Path, size_max: int) -> str:
         reason = problem.strerror if isinstance(problem, OSError) else problem
         raise ProofError(
             f"{what}: cannot read file '{str(path)[:200]}': {reason}",
-            "give a dict, JSON text that begins with '{', or the name of a file",
+            "check the file's name; JSON text must begin with '{'",
         ) from None
 
 

@@ -54,5 +54,5 @@ def decided_by(writer: Executor, stands: Callable[[], Decision]) -> WrittenDecis
     try:
         writer.submit(ticket.write)
     except RuntimeError:
-        raise CoordinatorClosed("this process has closed its coordinator connection") from None
+        raise CoordinatorClosed() from None
     return ticket

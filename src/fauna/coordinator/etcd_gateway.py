@@ -170,7 +170,7 @@ class EtcdGateway:
 
     def _check(self) -> None:
         if self._closed:
-            raise CoordinatorClosed("this process has closed its coordinator connection")
+            raise CoordinatorClosed()
 
     def close(self) -> None:
         """Close all connections and streams. Idempotent."""

@@ -60,7 +60,7 @@ class LocalDecisions:
         ticket = LocalDecisionTicket(self, gtrid, decision)
         with self._lists:
             if self._closed:
-                raise CoordinatorClosed("this process has closed its coordinator connection")
+                raise CoordinatorClosed()
             self._waiting.append(ticket)
         return ticket
 

@@ -113,7 +113,7 @@ class LocalFile:
         if self._failed:
             raise self._unknown()
         if self._closed:
-            raise CoordinatorClosed("this process has closed its coordinator connection")
+            raise CoordinatorClosed()
 
     def _unknown(self) -> OutcomeUnknown:
         errno, sqlstate, template = CONDITIONS["ERROR_DURING_COMMIT"]

@@ -71,6 +71,9 @@ class OutcomeUnknown(SqlError):
 class CoordinatorClosed(FaunaError):
     """A call to a coordinator that has been closed."""
 
+    def __init__(self, message: str = "this process has closed its coordinator connection") -> None:
+        super().__init__(message)
+
 
 class CoordinatorUnreachable(FaunaError):
     """An error meaning that no member answers or there is no quorum. The request was not carried out."""

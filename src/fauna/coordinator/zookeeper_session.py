@@ -53,7 +53,7 @@ class ZooKeeperSession:
             try:
                 return call().get(timeout=max(0.0, ends_s - time.monotonic()))
             except ConnectionClosedError:
-                raise CoordinatorClosed("this process has closed its coordinator connection") from None
+                raise CoordinatorClosed() from None
             except _REFUSED as problem:
                 raise self._refused(problem) from None
             except _LOST as problem:
@@ -66,7 +66,7 @@ class ZooKeeperSession:
         try:
             return call().get(timeout=_PATIENCE_S)
         except ConnectionClosedError:
-            raise CoordinatorClosed("this process has closed its coordinator connection") from None
+            raise CoordinatorClosed() from None
         except _REFUSED as problem:
             raise self._refused(problem) from None
         except _LOST as problem:
@@ -75,7 +75,7 @@ class ZooKeeperSession:
 
     def _wait_live(self, ends_s: float) -> None:
         if self.client._stopped.is_set():  # kazoo would let the call wait for ever
-            raise CoordinatorClosed("this process has closed its coordinator connection")
+            raise CoordinatorClosed()
         if not self._live.wait(max(0.0, ends_s - time.monotonic())):
             raise CoordinatorUnreachable(f"ZooKeeper at {self._hosts} cannot be reached")
 
