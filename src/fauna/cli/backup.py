@@ -49,7 +49,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--cluster", metavar="URI", help="back up a cluster: zookeeper://host:port,…/name or etcd://…")
     parser.add_argument(
-        "--certificates", type=Path, metavar="DIR", help="with --cluster: directory with ca.pem, cert.pem and key.pem"
+        "--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem and key.pem for TLS between nodes"
     )
     parser.add_argument("--full", action="store_true", help="take a full backup instead of an incremental one")
     parser.add_argument(

@@ -75,7 +75,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
                 "--cluster", metavar="URI", help="a cluster on several machines: zookeeper://host:port,…/name or etcd://…"
             )
             action.add_argument(
-                "--certificates", type=Path, metavar="DIR", help="with --cluster: directory with ca.pem, cert.pem and key.pem"
+                "--certificates",
+                type=Path,
+                metavar="DIR",
+                help="with --cluster: ca.pem, cert.pem and key.pem for TLS between nodes",
             )
         if name in cluster_shards.ACTIONS:
             cluster_shards.configure(action, name)

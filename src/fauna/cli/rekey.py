@@ -25,7 +25,9 @@ NEW_KEY: Final = "FAUNADB_NEW_ENCRYPT_KEY"
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="the data directory")
     add_key(parser)
-    parser.add_argument("--new-key-file", metavar="FILE", default="", help=f"file that contains the new key [{NEW_KEY}]")
+    parser.add_argument(
+        "--new-key-file", metavar="FILE", default="", help=f"file that contains the new key [default: the key in ${NEW_KEY}]"
+    )
     parser.add_argument(
         "--new-key-command", metavar="COMMAND", default="", help="command that prints the new key; it runs without a shell"
     )

@@ -46,7 +46,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--cluster", metavar="URI", help="run as a query node of this cluster: zookeeper://host:port,…/name or etcd://…"
     )
     parser.add_argument(
-        "--certificates", type=Path, metavar="DIR", help="with --cluster: directory with ca.pem, cert.pem and key.pem"
+        "--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem and key.pem for TLS between nodes"
     )
 
 

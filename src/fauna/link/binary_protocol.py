@@ -125,7 +125,10 @@ def execute_payload(statement_id: int, values: Sequence[Any]) -> bytes:
     head = struct.pack("<IBI", statement_id, 0, 1)
     if not values:
         return head
-    params = [encode(value) for value in values]
+    try:
+        params = [encode(value) for value in values]
+    except UnicodeEncodeError:
+        raise ProgrammingError(0, "A parameter has a lone surrogate, which is not Unicode text; pass bytes instead") from None
     nulls = bytearray((len(params) + 7) // 8)
     for position, (kind, _) in enumerate(params):
         if kind == NULL:

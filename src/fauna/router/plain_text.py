@@ -148,5 +148,7 @@ def in_mode(deparsed: str, flags: int) -> str:
         return deparsed
     strings = [token for token in tokenize(deparsed) if token.kind != END and "\\" in deparsed[token.start : token.end]]
     if any(token.kind != STRING for token in strings):
-        raise unsupported("this use of a backslash with NO_BACKSLASH_ESCAPES, on a cluster")
+        raise unsupported(
+            "on a cluster, a backslash outside a plain string, as in a name; remove NO_BACKSLASH_ESCAPES from sql_mode"
+        )
     return _edited(deparsed, [(each.start, each.end, "'" + str(each.value).replace("'", "''") + "'") for each in strings])

@@ -73,3 +73,11 @@ def test_pandas_timestamps(db: database.Database) -> None:
         with pytest.raises(Error, match="NaT"):
             db.execute("INSERT INTO moments VALUES (%s)", (pandas.NaT,))
     assert db.query("SELECT COUNT(*) FROM moments WHERE at = '2024-01-02 03:04:05.123456'").scalar() == 4
+
+
+def test_a_lone_surrogate_is_refused(db: database.Database) -> None:
+    db.execute("CREATE TABLE halves (a TEXT)")
+    for _ in range(4):
+        with pytest.raises(Error):
+            db.execute("INSERT INTO halves VALUES (%s)", ("\ud800",))
+    assert db.query("SELECT COUNT(*) FROM halves").scalar() == 0

@@ -251,7 +251,7 @@ def _by_extremes(test: Typed, query: BoundQuery, alias: str) -> Typed:
 
     test  the comparison of `left` with the query's column"""
     if not isinstance(test, Op) or not isinstance(test.operation, Comparison) or test.name == "<=>":
-        raise unsupported("this comparison of a window function or a random value with ANY or ALL")
+        raise unsupported("this comparison of a window function or a random value with ANY or ALL; compute it in a derived table")
     (operand, values), collation = test.args, _collation_of(test)
 
     def extreme(of: Typed, name: str, by: str) -> Typed:
