@@ -3,6 +3,8 @@
 import pytest
 
 from fauna import database
+from fauna.catalog.policies import Policy
+from fauna.ddl import policies
 from fauna.ddl.sqlite import tables
 from tests.harness import faunadb
 
@@ -38,3 +40,19 @@ def test_a_current_table_is_not_reported(tmp_path, change):
         db.execute(change)
         name = db.query("SHOW TABLES").scalar()
         assert [row[2] for row in db.query(f"CHECK TABLE {name} FOR UPGRADE")] == ["status"]
+
+
+@pytest.mark.parametrize(
+    "condition", ["j->'$.a' = TRUE", "CONVERT(j, CHAR BINARY) = 'a'", "(WITH t AS (SELECT 1) SELECT * FROM t)"]
+)
+def test_an_old_policy_at_risk_is_reported(tmp_path, monkeypatch, condition):
+    with monkeypatch.context() as patch, database.connect(path=tmp_path, database="d") as db:
+        patch.setattr(policies, "Policy", lambda *fields: Policy(*fields[:-1]))  # without an author
+        db.execute("CREATE TABLE p (j JSON)")
+        db.execute("CREATE POLICY plain ON p USING (j IS NULL)")
+        db.execute(f"CREATE POLICY risky ON p USING ({condition})")
+    with faunadb.start(data=tmp_path) as server:
+        assert "`risky` on `d`.`p`" in "".join(server.output)
+        assert [row[2] for row in server.query("CHECK TABLE d.p FOR UPGRADE")] == ["warning", "status"]
+        server.query(f"ALTER POLICY risky ON d.p USING ({condition})")
+        assert [row[2] for row in server.query("CHECK TABLE d.p FOR UPGRADE")] == ["status"]

@@ -26,6 +26,7 @@ from fauna.access.denied_errors import Who, must_hold
 from fauna.access.hosts import LOCALHOST
 from fauna.access.login_delays import LoginDelays
 from fauna.access.password_cache import PasswordCache
+from fauna.catalog.outdated_policies import policy_advice
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
@@ -177,6 +178,8 @@ def serve(settings: Settings) -> int:
 
 
 def _log_outdated_tables(instance: Instance) -> None:
+    for advice in policy_advice(instance.storage.catalog.tables()):
+        log.warning("%s", advice)
     tables = [each for each in instance.storage.catalog.tables() if each.checks or any(c.generated for c in each.columns)]
     if tables:
         with contextlib.closing(Session(instance, ClientInfo(0, "root", "localhost", None))) as session:

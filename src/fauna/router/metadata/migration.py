@@ -21,6 +21,7 @@ from fauna.access.acl import ROOT
 from fauna.catalog.events import Event
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.mariadb import MIGRATED_MARK, SHARED
+from fauna.catalog.outdated_policies import policy_advice
 from fauna.catalog.schema import Catalog, Parameter, Procedure, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import programs
@@ -80,6 +81,8 @@ class Import:
         self._views(views)
         self._events()
         self._check_policies()
+        for advice in policy_advice(self._catalog.tables()):
+            log.warning("%s", advice)
         self._check_passwords()
         for table, trigger, following in self._triggers():
             run_step(runner, programs.create_trigger(table, trigger, precedes=following), _WAITING)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fauna.access.acl import AclSnapshot
+from fauna.catalog.outdated_policies import policy_advice
 from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error
@@ -94,8 +95,9 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         by = relation.partitioning if isinstance(relation, Table) else None
         if by is None and statement.partitions is not None:
             raise error("PARTITION_MGMT_ON_NONPARTITIONED")
-        if "UPGRADE" in statement.options and isinstance(relation, Table) and session.remote is None:
-            rows += [(label, verb, "warning", advice) for advice in rebuild_advice(session, [relation])]
+        if "UPGRADE" in statement.options and isinstance(relation, Table):
+            rebuilds = rebuild_advice(session, [relation]) if session.remote is None else ()
+            rows += [(label, verb, "warning", advice) for advice in (*rebuilds, *policy_advice([relation]))]
         if by is not None and (found := _of_partitions(by, statement)):
             rows += [(label, verb, *each) for each in found]
         else:
