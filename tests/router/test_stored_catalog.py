@@ -311,6 +311,8 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
         "SET collation_connection = latin1_german2_ci", "CREATE VIEW d.german AS SELECT 'ä' = 'ae' AS a, LENGTH('ä') AS b, 'ä' AS c",
         "SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci", "CREATE TABLE d.u (id INT, s TEXT) COLLATE utf8mb4_unicode_ci",
         "CREATE VIEW d.conflict AS SELECT id FROM d.u WHERE s = CAST(id AS CHAR)",
+        "CREATE VIEW d.unused AS WITH q AS (SELECT * FROM d.u), r AS (SELECT u.* FROM d.u) SELECT COUNT(*) FROM d.u",
+        "CREATE VIEW d.unparsable AS WITH `a b` AS (SELECT id FROM d.u) SELECT * FROM `a b`",
         "USE d", "CREATE VIEW calling AS SELECT id, f() AS x FROM u",
         "CREATE FUNCTION dynamic() RETURNS TEXT RETURN COLUMN_JSON(COLUMN_CREATE('a', 1))",
         "SET NAMES latin1", b"CREATE VIEW d.latin AS SELECT '\xe4' AS `\xe4`",
@@ -322,7 +324,7 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
     queries = [
         *[f"REPLACE INTO m{at} (id) VALUES (1) RETURNING HEX(c), c + 0e0" for at in range(len(MISPRINTED))],
         "SELECT *, emoji() FROM emoji", "INSERT INTO fired VALUES ('') RETURNING c",
-        "SELECT * FROM exact, german", "SELECT ä, latin() FROM latin", "SELECT collated(''), @@collation_database",
+        "SELECT * FROM exact, german, unused", "SELECT ä, latin() FROM latin", "SELECT collated(''), @@collation_database",
     ]  # fmt: skip
     with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
         found.node.stop()
@@ -334,7 +336,7 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
             run(root, "SET plan_all_statements = ON, sql_mode = ''")
             different = [(query, ours, theirs) for query, theirs in expected.items() if (ours := run(root, query)) != theirs]
             assert not different, str(different)
-            run(root, "DROP VIEW conflict", "SET plan_all_statements = OFF")
+            run(root, "DROP VIEW conflict, unparsable", "SET plan_all_statements = OFF")
             assert errno(root, "SELECT missing FROM u") == 1054 and run(root, "SELECT dynamic()") == (('{"a":1}',),)
             assert "`d`." not in run(root, "SHOW CREATE VIEW calling")[0][1]
         assert "Check the table" not in "".join(found.node.output)

@@ -24,6 +24,7 @@ from fauna.link.exact_definition import decoded, exact_table
 from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse_query
 from fauna.parser.lexer import AS_SENT
+from fauna.parser.trees import rebuilt
 from fauna.router.metadata.intents import Ask, show_create, view_facts
 from fauna.router.metadata.native_ddl import UNKNOWN_HERE
 from fauna.router.metadata.probed_values import ProbedValues
@@ -175,7 +176,15 @@ class Importer:
         assert isinstance(statement, ast.CreateView)
         algorithm = statement.algorithm if header.keeps_algorithm else header.algorithm
         statement = replace(statement, algorithm=algorithm, security=header.security)
-        planned = self.plan(statement, catalog, name[0], user=user, **self._creator_settings(name))
+        settings = self._creator_settings(name)
+        try:
+            planned = self.plan(statement, catalog, name[0], user=user, **settings)
+        except SqlError:
+            restored = rebuilt(statement, _with_star)
+            if restored == statement:
+                raise
+            assert isinstance(restored, ast.CreateView)
+            planned = self.plan(restored, catalog, name[0], user=user, **settings)
         view = planned.catalog.relation(*name)
         assert isinstance(view, View)
         return planned.catalog.with_relation(replace(view, on_server=algorithm == statement.algorithm and may_copy(view)))
@@ -209,6 +218,14 @@ class Importer:
         text = "\n".join([f"  {quote_name(column or '')} {type_text}" for column, type_text in rows])
         empty = Catalog(databases={name[0]: Database(name[0], catalog.databases[name[0]].collation)})
         return self._approximation(empty, name, text, "").columns if rows else ()
+
+
+def _with_star(node: object) -> object:
+    """Restore the stars of an unused WITH query, which MariaDB prints as columns."""
+    match node:
+        case ast.SelectItem(ast.Name((*table, "*")), "*"):
+            return ast.SelectItem(ast.Star(tuple(table)), None, "*")
+    return node
 
 
 def server_functions(ask: Ask) -> frozenset[str]:
