@@ -84,7 +84,7 @@ class EmbeddedStatements:
                 if again is not None:
                     return again
                 text, values = arrange(statement_of(sql), params)
-                statement = session.prepared.anonymous(text)
+                statement = self._prepare(text)
                 bound = bind_all(values, str(session.variables.values["collation_connection"]))
                 result = self._run_prepared(statement, bound)
                 if result.columns is None:
@@ -131,6 +131,13 @@ class EmbeddedStatements:
         if decoding.decode is not None:
             rows = list(decoding.decode(rows))
         return Answer(decoding.shape, rows, len(rows), 0, self._session.diagnostics.context.warnings_count)
+
+    def _prepare(self, text: str) -> PreparedStatement:
+        try:
+            return self._session.prepared.anonymous(text)
+        except SqlError as problem:
+            self._session.refused(text, problem)
+            raise
 
     def _run_prepared(self, statement: PreparedStatement, values: Sequence[Bound]) -> Result:
         try:

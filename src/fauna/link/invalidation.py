@@ -15,10 +15,14 @@ _KEYWORD: Final = re.compile(_LEADING + r"(\w*)", re.VERBOSE | re.DOTALL)
 _KEEPS: Final = re.compile(
     _LEADING
     + r"""
+    (?: SET \s+ STATEMENT \s+ (?: \w+ \s*=\s* (?: [\w.]+ \b | \? | '[^'\\]*' ) [\s,]* )+? FOR \s+ )?
     (?: (?: SELECT | INSERT | UPDATE | DELETE | REPLACE | WITH | VALUES | CALL | DO | LOAD | SHOW | EXPLAIN | DESCRIBE | DESC
           | BEGIN | START | COMMIT | ROLLBACK | SAVEPOINT | RELEASE | KILL | XA ) \b
-      | SET \s+ (?: STATEMENT \b | (?:SESSION\s+|LOCAL\s+)?TRANSACTION \b | (?:autocommit\b | @(?!@)) [^,]* $ ) )""",
+      | SET \s+ (?: (?:SESSION\s+|LOCAL\s+)?TRANSACTION \b | (?:autocommit\b | @(?!@)) [^,]* $ ) )""",
     re.VERBOSE | re.DOTALL | re.IGNORECASE,
+)
+_SETS_CHARSET: Final = re.compile(
+    r"(?:\bSET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*(?:NAMES|CHARSET|CHARACTER[\s_]SET)", re.IGNORECASE
 )
 
 
@@ -31,3 +35,8 @@ def first_keyword(sql: str) -> str:
 def keeps_prepared_valid(sql: str) -> bool:
     """Return whether prepared statements keep their meaning after `sql` runs; False if that is unknown."""
     return _KEEPS.match(sql) is not None
+
+
+def may_set_charset(sql: str) -> bool:
+    """Return whether `sql` looks like SET NAMES or its equivalent, also in a versioned comment or inside another statement."""
+    return first_keyword(sql) in ("SET", "EXECUTE", "") and not keeps_prepared_valid(sql) and bool(_SETS_CHARSET.search(sql))

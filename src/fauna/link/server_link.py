@@ -9,7 +9,6 @@ go as text.
 from __future__ import annotations
 
 import contextlib
-import re
 import socket
 import struct
 from collections import OrderedDict
@@ -27,7 +26,7 @@ from fauna.link.address import Address
 from fauna.link.binary_protocol import Read, execute_payload, read_row, reader
 from fauna.link.exceptions import Error, InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
-from fauna.link.invalidation import first_keyword, keeps_prepared_valid
+from fauna.link.invalidation import first_keyword, keeps_prepared_valid, may_set_charset
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.surrogate_utf8 import ANY_BYTES
 
@@ -43,9 +42,6 @@ _NEVER_COMMITS: Final = frozenset(
 _UNREADABLE: Final = 2027
 _PLUGIN_FAILED: Final = 2061
 _TELLING: Final = ("mysql_clear_password", "dialog", "mysql_old_password")  # authentication methods that reveal the password
-_SETS_CHARSET: Final = re.compile(
-    r"(?:^\s*SET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*(?:NAMES|CHARSET|CHARACTER[\s_]SET)", re.IGNORECASE
-)
 _SPEAK_UTF8: Final = "SET character_set_client = utf8mb4, character_set_results = utf8mb4"
 _PS_OUT_PARAMS: Final = 0x1000  # SERVER_PS_OUT_PARAMS: the row holds a procedure's OUT and INOUT parameters
 
@@ -199,7 +195,7 @@ class ServerLink:
                 _shape_of(result), lambda: _next_unbuffered(result), self._text_results(), lambda: self.warnings
             )
         answer = _text_answer(result).followed_by(self._text_results())
-        if isinstance(sql, str) and sql.lstrip()[:3].upper() == "SET" and _SETS_CHARSET.search(sql):
+        if isinstance(sql, str) and may_set_charset(sql):
             connection.query(_SPEAK_UTF8)  # the caller may choose the character set of literals, but not that of the transport
         return answer
 

@@ -81,3 +81,22 @@ def test_a_lone_surrogate_is_refused(db: database.Database) -> None:
         with pytest.raises(Error):
             db.execute("INSERT INTO halves VALUES (%s)", ("\ud800",))
     assert db.query("SELECT COUNT(*) FROM halves").scalar() == 0
+
+
+@pytest.mark.parametrize(
+    "form", ["{}", "/* why */ {}", "/*!40101 {} */", "SET STATEMENT max_statement_time = 9 FOR {}", "EXECUTE IMMEDIATE '{}'"]
+)
+def test_a_repeated_statement_follows_the_session(db: database.Database, form: str) -> None:
+    sql = "SELECT 1 || 0, HEX(?), DATABASE()"
+    home = db.query(sql, ("é",))[0][2]
+    for change, place, expected in (("SET sql_mode = ansi", 0, "10"), ("USE mysql", 2, "mysql"), ("SET NAMES latin1", 1, "E9")):
+        db.execute(form.format(change))
+        assert db.query(sql, ("é",))[0][place] == expected
+    db.execute(f"USE {home}")
+    db.execute("SET NAMES utf8mb4, sql_mode = DEFAULT")
+
+
+def test_a_syntax_error_with_parameters_is_listed(db: database.Database) -> None:
+    with pytest.raises(Error):
+        db.query("SELEC ?", (1,))
+    assert [row[1] for row in db.query("SHOW ERRORS")] == [1064]
