@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from fauna.access.server_keys import CERTIFICATE_FILE
+from fauna.cluster.topology import State
 from tests.harness.faunadb import http_port
 from tests.router.cluster import Cluster
 from tests.unit.web.running_web import basic
@@ -73,3 +74,14 @@ def test_expressions_of_long_text_bits_and_points(group: Cluster) -> None:
     status, [_, row, _] = ask(group, "SELECT b, MAX(b), UPPER(x), JSON_EXTRACT(j, '$.a'), @unset, ST_AsText(POINT(1, 2)) FROM t")
     assert (status, row) == (200, [513, 513, "A", 1, None, "POINT(1 2)"])
     assert ask(group, "SELECT POINT(0, 0)")[1][1] == ["AAAAAAEBAAAAAAAAAAAAAAAAAAAAAAAAAA=="]
+
+
+def test_a_session_whose_first_query_goes_to_a_replica(group: Cluster) -> None:
+    ask(group, "CREATE TABLE t SELECT 7 AS a")
+    group.publish(State.OPEN, with_replica=True)
+    group.node.query("SET GLOBAL read_from = 'replica'")
+    try:
+        assert ask(group, "SELECT a FROM t")[1][1] == [7]
+    finally:
+        group.node.query("SET GLOBAL read_from = 'primary'")
+        group.publish(State.OPEN)

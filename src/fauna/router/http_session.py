@@ -157,7 +157,7 @@ class RouterHttpSession:
             self._passed = False
             return None
         try:
-            return result_of(reply, extended=self._server.extended, as_text=self._as_text)
+            return result_of(reply, as_text=self._as_text)
         except SqlError as problem:
             self.timed(problem.errno)
             raise
@@ -170,7 +170,7 @@ class RouterHttpSession:
                 self.interrupt()
 
         packets = reply.packets(running.result)
-        return streamed_result_of(packets, stop, extended=self._server.extended, as_text=self._as_text)
+        return streamed_result_of(packets, stop, as_text=self._as_text)
 
     async def _run(self, text: str, became_long: Callable[[StreamedReply], None]) -> bytes | None:
         """Return the data node's reply, b"" after a long one, or None if the local session must answer."""

@@ -21,7 +21,6 @@ from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PREPA
 from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.backend.throttle import Throttle, WritePace
 from fauna.router.relay_threads import Left, Relayed, RelayThreads
-from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
 
 if TYPE_CHECKING:
     from fauna.native.library import RelayOffload
@@ -227,11 +226,6 @@ class BackendSession:
     @property
     def deprecate_eof(self) -> bool:
         return self.backend is not None and self.backend.deprecate_eof
-
-    @property
-    def extended(self) -> bool:
-        """Return whether column definitions have MariaDB's extended metadata."""
-        return self.backend is not None and bool(self.backend.capabilities & MARIADB_CLIENT_EXTENDED_METADATA)
 
     async def whole(self, payload: bytes, command: Command) -> bytes:
         """Run an internal command and return its reply.  Cancelling it ends the session, as the reply would stay unread."""

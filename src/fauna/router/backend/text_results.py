@@ -47,23 +47,22 @@ class _Reading(NamedTuple):
     """How a reply is decoded. With `stop`, rows are read on demand, and `stop` is called if a result is closed early."""
 
     packets: Iterator[bytes]
-    extended: bool
     as_text: bool
     stop: Callable[[], None] | None = None
 
 
-def result_of(reply: bytes, *, extended: bool, as_text: bool = False) -> Result:
+def result_of(reply: bytes, *, as_text: bool = False) -> Result:
     """Return the first result; the others follow through `then`.
 
-    With `extended`, column definitions have MariaDB's extended metadata.  With `as_text`, numbers remain text and BIT values
+    Column definitions must have MariaDB's extended metadata.  With `as_text`, numbers remain text and BIT values
     bytes.  The server must send text in utf8mb4, and OK packets after rows.
     """
-    return _next(_Reading(packets_of(reply), extended, as_text), inline=False)
+    return _next(_Reading(packets_of(reply), as_text), inline=False)
 
 
-def streamed_result_of(packets: Iterator[bytes], stop: Callable[[], None], *, extended: bool, as_text: bool) -> Result:
+def streamed_result_of(packets: Iterator[bytes], stop: Callable[[], None], *, as_text: bool) -> Result:
     """Return the first result like `result_of`. Its `warnings` and `then` are set once it is read to its end or closed."""
-    return _next(_Reading(packets, extended, as_text, stop), inline=False)
+    return _next(_Reading(packets, as_text, stop), inline=False)
 
 
 def _next(reading: _Reading, *, inline: bool) -> Result:
@@ -121,7 +120,7 @@ def _column(packet: bytes, reading: _Reading) -> tuple[ResultColumn, Callable[[b
     """Return a column and its value converter.  The column reports its SQL type name, but is typed as its converted values."""
     reader = Reader(packet)
     _, schema, table, org_table, name, org_name = [reader.lenenc().decode("utf-8", "replace") for _ in range(6)]
-    is_json = reading.extended and _is_json(Reader(reader.lenenc()))
+    is_json = _is_json(Reader(reader.lenenc()))
     reader.take(1)
     charset, length, code, flags = reader.integer(2), reader.integer(4), reader.integer(1), reader.integer(2)
     form, sql_type, convert = _form(code, flags, length, binary=charset == BINARY_COLLATION_ID)
