@@ -316,6 +316,7 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
         "USE d", "CREATE VIEW calling AS SELECT id, f() AS x FROM u",
         "CREATE FUNCTION dynamic() RETURNS TEXT RETURN COLUMN_JSON(COLUMN_CREATE('a', 1))",
         "SET NAMES latin1", b"CREATE VIEW d.latin AS SELECT '\xe4' AS `\xe4`",
+        "CREATE VIEW d.introduced AS SELECT HEX(_binary'é') AS a, HEX(_utf8mb4'é') AS b, HEX(_latin1'é') AS c, HEX(_cp1251'é') AS d",
         b"CREATE FUNCTION d.latin() RETURNS TEXT RETURN '\xe4'",
         b"CREATE TRIGGER d.latin BEFORE INSERT ON d.fired FOR EACH ROW SET NEW.c = CONCAT(NEW.c, '\xe4')", "SET NAMES utf8mb4",
         "ALTER DATABASE d COLLATE latin1_bin", "CREATE FUNCTION d.collated(x TEXT) RETURNS TEXT RETURN COLLATION(x)",
@@ -324,7 +325,7 @@ def test_a_migration_keeps_the_values_that_mariadb_misprints() -> None:
     queries = [
         *[f"REPLACE INTO m{at} (id) VALUES (1) RETURNING HEX(c), c + 0e0" for at in range(len(MISPRINTED))],
         "SELECT *, emoji() FROM emoji", "INSERT INTO fired VALUES ('') RETURNING c",
-        "SELECT * FROM exact, german, unused", "SELECT ä, latin() FROM latin", "SELECT collated(''), @@collation_database",
+        "SELECT * FROM exact, german, unused, introduced", "SELECT ä, latin() FROM latin", "SELECT collated(''), @@collation_database",
     ]  # fmt: skip
     with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
         found.node.stop()

@@ -172,11 +172,12 @@ class Importer:
 
     def view(self, catalog: Catalog, name: Name, text: str, header: ast.CreateView, user: tuple[str, str]) -> Catalog:
         """Record a view from SHOW CREATE VIEW, with the algorithm and security of `header`; raise SqlError if it is invalid."""
-        statement = independent_of_session(parse(text, AS_SENT), self.session.current_scope().settings)
+        settings = self._creator_settings(name)
+        scope = replace(self.session.current_scope().settings, client=settings.get("character_set_client", "utf8mb4"))
+        statement = independent_of_session(parse(text, AS_SENT), scope)
         assert isinstance(statement, ast.CreateView)
         algorithm = statement.algorithm if header.keeps_algorithm else header.algorithm
         statement = replace(statement, algorithm=algorithm, security=header.security)
-        settings = self._creator_settings(name)
         try:
             planned = self.plan(statement, catalog, name[0], user=user, **settings)
         except SqlError:

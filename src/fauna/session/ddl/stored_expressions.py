@@ -26,8 +26,10 @@ def independent_of_session(statement: ast.Statement, scope: SessionScope) -> ast
                 return replace(node, to=replace(node.to, charset=charset, binary=node.to.binary or is_binary))
         elif isinstance(node, ast.Literal) and node.as_sent and node.kind is ast.LiteralKind.STRING:
             sql_type, value = literal_value(node, scope)
-            if isinstance(value, str) and value != node.value:  # as bytes, it means the same to a cluster's MariaDB
-                return ast.Literal(ast.LiteralKind.BYTES, raw(value, string_codec(sql_type.collation)), None, node.charset)
+            data = raw(value, string_codec(sql_type.collation)) if isinstance(value, str) else cast(bytes, value)
+            # Stored text is UTF-8, here and on a cluster's MariaDB.
+            if data != raw(str(node.value), "utf-8") or isinstance(value, str) and value != node.value:
+                return ast.Literal(ast.LiteralKind.BYTES, data, None, node.charset)
         return node
 
     if isinstance(statement, ast.CreateTable):  # its query runs now
