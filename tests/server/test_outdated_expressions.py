@@ -43,7 +43,7 @@ def test_a_current_table_is_not_reported(tmp_path, change):
 
 
 @pytest.mark.parametrize(
-    "condition", ["j->'$.a' = TRUE", "CONVERT(j, CHAR BINARY) = 'a'", "(WITH t AS (SELECT 1) SELECT * FROM t)"]
+    "condition", ["j->'$.a' = TRUE", "j = _latin1'a'", "CONVERT(j, CHAR BINARY) = 'a'", "(WITH t AS (SELECT 1) SELECT * FROM t)"]
 )
 def test_an_old_policy_at_risk_is_reported(tmp_path, monkeypatch, condition):
     with monkeypatch.context() as patch, database.connect(path=tmp_path, database="d") as db:

@@ -1,7 +1,7 @@
 """Detection of row policies whose stored text may not mean what their author wrote. Pure.
 
-Earlier releases dropped parts of JSON expressions, casts and WITH queries when they stored a condition. The original text is
-lost, so only the operator can repair such a policy.
+Earlier releases dropped parts of JSON expressions, casts, literals and WITH queries when they stored a condition. The original
+text is lost, so only the operator can repair such a policy.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Table
 
-_AT_RISK: Final = re.compile(r"\b(?:json_\w+\(|cast\(|with )")
+_AT_RISK: Final = re.compile(r"\b(?:json_\w+\(|cast\(|with |_\w+')")
 
 
 def policy_advice(tables: Iterable[Table]) -> Iterator[str]:
