@@ -85,3 +85,18 @@ def test_a_session_whose_first_query_goes_to_a_replica(group: Cluster) -> None:
     finally:
         group.node.query("SET GLOBAL read_from = 'primary'")
         group.publish(State.OPEN)
+
+
+@pytest.mark.parametrize(
+    "sql",
+    ["SELECT b FROM t UNION ALL SELECT b FROM t", "SELECT MAX(b) FROM t GROUP BY id", "SELECT * FROM v", "SELECT b + 0 FROM t",
+     "SELECT * FROM (SELECT (SELECT b FROM t) c FROM t) x", "DELETE FROM t RETURNING COALESCE(b)"],
+)  # fmt: skip
+def test_bits_that_resemble_digits(group: Cluster, sql: str) -> None:
+    for each in (
+        "CREATE TABLE t (id INT, b BIT(8))",
+        "INSERT INTO t VALUES (1, 53)",
+        "CREATE VIEW v AS SELECT COALESCE(b) FROM t",
+    ):
+        ask(group, each)
+    assert ask(group, sql)[1][1] == [53]

@@ -190,7 +190,9 @@ class RouterHttpSession:
     async def _attempt(self, text: str, became_long: Callable[[StreamedReply], None]) -> bytes | None:
         statements = self._statements
         route, forwarded = statements.routed(text, several=False)
-        route = route if self._may_pass or not route.passes else replace(route, passes=False)
+        # MariaDB sends a computed BIT as bytes or as digits, and its reply does not say which.
+        if route.passes and (not self._may_pass or statements.may_return_bits(route, text)):
+            route = replace(route, passes=False)
         found = await self._dispatched(route, forwarded)
         if found is not None:
             statements.passing(route, text, found.server)

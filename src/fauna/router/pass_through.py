@@ -84,6 +84,14 @@ class PassThrough:
             return False
         return not (route.functions or route.procedure) or _are_only_on_server(session, route)
 
+    def reads_bits(self, session: State, route: Route) -> bool:
+        """Tell whether the statement reads a table that has a BIT column and can be planned."""
+        catalog = session.storage.catalog
+        verdicts = [self._verdict(catalog, (schema or session.database or "", name)) for schema, name in route.relations]
+        read = [catalog.relation(*key) for each in verdicts for key in each.below]
+        tables = [each for each in read if isinstance(each, Table) and not each.native]
+        return any(column.sql_type.kind is Kind.BIT for table in tables for column in table.columns)
+
     def _verdict(self, catalog: Catalog, key: Key) -> _Verdict:
         known_for, verdicts = self._known
         if known_for is not catalog:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from functools import partial
 from typing import Final
 
@@ -11,20 +10,15 @@ from fauna.errors import SqlError
 from fauna.parser import ast, parse_full
 from fauna.parser.normalize import normalize
 from fauna.parser.trees import walk
-from fauna.plan.plan import Plan
+from fauna.router.binding import bind, binding_only
 from fauna.router.name_capture import may_capture
 from fauna.router.route_cache import TEXT_CHARACTERS_MAX
 from fauna.session.accounts.names import lacks
-from fauna.session.binding import bind_context, planned
-from fauna.session.charset import LONG_BYTES
 from fauna.session.privileges.check import may_explain, must_hold
 from fauna.session.session import CACHED, Session
-from fauna.session.statement import Statement
 from fauna.session.statements.dispatch import KINDS
 from fauna.session.statements.load_data import as_insert
-from fauna.sql.bind.context import SlotTypes
-from fauna.sql.parameter_substitution import deciding, filled
-from fauna.sqltypes import NULL_TYPE, MustMove
+from fauna.sqltypes import MustMove
 
 _ALLOWED_MAX: Final = 1024
 
@@ -62,37 +56,25 @@ class PrivilegeChecker:
 
     def _binds(self, text: str, flags: int) -> bool:
         session = self._session
-        # A short text is routed on the event loop. If binding it takes long, the local session gets it.
-        context, session.statement = session.diagnostics.context, Statement(text, (), len(text) <= LONG_BYTES, time.time())
-        session.watch.clear()
-        session.diagnostics.keep_context()
-        session.current_scope()
-        session.new_context(storing=False)
         try:
-            statement = parse_full(text, flags).statement
-            return self._is_held(statement) and not may_capture(
-                statement, session.storage.catalog, session.database or "", partial(lacks, session), session.instance.accounts.acl
-            )
+            with binding_only(session, text):
+                statement = parse_full(text, flags).statement
+                return self._is_held(statement) and not may_capture(
+                    statement, session.storage.catalog, session.database or "", partial(lacks, session),
+                    session.instance.accounts.acl,
+                )  # fmt: skip
         except (SqlError, MustMove):
             return False
-        finally:
-            session.statement.runs = False
-            session.diagnostics.context, session.diagnostics.reusable = context, None
 
     def _is_held(self, statement: ast.Statement) -> bool:
         session = self._session
         if isinstance(statement, ast.Explain):
-            may_explain(session, self._bind(statement.statement).requirements)
+            may_explain(session, bind(session, statement.statement).requirements)
         elif type(statement) in CACHED:
-            self._bind(statement)
+            bind(session, statement)
         elif isinstance(statement, ast.LoadData) and not any(isinstance(node, ast.Query) for node in walk(statement)):
             must_hold(session, tuple(KINDS[ast.LoadData].requirements(session, statement)))
-            self._bind(as_insert(session, statement))
+            bind(session, as_insert(session, statement))
         else:
             return False
         return True
-
-    def _bind(self, statement: ast.Statement) -> Plan:
-        """Bind a statement whose markers may have any value."""
-        statement = filled(statement, dict.fromkeys(deciding(statement), (NULL_TYPE, None)))
-        return planned(self._session, bind_context(self._session, SlotTypes(()), None), statement)

@@ -27,6 +27,7 @@ from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.replies import replies_of
 from fauna.router.backend.session import IN_TRANSACTION, READ, BackendSession
 from fauna.router.backend.session_state import BackendSessionState
+from fauna.router.binding import may_return_bits
 from fauna.router.classify import LOCAL, Route, combined
 from fauna.router.dialect import Dialect
 from fauna.router.metadata.kills import Kills
@@ -216,6 +217,9 @@ class RouterSession:
         if not self._shared.pass_through.allows(session, route, text):
             return False
         return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
+
+    def may_return_bits(self, route: Route, text: str) -> bool:
+        return self._shared.pass_through.reads_bits(self.session, route) and may_return_bits(self.session, text)
 
     def _may_have_warnings(self) -> bool:
         """Tell whether SHOW WARNINGS could list something now, from the local session or from an unread outcome."""
