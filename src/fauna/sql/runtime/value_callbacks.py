@@ -44,9 +44,9 @@ def snapped(value: Any, stored_scale: int, scale: int, is_single: int) -> Any:
     if value is None:
         return None
     stored = round_double(value, stored_scale)
-    if scale > stored_scale and abs(stored - value) >= 0.5 * 10.0**-scale:
-        return value
-    return single(stored) if is_single else stored
+    if is_single:
+        stored = single(stored)
+    return value if (is_single or scale > stored_scale) and abs(stored - value) >= 0.5 * 10.0**-scale else stored
 
 
 def _round_temporal(value: Any, digits: Any, how: str, scale: int) -> Any:
