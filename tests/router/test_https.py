@@ -100,3 +100,11 @@ def test_bits_that_resemble_digits(group: Cluster, sql: str) -> None:
     ):
         ask(group, each)
     assert ask(group, sql)[1][1] == [53]
+
+
+def test_an_error_after_the_first_result_is_counted(group: Cluster) -> None:
+    ask(group, "CREATE PROCEDURE late() BEGIN SELECT 1; SIGNAL SQLSTATE '45000'; END")
+    errors = "SELECT COALESCE(SUM(errors), 0) FROM fauna.statements"
+    [[before]] = group.node.query(errors)
+    assert ask(group, "CALL late()")[1][-1]["error"]["errno"] == 1644
+    assert group.node.query(errors) == ((before + 1,),)
