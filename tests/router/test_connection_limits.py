@@ -113,6 +113,8 @@ def test_a_boolean_search_with_thousands_of_groups_is_answered(deployed, root, h
         mysql.connector.connect(**options, **ACCOUNT) as client,
         client.cursor(prepared=how in ("prepared", "long data")) as cursor,
     ):
+        cursor.execute(query, ("abc",))  # the route of a plain string must not serve the other forms
+        cursor.fetchall()
         for count in [1] * (80 if how in ("text", "prepared") else 1) + [4000, 1]:  # repetition invites a relay thread
             search = "(abc) " * count
             if how == "view":

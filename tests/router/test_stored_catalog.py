@@ -437,3 +437,22 @@ def test_the_migration_warns_of_an_empty_default_password() -> None:
         found.node = found.start_node("query1")
         log = "".join(found.node.output)
         assert "`logins`.`a` accept the empty password" in log and "`logins`.`b`" not in log
+
+
+def test_a_view_that_only_mariadb_understands_is_limited_only_by_its_own_tables(pair) -> None:
+    root = pair[0]
+    run(root, "CREATE TABLE t SELECT 1 AS k", "CREATE VIEW inner_view AS SELECT k FROM t", "CREATE TABLE h (pw TEXT HASHED)")
+    run(root, "CREATE VIEW v AS SELECT DECODE_ORACLE((SELECT k FROM inner_view), 1, 2) AS c")
+    assert run(root, "SELECT * FROM v") == ((2,),)
+    run(root, "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+    assert errno(root, "SELECT * FROM v") == 1356
+
+
+@pytest.mark.parametrize("search", ["'+apple banana'", "CONCAT('+', LOWER('APPLE'))"])
+def test_a_boolean_search_has_the_same_relevance_for_every_account(pair, search) -> None:
+    root, ann = pair
+    [[name]] = run(ann, "SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1)")
+    run(root, "CREATE TABLE t (a TEXT, FULLTEXT (a))", "INSERT INTO t VALUES ('apple banana'), ('pear'), ('apple')")
+    run(root, f"GRANT SELECT ON t TO {name}")
+    query = f"SELECT MATCH (a) AGAINST ({search} IN BOOLEAN MODE) FROM t ORDER BY a"
+    assert run(ann, query) == run(root, query)

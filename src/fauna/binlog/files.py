@@ -8,7 +8,8 @@ from typing import Final, NamedTuple
 
 from fauna.binlog.cursor import BinlogError
 from fauna.binlog.decoder import HEADER, BoundaryDecoder
-from fauna.binlog.events import Begin, Query
+from fauna.binlog.events import Begin
+from fauna.binlog.query import Query
 
 _MAGIC: Final = b"\xfebin"
 

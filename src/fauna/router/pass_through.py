@@ -7,7 +7,7 @@ from operator import or_
 from typing import NamedTuple
 
 from fauna.catalog.charsets import charset_of
-from fauna.catalog.mariadb import is_alias, is_on_server
+from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
 from fauna.catalog.schema import Catalog, Sequence, Table, View, is_reserved
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression
@@ -110,9 +110,10 @@ class PassThrough:
         own = frozenset([(view.schema, view.name)])
         if not is_on_server(catalog, view):
             return _Verdict()
-        if view.native:  # its tables are unknown here
-            has_guards = catalog.is_secured or any(column.secret for table in catalog.tables() for column in table.columns)
-            return _Verdict(not has_guards, not has_guards, below=own)
+        if view.native and not (catalog.is_secured or any(c.secret for table in catalog.tables() for c in table.columns)):
+            return _Verdict(True, True, below=own)
+        if view.text == UNREADABLE_VIEW:  # its tables are unknown
+            return _Verdict()
         used = StatementReferences(parse(view.text))
         if has_too_many_groups(used.hazards, view.text):
             return _Verdict()
@@ -121,8 +122,12 @@ class PassThrough:
             return _Verdict()  # MariaDB may read the table where the binder reads the WITH query
         keys = [key for key in keys if key[1].lower() not in used.with_names or catalog.relation(*key) is not None]
         verdicts = [self._verdict(catalog, key) for key in keys]
-        reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
+        reads = all(each.reads and each.secured is None for each in verdicts)
         below = own.union(*[each.below for each in verdicts])
+        if view.native:
+            reads = reads and not any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
+            return _Verdict(reads, reads and all(each.writes for each in verdicts), below=below)
+        reads = reads and not (used.uses_session or used.functions)
         charsets = frozenset([name for each in verdicts for name in each.charsets])
         reads = reads and not (used.lists_text_rows and _mixes_charsets(charsets, "utf8mb4_bin"))
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)

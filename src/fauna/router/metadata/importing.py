@@ -11,7 +11,7 @@ from functools import cached_property, partial
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_text
-from fauna.catalog.mariadb import ROW_KEY
+from fauna.catalog.mariadb import ROW_KEY, UNREADABLE_VIEW
 from fauna.catalog.policies import RowSecurity
 from fauna.catalog.schema import Catalog, Column, Database, Table, View
 from fauna.ddl.drop import with_new_id
@@ -48,7 +48,6 @@ _TABLE_COLLATION: Final = re.compile(r"\n\) ENGINE=\w+ DEFAULT CHARSET=\w+( COLL
 _VIEW: Final = re.compile(
     rf"CREATE ALGORITHM=(\w+) .*? VIEW (?:{_NAME}\.)?{_NAME} AS (.*?)(?: WITH (CASCADED|LOCAL) CHECK OPTION)?", re.DOTALL
 )
-_UNREADABLE: Final = "select `view that only MariaDB can read`()"
 
 
 @contextlib.contextmanager
@@ -204,7 +203,7 @@ class Importer:
             assert isinstance(statement, ast.QueryStatement)
             own, is_native = deparse_query(statement.query), problem.errno in UNKNOWN_HERE
         except SqlError:
-            own, is_native = _UNREADABLE, True
+            own, is_native = UNREADABLE_VIEW, True
         changes: dict[str, Any] = {"algorithm": found[1], "check_option": found[3] or ""}
         changes |= self._creator_settings((view.schema, view.name))
         columns = self.columns_of(catalog, (view.schema, view.name))
