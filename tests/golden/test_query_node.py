@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 import pytest
 
 from tests.golden import run, script
 from tests.golden.sampling import sampled
-from tests.harness import NotAvailable, Server, mariadb
+from tests.harness import NotAvailable, Server, faunadb, mariadb
 from tests.router.cluster import Cluster, cluster
 
 _GLOBAL_READ_LOCK = "FLUSH TABLES WITH READ LOCK of all tables is error 1235 on a cluster"
@@ -18,12 +19,19 @@ _REPLICATION = "a query node does not describe itself as a data node"
 _RELEVANCE = "a planned search has no word statistics"
 _ROW_NUMBER = "the conditions of a passed-through statement have no ROW_NUMBER"
 _GENERATED_WARNINGS = "MariaDB computes the generated columns of a planned write, and its warnings are not relayed"
+_NO_CHAIN = "this test's cluster has no chain"
+_HIDDEN_KEY = "the warning of a passed-through write does not name the foreign key to an ordinary account"
 _ROW_ORDER = "without ORDER BY the rows come in another order"
 
 # (script, line) -> why
 DIFFERENT = {
+    (
+        "ddl/alter_table",
+        223,
+    ): "MariaDB gives a NOT NULL column with ON UPDATE a zero default; its DROP DEFAULT drops ON UPDATE too",
+    ("ddl/defaults_beside_other_columns", 40): _NO_CHAIN,
     ("ddl/partition_by_key", 95): "a table of a cluster has no partitions to remove",
-    ("ddl/sequences_as_tables", 60): "time travel is error 1235 on a cluster",
+    ("ddl/sequences_as_tables", 60): _NO_CHAIN,
     ("fulltext/elsewhere", 73): "a table of a cluster is InnoDB, which searches only through an index",
     **{("fulltext/elsewhere", line): "the data nodes use InnoDB's own stopwords" for line in (97, 99)},
     ("routines/numbered_writes", 38): _ROW_NUMBER,
@@ -42,9 +50,16 @@ DIFFERENT_WHEN_PLANNED = {
     ("fulltext/boolean_mode", 144): _RELEVANCE,
     ("fulltext/elsewhere", 6): _RELEVANCE,
     ("fulltext/natural_language", 15): _RELEVANCE,
-    ("query/set_operations_sorted", 119): _ROW_ORDER,
+    ("functions/large_quotients", 4): _GENERATED_WARNINGS,
+    **{("query/set_operations_sorted", line): _ROW_ORDER for line in (114, 119)},
     ("query/set_operations_within", 94): _ROW_ORDER,
     **{("write/ignored_generated_values", line): _GENERATED_WARNINGS for line in (6, 16, 26, 42)},
+}
+# For an ordinary account, besides those.
+DIFFERENT_WHEN_ORDINARY = {
+    ("ddl/foreign_keys", 160): _HIDDEN_KEY,
+    **{("write/skipped_rows", line): _HIDDEN_KEY for line in (13, 16, 21, 149)},
+    **{("write/upsert_foreign_keys", line): _HIDDEN_KEY for line in (14, 17)},
 }
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 PRIVILEGE_DIFFERENCES = {
@@ -86,6 +101,43 @@ def test_script_when_everything_is_planned(node: Server, name: str) -> None:
         check(node, name, DIFFERENT | DIFFERENT_WHEN_PLANNED)
     finally:
         node.query("SET GLOBAL plan_all_statements = OFF")
+
+
+@pytest.fixture(scope="module")
+def _standalone() -> Iterator[Server]:
+    with faunadb.start() as server:
+        yield server
+
+
+def ordinary_answers(server: Server, name: str) -> dict[int, str]:
+    """Run a script as an account whose privileges cover only the script's database, and return the answers by line."""
+    server.query(f"GRANT ALL ON {run.DATABASE}.* TO ordinary IDENTIFIED BY '{server.password}'")
+    try:
+        answers = run.execute(replace(server, user="ordinary"), script.load(name))
+        return {statement.line: "\n".join(answer + later) for statement, answer, later in answers}
+    finally:
+        server.query("DROP USER ordinary")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("planned", [False, True], ids=["routed", "planned"])
+@pytest.mark.parametrize("name", NAMES)
+def test_script_as_an_ordinary_account(node: Server, _standalone: Server, name: str, planned: bool) -> None:
+    """Each answer is the one that root gets, or that this account gets from a standalone server."""
+    different = DIFFERENT | (DIFFERENT_WHEN_PLANNED if planned else DIFFERENT_WHEN_ORDINARY)
+    node.query(f"SET GLOBAL plan_all_statements = {planned}")
+    try:
+        found = ordinary_answers(node, name)
+    finally:
+        node.query("SET GLOBAL plan_all_statements = OFF")
+    statements = [each for each in script.load(name).statements if (name, each.line) not in different]
+    changed = [each for each in statements if not run.same(each.expected, found[each.line])]
+    standalone = ordinary_answers(_standalone, name) if changed else {}
+    unexpected = [
+        run.Difference(name, each.line, each.sql, standalone[each.line], found[each.line])
+        for each in changed if not run.same(standalone[each.line], found[each.line])
+    ]  # fmt: skip
+    assert not unexpected, "\n\n".join(map(str, unexpected[:8]))
 
 
 def check(node: Server, name: str, different: dict[tuple[str, int], str], shards: int = 1) -> None:
