@@ -10,6 +10,7 @@ import pymysql
 import pytest
 
 from tests.harness import Server
+from tests.harness.local_cluster import running
 from tests.router.cluster import Cluster
 from tests.unit.wire.raw_client import RawClient
 
@@ -60,27 +61,39 @@ def answer(connection: pymysql.Connection, statement: str) -> object:
 
 @pytest.mark.parametrize(("clients", "rounds"), [(90, 6), pytest.param(140, 60, marks=pytest.mark.long)])
 def test_sessions_keep_their_state(group: Cluster, mariadb_server: Server, clients: int, rounds: int) -> None:
+    def fail_over() -> None:
+        group.slam()
+        group.open_again()
+
+    compare_sessions(group.node, fail_over, mariadb_server, clients, rounds)
+
+
+@pytest.mark.long
+def test_300_sessions_keep_their_state_across_switchovers(tmp_path, mariadb_server: Server) -> None:
+    with running(tmp_path / "cluster", 1, "--chain", "on") as cluster:
+        with cluster.connect() as root:
+            root.query("CREATE DATABASE relay")
+        compare_sessions(cluster, lambda: cluster.run("switchover"), mariadb_server, 300, 40)
+
+
+def compare_sessions(node, change_primary, mariadb_server: Server, clients: int, rounds: int) -> None:
     chance = random.Random(clients)
     with ExitStack() as stack:
         stack.enter_context(mariadb_server.database("plain"))
         mariadb_server.query("SET GLOBAL max_connections = GREATEST(@@max_connections, 400)")
-        for statement in _SCHEMA:
-            group.node.query(statement, database="relay")
-            mariadb_server.query(statement, database="plain")
         pairs = [
-            [
-                stack.enter_context(server.connect(database=name))
-                for server, name in ((group.node, "relay"), (mariadb_server, "plain"))
-            ]
+            [stack.enter_context(server.connect(database=name)) for server, name in ((node, "relay"), (mariadb_server, "plain"))]
             for _ in range(clients)
         ]
+        for connection in pairs[0]:
+            for statement in _SCHEMA:
+                connection.query(statement)
         following: dict[int, str] = {}
         told_lost = 0
         for turn in range(rounds):
             has_failed_over = turn % 4 == 3
             if has_failed_over:
-                group.slam()
-                group.open_again()
+                change_primary()
             for number, (ours, theirs) in enumerate(pairs):
                 template = following.pop(number, "") or chance.choice(_CHANGES + _QUESTIONS * 3)
                 if has_failed_over and template == "SHOW WARNINGS":
