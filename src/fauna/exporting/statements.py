@@ -7,9 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.errors import error
 from fauna.exporting.portable import set_sql_mode, with_unique_check_names
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, in_database
+from fauna.link.exceptions import from_sql_error
 from fauna.link.sql_text import replaced
 
 STATEMENT_CHARS: Final = 1 << 19
@@ -39,6 +41,8 @@ def statements(
     """
     left_out = [] if left_out is None else left_out
     objects, versioned = source.objects(), source.versioned()
+    if missing := [name for name in tables or () if name not in objects]:
+        raise from_sql_error(error("NO_SUCH_TABLE", source.database, missing[0]))
     check_names: set[str] = set()
     yield f"-- {_one_line(source.database)}, by faunadb export\n"
     yield f"-- Database collation: {source.collation()}\n"  # a comment, so that no existing database is altered
@@ -69,7 +73,7 @@ def statements(
         ]
     left_out += source.lost_definers(tables)
     views = [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)]
-    yield from _views(source.views(views, left_out))
+    yield from _views(source, source.views(views, left_out))
     yield _TAIL
 
 
@@ -112,9 +116,20 @@ def _programs(source: Snapshot, left_out: list[str]) -> Iterator[str]:
     for program in programs(source, left_out):
         any_ = True
         zone = f"SET time_zone = {quote_plain(program.time_zone)};\n" if program.time_zone else ""
-        yield f"\n{set_sql_mode(program.sql_mode)};\n{zone}DELIMITER ;;\n{_program_text(program)}\n;;\nDELIMITER ;\n"
+        yield f"\n{set_sql_mode(program.sql_mode)};\n{zone}"
+        yield _in_collation(program.collation, f"DELIMITER ;;\n{_program_text(program)}\n;;\nDELIMITER ;\n")
+        if program.database_collation != source.collation():
+            left_out.append(
+                f"{program.what} {program.name}: the database's earlier collation {program.database_collation}, "
+                "which its variables use"
+            )
     if any_:
         yield "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00';\n"
+
+
+def _in_collation(collation: str, definition: str) -> str:
+    """Create a view or program under the connection collation that its literals had."""
+    return f"SET collation_connection = {quote_plain(collation)};\n{definition}SET NAMES utf8mb4;\n"
 
 
 def _program_text(program: Program) -> str:
@@ -126,14 +141,14 @@ def _program_text(program: Program) -> str:
     return replaced(program.text, _STRING, escaped) if program.backslash_escapes else program.text
 
 
-def _views(waiting: dict[str, str]) -> Iterator[str]:
+def _views(source: Snapshot, waiting: dict[str, str]) -> Iterator[str]:
     """Yield the views in dependency order."""
     while waiting:
         ready = {
             name: text for name, text in waiting.items() if not any(other != name and _mentions(text, other) for other in waiting)
         } or dict(waiting)
         for name, text in ready.items():
-            yield f"\n{text};\n"
+            yield "\n" + _in_collation(source.shown("VIEW", name, 3), f"{text};\n")
             del waiting[name]
 
 
