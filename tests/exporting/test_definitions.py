@@ -36,4 +36,4 @@ def test_literals_keep_their_collation(source, tmp_path, output):
 @pytest.mark.parametrize("output", ["some.sql", "some/", "some.xlsx"])
 def test_a_missing_table_is_refused(source, tmp_path, capsys, output):
     assert main(["export", *source, "t_utf8mb4_bin", "typo", "-o", f"{tmp_path}/{output}"]) != 0
-    assert "typo" in capsys.readouterr().err and not any(each.is_file() for each in tmp_path.rglob("*"))
+    assert "typo" in capsys.readouterr().err and not list(tmp_path.iterdir())

@@ -11,9 +11,10 @@ from typing import Any, Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
+from fauna.errors import error
 from fauna.exporting.portable import portable_table
 from fauna.link.exact_definition import STRING, DefinitionValues, decoded, exact_table, misprinted_literals
-from fauna.link.exceptions import Error, InterfaceError
+from fauna.link.exceptions import Error, InterfaceError, from_sql_error
 from fauna.link.interface import Link
 from fauna.link.sql_text import masked
 from fauna.sqltypes import FLOAT_MAX
@@ -215,6 +216,11 @@ class Snapshot:
     def objects(self) -> dict[str, str]:
         """Return the type of each object by name: 'BASE TABLE', 'VIEW', 'SEQUENCE' …"""
         return {str(name): str(kind) for name, kind in self.link.run("SHOW FULL TABLES").rows}
+
+    def must_have(self, names: Iterable[str]) -> None:
+        """Raise error 1146 for a name that is not one of `objects`."""
+        if missing := sorted(set(names) - self.objects().keys()):
+            raise from_sql_error(error("NO_SUCH_TABLE", self.database, missing[0]))
 
     def versioned(self) -> list[str]:
         """Return the tables WITH SYSTEM VERSIONING, which SHOW FULL TABLES does not tell from others."""

@@ -7,11 +7,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.errors import error
 from fauna.exporting.portable import set_sql_mode, with_unique_check_names
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, in_database
-from fauna.link.exceptions import from_sql_error
 from fauna.link.sql_text import replaced
 
 STATEMENT_CHARS: Final = 1 << 19
@@ -41,8 +39,7 @@ def statements(
     """
     left_out = [] if left_out is None else left_out
     objects, versioned = source.objects(), source.versioned()
-    if missing := [name for name in tables or () if name not in objects]:
-        raise from_sql_error(error("NO_SUCH_TABLE", source.database, missing[0]))
+    source.must_have(tables or ())
     check_names: set[str] = set()
     yield f"-- {_one_line(source.database)}, by faunadb export\n"
     yield f"-- Database collation: {source.collation()}\n"  # a comment, so that no existing database is altered

@@ -147,6 +147,7 @@ def write_table(source: Snapshot, table: str, path: Path | None, form: Form, tol
 def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form: Form, told: Told) -> list[str]:
     """Write each table to a file of its name, all tables if `tables` is empty; return what is left out."""
     left_out: list[str] = []
+    source.must_have(tables)
     directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
         raise InterfaceError(0, f"{directory} already exists and is not empty; use --replace to overwrite its files")
