@@ -262,7 +262,7 @@ OLD_CLUSTER = (
 def test_a_rolling_migration() -> None:
     with mariadb.start() as server, cluster(server) as found:
         found.node.stop()
-        for statement in OLD_CLUSTER:
+        for statement in (*OLD_CLUSTER, "CREATE TRIGGER d.dropped BEFORE DELETE ON d.t FOR EACH ROW DO 1"):
             server.query(statement)
         (found.directory / "old_node").touch()
         found.node = found.start_node("query1")
@@ -278,6 +278,10 @@ def test_a_rolling_migration() -> None:
             assert errno(root, "CREATE TABLE n (a INT)") == 1290
             server.query("INSERT INTO d.t (id) VALUES (1)")  # as an old query node does
             run(root, "INSERT INTO t (id) VALUES (2)")
+            server.query("DROP TRIGGER d.dropped")  # an old query node logs neither statement
+            eventually(lambda: len(run(root, "SHOW TRIGGERS")) == 2)
+            server.query("ALTER EVENT d.e DISABLE")
+            eventually(lambda: " DISABLE " in run(root, "SHOW CREATE EVENT e")[0][3])
             server.query("CREATE TABLE d.late (a INT)")
             server.query("CREATE TRIGGER d.late BEFORE INSERT ON d.late FOR EACH ROW SET NEW.a = 1")
             server.query("INSERT INTO fauna_cluster.definitions VALUES (1, '[]')")

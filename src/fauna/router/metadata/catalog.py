@@ -58,6 +58,7 @@ class GroupCatalog:
         self._shards = shards
         self._instance = instance
         self._old_nodes = old_nodes
+        self._imported_state: frozenset[object] | None = None  # see `migration.unlogged_state`
         self._imported_alone = False  # this node has imported while no old one was running
         self._control, self._for_statistics = ControlConnection(pool), ControlConnection(pool)
         self._ask = self._control.ask_from_thread
@@ -162,7 +163,8 @@ class GroupCatalog:
         old = self._old_nodes()
         position = migration.old_log_position(self._ask)
         # An old node that died during DDL has not logged it, so the last import follows the last old node.
-        if position is not None and (position > imported or not (old or self._imported_alone)):
+        is_due = not (old or self._imported_alone) or bool(old) and migration.unlogged_state(self._ask) != self._imported_state
+        if position is not None and (position > imported or is_due):
             self._import(runner)
         if not old:
             loaded = self.cache.loaded
@@ -174,12 +176,13 @@ class GroupCatalog:
     def _import(self, runner: Runner) -> None:
         began, (header, known) = time.monotonic(), self.cache.loaded
         position, is_alone = migration.old_log_position(self._ask) or 0, not self._old_nodes()
+        state = None if is_alone else migration.unlogged_state(self._ask)
         with importer(self._instance, self._ask) as reader:
             catalog = migration.Import(reader, self._ask, known if header.format else None, header.next_id).run(runner)
         if header.format or len(self._shards.groups) > 1:
             catalog = catalog.with_slots(known.slots if header.format else SlotMap.even(len(self._shards.groups)))
         self.stored.commit_import(header, store.changed_entries(known, catalog), catalog.next_id, position)
-        self._imported_alone = is_alone
+        self._imported_alone, self._imported_state = is_alone, state
         self.cache.refresh()
         if catalog.databases:
             log.info("Imported %d tables into the stored catalog in %.1f s.", catalog.tables_count, time.monotonic() - began)

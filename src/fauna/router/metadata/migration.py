@@ -62,6 +62,16 @@ def old_log_position(ask: Ask) -> int | None:
     return int(ask(f"SELECT COALESCE(MAX(number), 0) FROM {OLD_LOG}")[0][0] or 0)
 
 
+def unlogged_state(ask: Ask) -> frozenset[object]:
+    """Return a value that changes with event DDL and DROP TRIGGER, which an old query node does not log."""
+    events = ask(
+        "SELECT db, name, MD5(body), execute_at, interval_value, interval_field, starts, ends, status, on_completion, modified "
+        "FROM mysql.event"
+    )
+    triggers = ask("SELECT TRIGGER_SCHEMA, TRIGGER_NAME FROM information_schema.TRIGGERS")
+    return frozenset(map(tuple, (*events, *triggers)))
+
+
 class Import:
     """One import of all definitions.  `known` is the result of the previous import; None for the first."""
 
