@@ -23,6 +23,7 @@ def create_event(p: Stream, or_replace: bool) -> CreateEvent:
     options = _completion(p) | _status_and_comment(p)
     p.expect("DO")
     start = p.token.start
+    p.markers_allowed = False
     statement = body(p)
     return CreateEvent(name, schedule, statement, p.source(start), or_replace=or_replace, if_not_exists=if_not_exists, **options)
 
@@ -41,6 +42,7 @@ def alter_event(p: Stream) -> AlterEvent:
     found = replace(found, **_status_and_comment(p))
     if p.accept("DO"):
         at = p.token.start
+        p.markers_allowed = False
         statement = body(p)
         found = replace(found, body=statement, text=p.source(at))
     if p.position == start:

@@ -28,6 +28,7 @@ def create_trigger(p: Stream, or_replace: bool) -> CreateTrigger:
         order = p.advance().key, identifier(p)
         at_body = p.token.start
         tail = f"{p.text[table_end:row_end]} "
+    p.markers_allowed = False
     statement = body(p)
     return CreateTrigger(
         name, time, event, table, statement, p.source(at_body),  # type: ignore[arg-type]

@@ -100,3 +100,13 @@ def test_a_syntax_error_with_parameters_is_listed(db: database.Database) -> None
     with pytest.raises(Error):
         db.query("SELEC ?", (1,))
     assert [row[1] for row in db.query("SHOW ERRORS")] == [1064]
+
+
+@pytest.mark.parametrize(
+    "head",
+    ["CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO", "ALTER EVENT e DO", "CREATE TRIGGER x AFTER INSERT ON t FOR EACH ROW"],
+)
+def test_a_stored_body_refuses_parameters(head: str) -> None:
+    """MariaDB is no oracle here: it accepts such an event."""
+    with database.connect(path=":memory:", database="d") as db, pytest.raises(Error, match=r"1064.*\?"):
+        db.execute(f"{head} SET @a = ?", (1,))
