@@ -72,5 +72,5 @@ class NodeServices:
         bridge, _, kills, _ = self._first
         bridge.wait_for(lambda: kills.elsewhere(connection, account and Name(*account), query_only=query_only))
 
-    def share_globals(self, names: Sequence[str], before: Mapping[str, Any]) -> None:
-        self._first.bridge.wait_for(lambda: self._settings.share(names, before))
+    def share_globals(self, changes: Mapping[str, Any]) -> None:
+        self._first.bridge.wait_for(lambda: self._settings.share(changes))

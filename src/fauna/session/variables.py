@@ -36,12 +36,19 @@ class GlobalVariables:
         return self.values[must_variable(name).name]
 
     def set(self, name: str, value: Value) -> None:
-        variable = must_variable(name)
-        if variable.read_only:
-            raise error("INCORRECT_GLOBAL_LOCAL_VAR", variable.name, "read only")
-        if variable.scope == "session":
-            raise error("LOCAL_VARIABLE", variable.name)
-        _assign(self.values, variable, value, name)
+        self.values.update(global_changes(name, value))
+
+
+def global_changes(name: str, value: Value) -> dict[str, Value]:
+    """Validate SET GLOBAL of one variable, and return the values that it assigns."""
+    variable = must_variable(name)
+    if variable.read_only:
+        raise error("INCORRECT_GLOBAL_LOCAL_VAR", variable.name, "read only")
+    if variable.scope == "session":
+        raise error("LOCAL_VARIABLE", variable.name)
+    changes: dict[str, Value] = {}
+    _assign(changes, variable, value, name)
+    return changes
 
 
 def checked(variable: Variable, value: Value, name: str = "") -> Value:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from fauna.catalog.mariadb import SHARED
@@ -65,23 +65,15 @@ class GroupSettings:
         self.number = sum([int(times or 0) for _, times, _ in found])
         self.on_change()
 
-    async def share(self, names: Iterable[str], before: Mapping[str, Any]) -> None:
-        """Publish this node's values to all nodes; on failure, restore `before`."""
-        values = [(quote_string(name), quote_string(json.dumps(self._variables.values[name]))) for name in names]
-        rows = ", ".join([f"({name}, 1, {value})" for name, value in values])
-        try:
-            self._must_fit_primary()
-            if not self._variables.values["local_infile"]:  # the data nodes would still allow it
-                raise unsupported("SET GLOBAL local_infile = OFF on a cluster")
-            await self._control.ask(
-                f"INSERT INTO {SETTINGS} VALUES {rows} ON DUPLICATE KEY UPDATE number = number + 1, value = VALUES(value)"
-            )
-        except BaseException:
-            self._variables.values = dict(before)
-            raise
-        await self.take(-1)
-
-    def _must_fit_primary(self) -> None:
+    async def share(self, changes: Mapping[str, Any]) -> None:
+        """Store new values for all nodes, and load them here."""
         limit = self._control.packet_bytes_max
-        if self._variables.values[_PACKET] > limit:
+        if changes.get(_PACKET, 0) > limit:
             raise unsupported(f"SET GLOBAL {_PACKET} above the data nodes' {limit} bytes (raise it in their mariadb.cnf first)")
+        if not changes.get("local_infile", True):  # the data nodes would still allow it
+            raise unsupported("SET GLOBAL local_infile = OFF on a cluster")
+        rows = ", ".join([f"({quote_string(name)}, 1, {quote_string(json.dumps(value))})" for name, value in changes.items()])
+        await self._control.ask(
+            f"INSERT INTO {SETTINGS} VALUES {rows} ON DUPLICATE KEY UPDATE number = number + 1, value = VALUES(value)"
+        )
+        await self.take(-1)

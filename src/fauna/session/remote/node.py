@@ -42,6 +42,6 @@ class QueryNode(Protocol):
         """Run KILL for a client of another node. `account` is the only one whose connections may be killed, if not None."""
         ...
 
-    def share_globals(self, names: Sequence[str], before: Mapping[str, Any]) -> None:
-        """Publish these global variables to all nodes; on failure, restore `before`."""
+    def share_globals(self, changes: Mapping[str, Any]) -> None:
+        """Assign global variables on all nodes. This node has the values on return."""
         ...

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 
@@ -21,7 +21,7 @@ from fauna.session.routines.execution_context import OWN
 from fauna.session.state import State
 from fauna.session.statements import stop_words
 from fauna.session.variable_definitions import must_variable
-from fauna.session.variables import checked
+from fauna.session.variables import checked, global_changes
 from fauna.sql import user_variables
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import Kind, MustMove
@@ -35,22 +35,20 @@ _Item = ast.SetNames | ast.SetUserVariable | ast.SetSystemVariable
 def set_variables(session: State, statement: ast.SetStatement) -> Result:
     """Run SET atomically: all values are computed before the first is assigned, and a failure undoes every assignment."""
     audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
-    node = session.instance.node
-    shared = [
-        item.name for item in statement.items if node and isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL"
-    ]
-    if (audits or shared) and session.statement.inline:
+    is_global = any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items)
+    if (audits or is_global and session.instance.node is not None) and session.statement.inline:
         raise MustMove
-    before = dict(session.variables.values), dict(session.variables.user_defined), dict(session.instance.variables.values)
+    before = dict(session.variables.values), dict(session.variables.user_defined)
+    new_globals: dict[str, Any] = {}  # assigned last, because undoing them could overwrite another session's change
     ticket = None
     try:
-        if atomically(session, lambda: _assign_all(session, statement.items)):
+        if atomically(session, lambda: _assign_all(session, statement.items, new_globals)):
             table_access.check_commit(session)
             ticket = session.transactions.commit()
-        if node is not None and shared:
-            node.share_globals([must_variable(name).name for name in shared], before[2])
+        old_globals = {name: session.instance.variables.values[name] for name in new_globals}
+        assign_globals(session, new_globals)
     except BaseException:
-        session.variables.values, session.variables.user_defined, session.instance.variables.values = before
+        session.variables.values, session.variables.user_defined = before
         session.variables.names_set = {}
         raise
     if not all(isinstance(item, ast.SetSystemVariable) and item.name.lower() in _OF_NO_PLAN for item in statement.items):
@@ -59,19 +57,29 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
         try:
             session.instance.audit.follow(session.instance.variables.values)
         except BaseException:
-            session.instance.variables.values = before[2]
+            session.instance.variables.values.update(old_globals)
             raise
         if session.statement.note is None and session.instance.audit.rules.on:
             hooks.stated(session, statement)  # this statement turns auditing on
-    if session.instance.variables.values["event_scheduler"] != before[2]["event_scheduler"]:
+    if "event_scheduler" in new_globals:
         session.instance.event_runs.changed()
     result = session.done()
     result.durable = ticket
     return result
 
 
-def _assign_all(session: State, items: Sequence[_Item]) -> bool:
-    """Compute all values and then assign them.  Return whether autocommit was turned on, which commits the transaction."""
+def assign_globals(session: State, changes: Mapping[str, Any]) -> None:
+    """Assign validated global values; on a cluster, for all query nodes."""
+    if session.instance.node is None:
+        session.instance.variables.values.update(changes)
+    elif changes:
+        session.instance.node.share_globals(changes)
+
+
+def _assign_all(session: State, items: Sequence[_Item], new_globals: dict[str, Any]) -> bool:
+    """Compute all values, then assign the session's and collect the global ones.
+
+    Return whether autocommit was turned on, which commits the transaction."""
     variables, commits = session.variables, False
     for item, value in [(item, _value_of(session, item)) for item in items]:
         was_auto = variables.values["autocommit"]
@@ -80,7 +88,7 @@ def _assign_all(session: State, items: Sequence[_Item]) -> bool:
         elif isinstance(item, ast.SetUserVariable):
             user_variables.store(variables.user_defined, item.name, value)
         else:
-            _set_variable(session, item, value)
+            _set_variable(session, item, value, new_globals)
         commits = commits or bool(variables.values["autocommit"] and not was_auto)
     return commits
 
@@ -115,12 +123,13 @@ def _value_of(session: State, item: _Item) -> Any:
     return _variable_value(session, item.value) if item.value is not None else None
 
 
-def _set_variable(session: State, item: ast.SetSystemVariable, value: Any) -> None:
+def _set_variable(session: State, item: ast.SetSystemVariable, value: Any, new_globals: dict[str, Any]) -> None:
     variable = must_variable(item.name)
     name, given, of_server = variable.name, item.name, item.scope == "GLOBAL"
     variables = session.variables
     if item.value is None:
-        value = variables.default(name, of_global=of_server or name == "system_versioning_asof")  # its DEFAULT is the present
+        is_built_in = of_server or name == "system_versioning_asof"  # its DEFAULT is the present
+        value = new_globals[name] if name in new_globals and not is_built_in else variables.default(name, of_global=is_built_in)
     elif name == "system_versioning_asof":
         value = as_of.as_of_value(given, value, str(variables.values["time_zone"]))
     elif name in stop_words.TABLE_VARIABLES:
@@ -128,7 +137,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable, value: Any) -> No
     if of_server:
         if name == "read_only" and session.instance.is_read_only:
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
-        session.instance.variables.set(given, value)
+        new_globals.update(global_changes(given, value))
         return
     if item.for_next_transaction:
         value = checked(variable, value, given)
@@ -195,7 +204,7 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
     insert_id = session.diagnostics.last_insert_id
     held: set[str] = set()
     try:
-        if _assign_all(session, settings):
+        if _assign_all(session, settings, {}):
             table_access.check_commit(session)
             session.transactions.commit()
         session.scope_changed()

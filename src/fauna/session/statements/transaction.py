@@ -8,6 +8,8 @@ from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.instance.table_locks import EVERYTHING
 from fauna.session.state import State
+from fauna.session.statements.set import assign_globals
+from fauna.session.variables import global_changes
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, MustWait, Ticket
 
@@ -94,17 +96,17 @@ def set_transaction(session: State, statement: ast.SetTransaction) -> Result:
     if statement.scope is None:
         session.transactions.set_next(statement.isolation, statement.read_only)
         return session.done()
-    node = session.instance.node if statement.scope == "GLOBAL" else None
-    if node is not None and session.statement.inline:
+    if statement.scope == "GLOBAL" and session.instance.node is not None and session.statement.inline:
         raise MustMove
-    before = dict(session.instance.variables.values) if node is not None else {}
-    target: Any = session.instance.variables if statement.scope == "GLOBAL" else session.variables
+    new_globals: dict[str, Any] = {}
     isolation = statement.isolation and statement.isolation.replace(" ", "-")
     for name, value in (("transaction_isolation", isolation), ("transaction_read_only", statement.read_only)):
-        if value is not None:
-            target.set(name, value)
-            if statement.scope != "GLOBAL":
-                session.transactions.session_default_changed(name)
-    if node is not None:
-        node.share_globals(("transaction_isolation", "transaction_read_only"), before)
+        if value is None:
+            continue
+        if statement.scope == "GLOBAL":
+            new_globals.update(global_changes(name, value))
+        else:
+            session.variables.set(name, value)
+            session.transactions.session_default_changed(name)
+    assign_globals(session, new_globals)
     return session.done()
