@@ -255,7 +255,7 @@ OLD_CLUSTER = (
     "UPDATE mysql.event SET originator = originator + 1 WHERE name = 'replicated'",
     "INSERT INTO fauna_cluster.definers VALUES ('d', 'v', '', 'DEFINER=`root`@`%` SQL SECURITY DEFINER'), "
     "('d', 'f', 'FUNCTION', 'DEFINER=`ann`@`%`')",
-    "INSERT INTO fauna_cluster.table_options VALUES ('d', 't', ' ENABLE ROW LEVEL SECURITY POLICY own TO `renamed`@`%` USING (id = 1)')",
+    "INSERT INTO fauna_cluster.table_options VALUES ('d', 't', ' ENABLE ROW LEVEL SECURITY POLICY own TO `renamed`@`%` USING (CAST(id AS SIGNED) = 1)')",
 )  # fmt: skip
 
 
@@ -273,6 +273,8 @@ def test_a_rolling_migration() -> None:
             assert "DEFINER=`ann`@`%`" in run(root, "SHOW CREATE FUNCTION f")[0][2]
             assert "EVERY 1 DAY STARTS '2036-01-01 00:00:00'" in run(root, "SHOW CREATE EVENT e")[0][3]
             eventually(lambda: "unknown account renamed@%" in "".join(found.node.output))
+            eventually(lambda: "`own` on `d`.`t` may admit the wrong rows" in "".join(found.node.output))
+            assert [row[2] for row in run(root, "CHECK TABLE t FOR UPGRADE")] == ["warning", "status"]
             statuses = dict(run(root, "SELECT event_name, status FROM information_schema.events"))
             assert statuses == {"e": "ENABLED", "replicated": "SLAVESIDE_DISABLED"}
             assert errno(root, "CREATE TABLE n (a INT)") == 1290

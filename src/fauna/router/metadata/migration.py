@@ -148,6 +148,14 @@ class Import:
                 previous = known if isinstance(known, Table) else None
                 self._catalog = self._importer.table(self._catalog, key, text, previous, self._options.get(key, ""))
                 self._amend(key, created=previous.created if previous is not None else created, triggers=())
+                self._forget_authors(key)
+
+    def _forget_authors(self, name: Name) -> None:
+        """Mark the table's policies as old: the previous release recorded no author, and the import's is root."""
+        table = self._catalog.relation(*name)
+        assert isinstance(table, Table)
+        policies = tuple([replace(each, author="") for each in table.row_security.policies])
+        self._amend(name, row_security=replace(table.row_security, policies=policies))
 
     def _check_policies(self) -> None:
         """Warn of policies for unknown accounts, because the previous release did not store the effect of RENAME USER."""
