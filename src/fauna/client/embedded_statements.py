@@ -14,6 +14,7 @@ from fauna.link.exceptions import error_of, from_sql_error
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind_all, decoder
+from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
 from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
@@ -83,7 +84,7 @@ class EmbeddedStatements:
                 again = self._inserted_again(sql, params) if kept is None else self._selected_again(kept, params)
                 if again is not None:
                     return again
-                text, values = arrange(statement_of(sql), params)
+                text, values = arrange(statement_of(sql, escapes=not session.lexer_flags() & NO_BACKSLASH_ESCAPES), params)
                 statement = self._prepare(text)
                 bound = bind_all(values, str(session.variables.values["collation_connection"]))
                 result = self._run_prepared(statement, bound)

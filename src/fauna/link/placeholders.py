@@ -18,11 +18,10 @@ from fauna.link.exceptions import ProgrammingError
 Params = Sequence[Any] | Mapping[str, Any] | None
 
 CACHED_MAX: Final = 4096
-_TOKEN: Final = re.compile(
-    r"""(?P<quoted>'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|`[^`]*`|--[ \t\n][^\n]*|\#[^\n]*|/\*.*?\*/)
-      | %\((?P<name>[^)]*)\)s | (?P<mark>%s|\?) | (?P<percent>%%)""",
-    re.VERBOSE | re.DOTALL,
-)
+_OTHER_TOKENS: Final = r"`[^`]*`|--[ \t\n][^\n]*|\#[^\n]*|/\*.*?\*/"
+_PLACEHOLDERS: Final = r"%\((?P<name>[^)]*)\)s|(?P<mark>%s|\?)|(?P<percent>%%)"
+_TOKEN: Final = re.compile(rf"""(?P<quoted>'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|{_OTHER_TOKENS})|{_PLACEHOLDERS}""", re.S)
+_TOKEN_WITHOUT_ESCAPES: Final = re.compile(rf"""(?P<quoted>'[^']*'|"[^"]*"|{_OTHER_TOKENS})|{_PLACEHOLDERS}""", re.S)
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,21 +45,23 @@ class Statement:
 _cache: BoundedCache[str, Statement] = BoundedCache(CACHED_MAX)
 
 
-def statement_of(sql: str) -> Statement:
-    """Return the scanned form of `sql`, from the cache if possible."""
+def statement_of(sql: str, *, escapes: bool = True) -> Statement:
+    """Return the scanned form of `sql`, from the cache if possible.  `escapes` is false under NO_BACKSLASH_ESCAPES."""
+    if not escapes and "\\" in sql:
+        return _scan(sql, _TOKEN_WITHOUT_ESCAPES)
     found = _cache.get(sql)
     if found is None:
-        found = _scan(sql)
+        found = _scan(sql, _TOKEN)
         _cache.put(sql, found)
     return found
 
 
-def _scan(sql: str) -> Statement:
+def _scan(sql: str, tokens: re.Pattern[str]) -> Statement:
     parts: list[str] = []
     names: list[str] = []
     marks = start = 0
     current = ""
-    for token in _TOKEN.finditer(sql):
+    for token in tokens.finditer(sql):
         current += sql[start : token.start()]
         start = token.end()
         if token["quoted"] is not None:

@@ -106,7 +106,8 @@ class ServerLink:
                 held = self.in_transaction or not self._commits
                 if params is None:
                     return self._run_text(sql, stream, as_text)
-                text, values = arrange(statement_of(sql), params)
+                escapes = not self._connection.server_status & SERVER_STATUS.SERVER_STATUS_NO_BACKSLASH_ESCAPES
+                text, values = arrange(statement_of(sql, escapes=escapes), params)
                 if not values:
                     return self._run_text(text, stream, as_text)
                 return self._run_prepared(text, values, stream)

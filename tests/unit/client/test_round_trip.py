@@ -110,3 +110,14 @@ def test_a_stored_body_refuses_parameters(head: str) -> None:
     """MariaDB is no oracle here: it accepts such an event."""
     with database.connect(path=":memory:", database="d") as db, pytest.raises(Error, match=r"1064.*\?"):
         db.execute(f"{head} SET @a = ?", (1,))
+
+
+def test_placeholders_without_backslash_escapes(db: database.Database) -> None:
+    db.execute("CREATE TABLE paths (a TEXT, n INT, b TEXT)")
+    db.execute("SET sql_mode = 'NO_BACKSLASH_ESCAPES'")
+    for sql in (r"INSERT INTO paths VALUES ('C:\', ?, '%s')", r"INSERT INTO paths VALUES ('C:\', %s, '%s')"):
+        db.execute(sql, (1,))
+        db.executemany(sql, [(1,), (1,)])
+    assert [tuple(row) for row in db.query("SELECT * FROM paths")] == [("C:\\", 1, "%s")] * 6
+    db.execute("SET sql_mode = DEFAULT")
+    assert list(db.query(r"SELECT '\'%s', %s", (1,))[0]) == ["'%s", 1]
