@@ -22,7 +22,9 @@ _KEEPS: Final = re.compile(
     re.VERBOSE | re.DOTALL | re.IGNORECASE,
 )
 _SETS_CHARSET: Final = re.compile(
-    r"(?:\bSET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*(?:NAMES|CHARSET|CHARACTER[\s_]SET)", re.IGNORECASE
+    r"(?:\bSET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*"
+    r"(?:(?:NAMES|CHARSET)\b(?!\s*[=,])|CHARACTER[\s_]SET)",
+    re.IGNORECASE,
 )
 
 

@@ -117,7 +117,7 @@ def test_placeholders_without_backslash_escapes(db: database.Database) -> None:
     db.execute("SET sql_mode = 'NO_BACKSLASH_ESCAPES'")
     for sql in (r"INSERT INTO paths VALUES ('C:\', ?, '%s')", r"INSERT INTO paths VALUES ('C:\', %s, '%s')"):
         db.execute(sql, (1,))
-        db.executemany(sql, [(1,), (1,)])
+        db.execute_many(sql, [(1,), (1,)])
     assert [tuple(row) for row in db.query("SELECT * FROM paths")] == [("C:\\", 1, "%s")] * 6
     db.execute("SET sql_mode = DEFAULT")
     assert list(db.query(r"SELECT '\'%s', %s", (1,))[0]) == ["'%s", 1]
