@@ -109,13 +109,13 @@ def _literal(value: Any, column: Column) -> str:
 
 
 def _programs(source: Snapshot, left_out: list[str]) -> Iterator[str]:
-    any_ = False
+    any_, database_collation = False, source.collation()
     for program in programs(source, left_out):
         any_ = True
         zone = f"SET time_zone = {quote_plain(program.time_zone)};\n" if program.time_zone else ""
         yield f"\n{set_sql_mode(program.sql_mode)};\n{zone}"
         yield _in_collation(program.collation, f"DELIMITER ;;\n{_program_text(program)}\n;;\nDELIMITER ;\n")
-        if program.database_collation != source.collation():
+        if program.database_collation != database_collation:
             left_out.append(
                 f"{program.what} {program.name}: the database's earlier collation {program.database_collation}, "
                 "which its variables use"

@@ -71,7 +71,9 @@ def _adds_no_groups(node: object) -> bool:
         return node.kind is ast.LiteralKind.STRING
     if isinstance(node, ast.Call):
         return node.schema is None and node.name in _ADD_NO_GROUPS
-    return isinstance(node, (ast.Marker, ast.Collate)) or not isinstance(node, ast.Expr)  # or a field of a node
+    if not isinstance(node, ast.Expr):  # `walk` also yields the plain fields of each expression
+        return True
+    return isinstance(node, (ast.Marker, ast.Collate))
 
 
 def has_too_many_groups(hazards: Hazard, text: str, arguments: Iterable[bytes] = ()) -> bool:

@@ -163,7 +163,7 @@ class GroupCatalog:
         old = self._old_nodes()
         position = migration.old_log_position(self._ask)
         # An old node that died during DDL has not logged it, so the last import follows the last old node.
-        is_due = not (old or self._imported_alone) or bool(old) and migration.unlogged_state(self._ask) != self._imported_state
+        is_due = migration.unlogged_state(self._ask) != self._imported_state if old else not self._imported_alone
         if position is not None and (position > imported or is_due):
             self._import(runner)
         if not old:

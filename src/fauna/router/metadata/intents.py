@@ -32,7 +32,7 @@ from fauna.router.metadata.ddl_connection import Runner, Stop
 
 log = logging.getLogger("fauna")
 MISSING: Final = frozenset({1049, 1146})
-# A query with an ambiguous name, a lost index, or operands whose types or collations conflict.
+# A query with a syntax error, an ambiguous name, a lost index, or operands whose types or collations conflict.
 _INVALID_QUERY: Final = frozenset({1052, 1064, 1176, 1191, 1210, 1253, 1267, 1270, 1271, 1356, 4078, 4079})
 TRANSIENT: Final = STOPPED | {1021, 1040, 1114, 1180, 1213, 1290, 1429, 1927}
 """Errors after which a step may succeed later."""
