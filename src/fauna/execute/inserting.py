@@ -74,8 +74,11 @@ def _evaluated(run: Run, plan: InsertPlan, program: RowProgram, args: Args) -> R
 
 def _queried(run: Run, plan: InsertPlan, args: Args, opened: list[Rows]) -> Iterator[Row]:
     assert plan.selected is not None
-    for row in selected_rows(run, plan, plan.selected, args, opened):
+    context = run.context
+    for number, row in enumerate(selected_rows(run, plan, plan.selected, args, opened), 1):
+        computed, context.row = context.row, number  # the query may be ahead of the writes
         yield row[1:]
+        context.row = computed
 
 
 _Placed = tuple[int, int, Sequence[Stored]]

@@ -25,6 +25,7 @@ Not for  routing, connections or failover (`router`), and DDL.
     table_names.py   the tables that an engine statement names (pure)
     values.py        conversion between stored values and MariaDB's text (pure)
     violations.py    MariaDB's constraint errors as engine errors (pure)
+    server_warnings.py  MariaDB's warnings about generated columns (pure)
     sequences.py     NEXTVAL and SETVAL
     named_locks.py   GET_LOCK
     shards/          transactions that span replica groups

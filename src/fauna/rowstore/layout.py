@@ -81,7 +81,8 @@ class Layout:
         self.stores_rowid = sharded and table.row_key
         self.name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
         self.width = len(table.columns)
-        self.has_expressions = bool(table.checks) or any(column.generated for column in table.columns)
+        self.has_generated = any(column.generated for column in table.columns)
+        self.has_expressions = bool(table.checks) or self.has_generated
         self.zoned = _depends_on_zone(table)
         self.codecs = [Codec(column, zoned=self.zoned) for column in (*table.columns, *[_ROW_KEY] * table.row_key)]
         self._positions = {column.name.lower(): position for position, column in enumerate(table.columns)}

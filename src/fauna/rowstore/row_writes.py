@@ -11,6 +11,7 @@ from fauna.plan.context import current
 from fauna.rowstore.layout import Key, Layout, row_key_of
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import Reply
+from fauna.rowstore.server_warnings import relayed
 from fauna.shard.engine_errors import CheckViolation, NotNullViolation, RaisedByTrigger, UniqueViolation
 from fauna.sqltypes import Kind, Stored
 
@@ -22,6 +23,13 @@ _BATCH_STATEMENTS: Final = 500
 
 def _is_filled(layout: Layout, position: int) -> bool:
     return position in (layout.width, layout.auto)
+
+
+def _warn(layout: Layout, reply: Reply, row_numbers: Sequence[int]) -> None:
+    context = current()
+    if reply.warnings and (context.row_muting or not context.muted):  # an UPDATE mutes only its own second evaluation
+        for warning in relayed(reply.warnings, layout.table, row_numbers):
+            context.add(warning)
 
 
 class RowWriter:
@@ -65,11 +73,11 @@ class RowWriter:
             self._keep_key(layout, tuple([values[at] for at in layout.key if at < len(values)]))
         if self._batches_inserts:
             self._add(layout, row)
-            self._row_numbers.append(current().row)
             return 0
         key = tuple([values[at] if at < len(values) else None for at in layout.identity])
         asked = layout.key if None in key else ()  # MariaDB computes the hidden row key and generated columns
         (reply,) = self._send(layout, [layout.insert([row], asked)], self._has_enum_error)
+        _warn(layout, reply, [current().row])
         if asked:
             key = tuple([layout.codecs[at].decode(raw or b"") for at, raw in zip(asked, reply.rows[0], strict=True)])
         if not layout.key:
@@ -124,31 +132,34 @@ class RowWriter:
             self.flush()
         self._layout = layout
         self._pending.append(text)
+        self._row_numbers.append(current().row)
         self._characters += len(text)
 
     def flush(self, *, with_keys: bool = False) -> None:
         if self.note_keys is not None and self._keys_of is not None and (with_keys or len(self._keys) >= _BATCH_STATEMENTS):
             keys, self._keys = self._keys, []
             self.note_keys(self._keys_of, keys)
-        layout, pending = self._layout, self._pending
+        layout, pending, numbers = self._layout, self._pending, self._row_numbers
         if layout is None or not pending:
             return
-        self._pending, self._characters = [], 0
+        self._pending, self._row_numbers, self._characters = [], [], 0
         if self._batches_inserts:
-            self._insert_all(layout, pending)
+            self._insert_all(layout, pending, numbers)
             return
         replies = self._send(layout, pending, self._has_enum_error)
+        for reply, number in zip(replies, numbers, strict=True):
+            _warn(layout, reply, [number])
         if self.deleted is not None:
             self.deleted += sum([reply.affected for reply in replies])
 
-    def _insert_all(self, layout: Layout, rows: Sequence[str]) -> None:
+    def _insert_all(self, layout: Layout, rows: Sequence[str], numbers: Sequence[int]) -> None:
         """Insert with one statement. If a row is refused, find it by halves, so that the error has its number."""
-        numbers, self._row_numbers = self._row_numbers, []
         spans = [(0, len(rows))]
         while spans:
             start, end = spans.pop()
             try:
-                self._send(layout, [layout.insert(rows[start:end])], self._has_enum_error)
+                (reply,) = self._send(layout, [layout.insert(rows[start:end])], self._has_enum_error)
+                _warn(layout, reply, numbers[start:end])
             except (UniqueViolation, CheckViolation, RaisedByTrigger):
                 if end - start == 1:
                     current().row = numbers[start]

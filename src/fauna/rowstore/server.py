@@ -36,12 +36,15 @@ class CannotPeek(Exception):
 
 
 class Reply(NamedTuple):
-    """The reply to one statement. Rows may precede an error.  `info` is the text of an OK packet."""
+    """The reply to one statement. Rows may precede an error.  `info` is the text of an OK packet.
+
+    `warnings` are the rows of SHOW WARNINGS, if the sender has asked for them."""
 
     rows: Sequence[RawRow] = ()
     affected: int = 0
     error: SqlError | None = None
     info: bytes = b""
+    warnings: Sequence[RawRow] = ()
 
 
 Pending = Callable[[], list[Reply]]

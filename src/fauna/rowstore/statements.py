@@ -28,6 +28,7 @@ from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
 from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
+from fauna.rowstore.server_warnings import SHOW_WARNINGS, WARNINGS_MAX
 from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
@@ -184,8 +185,12 @@ class Transaction(RemoteTransaction):
         raise CannotPeek
 
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
-        """Write rows, and raise the first error."""
-        return self.run_on(layout, statements, Effect.WRITES, self.prefix(layout, statements, strict=strict))
+        """Write rows, and raise the first error. The replies have warnings if MariaDB computes columns of the table."""
+        if not layout.has_generated:
+            return self.run_on(layout, statements, Effect.WRITES, self.prefix(layout, statements, strict=strict))
+        prefix = self.prefix(layout, statements, strict=strict, sql_notes=1, max_error_count=WARNINGS_MAX)
+        replies = self.run_on(layout, [text for each in statements for text in (each, SHOW_WARNINGS)], Effect.WRITES, prefix)
+        return [reply._replace(warnings=shown.rows) for reply, shown in zip(replies[::2], replies[1::2], strict=True)]
 
     def before_scan(self, lock: str) -> str:
         """Return the locking clause of a scan for which the statement has chosen `lock`."""

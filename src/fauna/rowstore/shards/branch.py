@@ -220,7 +220,8 @@ class Branch(LoggedTransaction):
         replies = super().send(layout, statements, strict=strict)
         self.log(layout, statements, sum([reply.affected for reply in replies]), strict=strict)
         self.whole.must_fit()
-        return replies
+        is_copy = layout.table.placement == "BROADCAST" and self.shard > 0
+        return [reply._replace(warnings=()) for reply in replies] if is_copy else replies
 
     def note_keys(self, layout: Layout, keys: Sequence[Key]) -> None:
         for statement in moving_rows.inserts([(moving_rows.UNFILED, key) for key in keys], layout):
