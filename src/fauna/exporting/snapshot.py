@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 import struct
-from collections.abc import Collection, Container, Iterable, Iterator
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -16,6 +16,7 @@ from fauna.exporting.portable import portable_table
 from fauna.link.exact_definition import STRING, DefinitionValues, decoded, exact_table, misprinted_literals
 from fauna.link.exceptions import Error, InterfaceError, from_sql_error
 from fauna.link.interface import Link
+from fauna.link.server_link import ServerLink
 from fauna.link.sql_text import masked
 from fauna.sqltypes import FLOAT_MAX
 
@@ -231,8 +232,7 @@ class Snapshot:
     def shown(self, what: str, name: str, place: int = 1) -> str:
         """Return a column of SHOW CREATE.  Raises HiddenDefinition if the account may not read the definition."""
         try:
-            with self._unconverted() if what in ("TABLE", "VIEW") else contextlib.nullcontext():
-                row = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))
+            row = self._show_create(what, name)
             found = row[place]
             if what == "VIEW" and isinstance(found, bytes):  # in the character set of the client that created the view
                 charset = find_charset(row[2].decode())
@@ -248,18 +248,13 @@ class Snapshot:
             raise HiddenDefinition(0, f"the {what.lower()} {name}: the source account cannot read its definition without {grant}")
         return decoded(found) if isinstance(found, bytes) else str(found)
 
-    @contextlib.contextmanager
-    def _unconverted(self) -> Iterator[None]:
-        """Get results as bytes: the conversion from the server's utf8mb3 damages four-byte characters and binary strings."""
-        if self.is_faunadb:
-            yield
-            return
-        self.link.run("/*!40101 SET character_set_results = binary */")  # a link undoes a plain SET of a character set
-        try:
-            yield
-        finally:
-            if self.link.open:
-                self.link.run("SET character_set_results = utf8mb4")
+    def _show_create(self, what: str, name: str) -> Sequence[Any]:
+        """Read tables and views as bytes: conversion from utf8mb3 damages four-byte characters and binary strings."""
+        sql = f"SHOW CREATE {what} {quote_name(name)}"
+        if what in ("TABLE", "VIEW") and not self.is_faunadb and isinstance(self.link, ServerLink):
+            (row,) = self.link.raw_rows(sql, stored=True)
+            return row
+        return next(iter(self.link.run(sql).rows))
 
     def definition(self, what: str, name: str, place: int = 1) -> str:
         """Return `shown` without the DEFINER clause, so that the account that runs the statement becomes the definer."""

@@ -40,7 +40,5 @@ def keeps_prepared_valid(sql: str) -> bool:
 
 
 def may_set_charset(sql: str) -> bool:
-    """Return whether `sql` looks like SET NAMES or its equivalent, also inside another statement.
-
-    A versioned comment does not count, so that an export can ask for unconverted results."""
-    return first_keyword(sql) in ("SET", "EXECUTE") and not keeps_prepared_valid(sql) and bool(_SETS_CHARSET.search(sql))
+    """Return whether `sql` looks like SET NAMES or its equivalent, also in a versioned comment or inside another statement."""
+    return first_keyword(sql) in ("SET", "EXECUTE", "") and not keeps_prepared_valid(sql) and bool(_SETS_CHARSET.search(sql))

@@ -83,7 +83,9 @@ def test_a_lone_surrogate_is_refused(db: database.Database) -> None:
     assert db.query("SELECT COUNT(*) FROM halves").scalar() == 0
 
 
-@pytest.mark.parametrize("form", ["{}", "/* why */ {}", "SET STATEMENT max_statement_time = 9 FOR {}", "EXECUTE IMMEDIATE '{}'"])
+@pytest.mark.parametrize(
+    "form", ["{}", "/* why */ {}", "/*!40101 {} */", "SET STATEMENT max_statement_time = 9 FOR {}", "EXECUTE IMMEDIATE '{}'"]
+)
 def test_a_repeated_statement_follows_the_session(db: database.Database, form: str) -> None:
     sql = "SELECT 1 || 0, HEX(?), DATABASE()"
     home = db.query(sql, ("é",))[0][2]
