@@ -17,32 +17,20 @@ _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are 
 _TABLE_LOCKS = "MariaDB holds the table locks, and the query node plans DDL before it asks MariaDB"
 _REPLICATION = "a query node does not describe itself as a data node"
 _RELEVANCE = "a planned search has no word statistics"
-_ROW_NUMBER = "the conditions of a passed-through statement have no ROW_NUMBER"
-_GENERATED_WARNINGS = "MariaDB computes the generated columns of a planned write, and its warnings are not relayed"
 _NO_CHAIN = "this test's cluster has no chain"
-_HIDDEN_KEY = "the warning of a passed-through write does not name the foreign key to an ordinary account"
 _ROW_ORDER = "without ORDER BY the rows come in another order"
 
 # (script, line) -> why
 DIFFERENT = {
-    (
-        "ddl/alter_table",
-        223,
-    ): "MariaDB gives a NOT NULL column with ON UPDATE a zero default; its DROP DEFAULT drops ON UPDATE too",
     ("ddl/defaults_beside_other_columns", 40): _NO_CHAIN,
     ("ddl/partition_by_key", 95): "a table of a cluster has no partitions to remove",
     ("ddl/sequences_as_tables", 60): _NO_CHAIN,
-    ("fulltext/elsewhere", 73): "a table of a cluster is InnoDB, which searches only through an index",
-    **{("fulltext/elsewhere", line): "the data nodes use InnoDB's own stopwords" for line in (97, 99)},
-    ("routines/numbered_writes", 38): _ROW_NUMBER,
-    ("routines/scopes_and_handlers", 94): _ROW_NUMBER,
     ("session/flush", 35): _GLOBAL_READ_LOCK,
     **{("transactions/lock_tables", line): _TABLE_LOCKS for line in (39, 45)},
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
     **{("transactions/lock_tables_and_functions", line): _GLOBAL_READ_LOCK for line in (28, 30, 34)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
-    ("write/ignored_generated_values", 50): _GENERATED_WARNINGS,
     **{("write/load_and_locks", line): _REPLICATION for line in (80, 82)},
 }
 # With plan_all_statements, besides those.
@@ -50,16 +38,8 @@ DIFFERENT_WHEN_PLANNED = {
     ("fulltext/boolean_mode", 144): _RELEVANCE,
     ("fulltext/elsewhere", 6): _RELEVANCE,
     ("fulltext/natural_language", 15): _RELEVANCE,
-    ("functions/large_quotients", 4): _GENERATED_WARNINGS,
     **{("query/set_operations_sorted", line): _ROW_ORDER for line in (114, 119)},
     ("query/set_operations_within", 94): _ROW_ORDER,
-    **{("write/ignored_generated_values", line): _GENERATED_WARNINGS for line in (6, 16, 26, 42)},
-}
-# For an ordinary account, besides those.
-DIFFERENT_WHEN_ORDINARY = {
-    ("ddl/foreign_keys", 160): _HIDDEN_KEY,
-    **{("write/skipped_rows", line): _HIDDEN_KEY for line in (13, 16, 21, 149)},
-    **{("write/upsert_foreign_keys", line): _HIDDEN_KEY for line in (14, 17)},
 }
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 PRIVILEGE_DIFFERENCES = {
@@ -124,7 +104,7 @@ def ordinary_answers(server: Server, name: str) -> dict[int, str]:
 @pytest.mark.parametrize("name", NAMES)
 def test_script_as_an_ordinary_account(node: Server, _standalone: Server, name: str, planned: bool) -> None:
     """Each answer is the one that root gets, or that this account gets from a standalone server."""
-    different = DIFFERENT | (DIFFERENT_WHEN_PLANNED if planned else DIFFERENT_WHEN_ORDINARY)
+    different = DIFFERENT | (DIFFERENT_WHEN_PLANNED if planned else {})
     node.query(f"SET GLOBAL plan_all_statements = {planned}")
     try:
         found = ordinary_answers(node, name)

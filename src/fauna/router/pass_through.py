@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import reduce
 from operator import or_
 from typing import NamedTuple
 
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
-from fauna.catalog.schema import Catalog, Sequence, Table, View, is_reserved
+from fauna.catalog.schema import Catalog, Column, Sequence, Table, View, is_reserved
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression
 from fauna.router.classify import Route
@@ -18,6 +19,7 @@ from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
 from fauna.sql.convert.plain import UTF8_SETS
 from fauna.sql.convert.timestamp import system_zone_repeats_hours
+from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
@@ -80,17 +82,22 @@ class PassThrough:
                 return False
             if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
                 return False
+        if route.searches and not _server_can_search(self._tables(session, route)):
+            return False
         if hazards and hazards.endangers_server and session.security.granted_privileges is not None:
             return False
         return not (route.functions or route.procedure) or _are_only_on_server(session, route)
 
     def reads_bits(self, session: State, route: Route) -> bool:
         """Tell whether the statement reads a table that has a BIT column and can be planned."""
+        tables = [each for each in self._tables(session, route) if not each.native]
+        return any(column.sql_type.kind is Kind.BIT for table in tables for column in table.columns)
+
+    def _tables(self, session: State, route: Route) -> list[Table]:
+        """Return the tables that the statement uses, also through views."""
         catalog = session.storage.catalog
         verdicts = [self._verdict(catalog, (schema or session.database or "", name)) for schema, name in route.relations]
-        read = [catalog.relation(*key) for each in verdicts for key in each.below]
-        tables = [each for each in read if isinstance(each, Table) and not each.native]
-        return any(column.sql_type.kind is Kind.BIT for table in tables for column in table.columns)
+        return _tables_among(catalog, [key for each in verdicts for key in each.below])
 
     def _verdict(self, catalog: Catalog, key: Key) -> _Verdict:
         known_for, verdicts = self._known
@@ -128,6 +135,7 @@ class PassThrough:
             reads = reads and not any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
             return _Verdict(reads, reads and all(each.writes for each in verdicts), below=below)
         reads = reads and not (used.uses_session or used.functions)
+        reads = reads and (not used.searches or _server_can_search(_tables_among(catalog, below)))
         charsets = frozenset([name for each in verdicts for name in each.charsets])
         reads = reads and not (used.lists_text_rows and _mixes_charsets(charsets, "utf8mb4_bin"))
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
@@ -138,13 +146,32 @@ class PassThrough:
 def _of_table(table: Table) -> _Verdict:
     reads = not any(column.secret for column in table.columns)
     writes = reads and all(trigger.native for trigger in table.triggers)
-    writes = writes and (bool(table.native) or not any(_uses_session(column.default_expr) for column in table.columns))
+    writes = writes and (bool(table.native) or all(map(_has_same_default, table.columns)))
     needs_server = bool(table.native) or any(trigger.native for trigger in table.triggers)
     zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
     secured = table if table.row_security.enabled else None
     collations = [] if table.native else [column.sql_type.collation for column in table.columns]
     charsets = frozenset([charset_of(each).name for each in collations if each])
     return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, charsets=charsets)
+
+
+def _has_same_default(column: Column) -> bool:
+    """Tell whether MariaDB treats an omitted column as the local session does. There, ON UPDATE implies a default."""
+    if column.on_update_now and not (column.nullable or column.has_default or column.default_expr):
+        return False
+    return not _uses_session(column.default_expr)
+
+
+def _tables_among(catalog: Catalog, keys: Iterable[Key]) -> list[Table]:
+    return [found for key in keys if isinstance(found := catalog.relation(*key), Table)]
+
+
+def _server_can_search(tables: list[Table]) -> bool:
+    """Tell whether MATCH is left to the data nodes, which need a FULLTEXT index and know only the default stop words."""
+    if not tables or any(table.native for table in tables):
+        return True
+    rules = [Rules.load(index.words) for table in tables for index in table.indexes if index.kind == "FULLTEXT"]
+    return bool(rules) and all(each.stops and not each.own_stops for each in rules)
 
 
 def _mixes_charsets(of_columns: frozenset[str], collation: str) -> bool:

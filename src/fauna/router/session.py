@@ -20,7 +20,7 @@ from fauna.parser.raw_text import raw
 from fauna.plan.context import Warning_
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS
 from fauna.router.backend.connection import BackendClosed, BackendConnection
-from fauna.router.backend.key_errors import OF_KEYS, without_hidden_names
+from fauna.router.backend.key_errors import OF_KEYS, sees_tables_in, without_hidden_names
 from fauna.router.backend.outcome import FINDS, INSERTS, MAY_GIVE_IDS, Outcome, read_outcome
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
@@ -495,16 +495,17 @@ class RouterSession:
         if flags & INSERTS and outcome.insert_id:
             diagnostics.last_insert_id = outcome.insert_id
         codec = (charset_named(str(session.variables.values["character_set_results"])) or UTF8MB4).codec
-        context.warnings = [self._warning(row, codec) for row in outcome.warnings]
+        context.warnings = [self._warning(row, number, codec) for row, number in outcome.warnings]
         context.warnings_count = outcome.warnings_count
         if outcome.failed and outcome.warnings_count and not context.conditions.errors:
             context.unlisted_error = ""  # MariaDB does not keep the message
 
-    def _warning(self, row: Sequence[bytes | None], codec: str) -> Warning_:
+    def _warning(self, row: Sequence[bytes | None], row_number: int, codec: str) -> Warning_:
         level, number, message = [(cell or b"").decode(codec, "replace") for cell in row]
-        if int(number) in OF_KEYS and self.session.security.granted_privileges is not None:
+        granted_privileges = self.session.security.granted_privileges
+        if int(number) in OF_KEYS and granted_privileges is not None and not sees_tables_in(message, granted_privileges):
             message = without_names(SqlError(int(number), "", message)).message
-        return Warning_(level, int(number), message)
+        return Warning_(level, int(number), message, row=row_number)
 
     def _lose(self, flags: int, last_id: int) -> None:
         """Keep what the OK packets have told of an outcome whose connection is gone, and remember what they have not."""

@@ -19,12 +19,16 @@ def without_hidden_names(reply: bytes, errno: int, granted_privileges: GrantedPr
     """Return the error reply with only the names that these privileges allow the account to see."""
     start = reply.rindex(b"\xff" + errno.to_bytes(2, "little") + b"#")
     problem = error_in(reply[start:])
-    found = _TABLES.search(problem.message)
-    if found is not None:
-        schema, child, parent_schema, parent = [name.replace("``", "`") if name else "" for name in found.groups()]
-        if sees_table(granted_privileges, schema, child) and sees_table(granted_privileges, parent_schema or schema, parent):
-            return reply
-    return with_last(reply, start, without_names(problem))
+    return reply if sees_tables_in(problem.message, granted_privileges) else with_last(reply, start, without_names(problem))
+
+
+def sees_tables_in(message: str, granted_privileges: GrantedPrivileges) -> bool:
+    """Tell whether a message names both tables of a foreign key, and the account may see them."""
+    found = _TABLES.search(message)
+    if found is None:
+        return False
+    schema, child, parent_schema, parent = [name.replace("``", "`") if name else "" for name in found.groups()]
+    return sees_table(granted_privileges, schema, child) and sees_table(granted_privileges, parent_schema or schema, parent)
 
 
 def with_last(reply: bytes, start: int, problem: SqlError) -> bytes:
