@@ -45,7 +45,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--query", metavar="SQL", help="export the result of this SELECT instead of a table")
     parser.add_argument("-o", "--output", metavar="FILE", help="output file, or NAME/ for a directory [standard output]")
     parser.add_argument(
-        "--format", choices=_CHOICES, help="output format [from the file name; otherwise csv, or sql for a whole database]"
+        "--format", choices=_CHOICES, help="output format [from the file name; otherwise csv for one table or query, else sql]"
     )
     parser.add_argument("--replace", action="store_true", help="overwrite an existing file")
     parser.add_argument("--delimiter", metavar="CHAR", help="field separator: , ; | or tab")

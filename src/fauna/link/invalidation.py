@@ -17,10 +17,11 @@ _KEEPS: Final = re.compile(
     + r"""
     (?: SET \s+ STATEMENT \s+ (?: \w+ \s*=\s* (?: [\w.]+ \b | \? | '[^'\\]*' ) [\s,]* )+? FOR \s+ )?
     (?: (?: SELECT | INSERT | UPDATE | DELETE | REPLACE | WITH | VALUES | CALL | DO | LOAD | SHOW | EXPLAIN | DESCRIBE | DESC
-          | BEGIN | START | COMMIT | ROLLBACK | SAVEPOINT | RELEASE | KILL | XA ) \b
+          | BEGIN (?! .* \b ATOMIC \b ) | START | COMMIT | ROLLBACK | SAVEPOINT | RELEASE | KILL | XA ) \b
       | SET \s+ (?: (?:SESSION\s+|LOCAL\s+)?TRANSACTION \b | (?:autocommit\b | @(?!@)) [^,]* $ ) )""",
     re.VERBOSE | re.DOTALL | re.IGNORECASE,
 )
+_MAY_CONTAIN_SET: Final = frozenset({"SET", "EXECUTE", "BEGIN", "IF", "CASE", "WHILE", "LOOP", "REPEAT", "FOR", ""})
 _SETS_CHARSET: Final = re.compile(
     r"(?:\bSET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*"
     r"(?:(?:NAMES|CHARSET)\b(?!\s*[=,])|CHARACTER[\s_]SET)",
@@ -41,4 +42,4 @@ def keeps_prepared_valid(sql: str) -> bool:
 
 def may_set_charset(sql: str) -> bool:
     """Return whether `sql` looks like SET NAMES or its equivalent, also in a versioned comment or inside another statement."""
-    return first_keyword(sql) in ("SET", "EXECUTE", "") and not keeps_prepared_valid(sql) and bool(_SETS_CHARSET.search(sql))
+    return first_keyword(sql) in _MAY_CONTAIN_SET and not keeps_prepared_valid(sql) and bool(_SETS_CHARSET.search(sql))

@@ -193,7 +193,7 @@ class RouterPrepared:
         if statement.is_local:
             execute()
         else:
-            self._here.add(partial(self._prepare_in_session, number, statement), statement.text, execute)
+            self._here.add(partial(self._prepare_in_session, number, statement), execute)
 
     def _prepare_in_session(self, number: int, statement: _OnServer) -> PreparedStatement:
         session, (home, flags, _, _) = self._statements.session, statement.context

@@ -21,6 +21,12 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
+def _database(session: State) -> str | None:
+    frame = session.bodies.frame
+    name = (frame.used if frame is not None else None) or session.database
+    return name if session.has_database(name) else None
+
+
 def supplied(session: State, name: str) -> Any:
     """Return a stored value, or an object for the engine's functions."""
     if name[0] == "@":
@@ -61,7 +67,7 @@ _SUPPLIES: dict[str, Callable[[State], Stored]] = {
     "user": lambda s: f"{s.client.user}@{s.client.host}",
     "current_user": lambda s: s.security.definer or "@".join(s.security.account),
     "current_role": lambda s: current_role(s.security.effective, s.security.role),
-    "database": lambda s: s.database if s.has_database(s.database) else None,
+    "database": _database,
     "version": lambda s: SERVER_VERSION,
     "last_insert_id": lambda s: to_unsigned(s.diagnostics.last_insert_id),
     "row_count": lambda s: s.diagnostics.row_count,

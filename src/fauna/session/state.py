@@ -118,6 +118,7 @@ class State:
         self.instance: Instance = instance
         self.storage = instance.storage
         self.table_locks: TableLocks = instance.table_locks
+        self.set_count = 0  # see `wire.backend.Session`
         self.client: ClientInfo = client
         self.security: SecurityContext = SecurityContext(
             instance.accounts, client, lambda: instance.audit.rules.asks_of_rows(client.user)

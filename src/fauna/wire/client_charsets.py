@@ -2,23 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from fauna.session.charset import UTF8MB4, Charset, charset_named
 from fauna.wire.backend import Session
 from fauna.wire.replies import formats
 
-# A statement that starts with one of these letters cannot change a character set: BEGIN, COMMIT, INSERT, UPDATE …
-NEVER_SET: Final = frozenset("bBcCdDiIlLrRuUwWxX")
-
-
-def may_set(text: str) -> bool:
-    """Return whether a statement may change a character set variable."""
-    return text[:1] not in NEVER_SET
-
 
 class ClientCharsets:
-    """A cache of the session's character set variables. Call `read` after a statement that may have changed one.
+    """A cache of the session's character set variables. Call `refresh` between statements.
 
     client           the character set of the client's input; the object stays the same until the set changes
     results          the character set of results; None sends each string in its own
@@ -31,10 +21,17 @@ class ClientCharsets:
         self.extended = extended
         self.client = UTF8MB4
         self.client_utf8 = True
+        self._set_count = 0
         self.read()
+
+    def refresh(self) -> None:
+        """Read the variables again if a SET has run, which may have been in a routine or in a statement that then failed."""
+        if self._session.set_count != self._set_count:
+            self.read()
 
     def read(self) -> None:
         session = self._session
+        self._set_count = session.set_count
         client = charset_named(str(session.variable("character_set_client"))) or UTF8MB4
         client = client.collated(str(session.variable("collation_connection")))
         name = session.variable("character_set_results")

@@ -101,6 +101,7 @@ class CommandPhase(Phase):
     def straight(self, payload: bytes) -> None:
         """Run a single-packet command from an idle client: the hot path."""
         self.reply.sequence = 1
+        self._charsets.refresh()
         try:
             (self._used.get(payload[0]) or self._function(payload[0]))(payload)
         except Exception as problem:  # noqa: BLE001 (told as 1105, logged)
@@ -111,6 +112,7 @@ class CommandPhase(Phase):
         incoming = self._incoming
         incoming.commands += 1
         self.reply.sequence = incoming.reader.sequence
+        self._charsets.refresh()
         if not payload:
             raise malformed("the command packet is empty")
         try:
@@ -127,6 +129,7 @@ class CommandPhase(Phase):
             return False
         incoming.commands += 1
         self.reply.sequence = incoming.reader.sequence
+        self._charsets.refresh()
         self.reply.work(partial(_joined, pieces), self._function(pieces[0][0]))
         return True
 

@@ -24,14 +24,12 @@ class Execution:
 
     formats     the result formats of the protocol in use
     cursor_for  the prepared statement whose rows are buffered for COM_STMT_FETCH
-    may_set     the statement may change a character set
     """
 
     def __init__(self, reply: CommandReply, charsets: ClientCharsets, cursors: Cursors, local_files: bool) -> None:
         """Create the executor. `local_files` means that the client supports LOAD DATA LOCAL."""
         self.formats = charsets.text
         self.cursor_for: PreparedStatement | None = None
-        self.may_set = False
         self._reply = reply
         self._charsets = charsets
         self._cursors = cursors
@@ -83,8 +81,7 @@ class Execution:
             else:
                 self._rows.send(result, result.columns, self.formats)
             return
-        if self.may_set and not result.affected_rows:
-            self._charsets.read()
+        self._charsets.refresh()
         status = reply.session.status | result.status
         if reply.following:
             status |= SERVER_MORE_RESULTS_EXISTS

@@ -59,7 +59,6 @@ class PreparedStatement:
     """The state that lasts between executions: parameter types, long data and an open cursor.
 
     types       the parameter types from the last execution that sent them
-    may_set     the statement may change a character set
     long_bytes  the bytes received for its parameters through COM_STMT_SEND_LONG_DATA
     kept        the cached read fast path, valid while the client's packets keep their form
     kept_for    the result columns for which that fast path was last considered, whatever the outcome
@@ -67,15 +66,14 @@ class PreparedStatement:
     """
 
     __slots__ = (
-        "_charset", "_long_data", "columns", "cursor", "decoder", "kept", "kept_for", "long_bytes", "may_set", "param_count",
+        "_charset", "_long_data", "columns", "cursor", "decoder", "kept", "kept_for", "long_bytes", "param_count",
         "statement_id", "types", "written",
     )  # fmt: skip
 
-    def __init__(self, prepared: Prepared, may_set: bool) -> None:
+    def __init__(self, prepared: Prepared) -> None:
         self.statement_id = prepared.statement_id
         self.param_count = prepared.param_count
         self.columns = prepared.columns
-        self.may_set = may_set
         self.decoder: ParamDecoder | None = None
         self.long_bytes = 0
         self.cursor: Cursor | None = None

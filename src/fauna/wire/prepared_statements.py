@@ -14,7 +14,7 @@ from fauna.session.status.global_counters import Counters
 from fauna.sqltypes import MustMove, MustWait, Stored
 from fauna.wire import bulk, commands, protocol, replies
 from fauna.wire.backend import Prepared
-from fauna.wire.client_charsets import ClientCharsets, may_set
+from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
@@ -86,24 +86,24 @@ class PreparedStatements:
         text = self._charsets.decoded(payload[1:])
         self._status_counters.count("Com_stmt_prepare")
         self._last = None
-        prepare, prepared = partial(self._session.prepare, text), partial(self._prepared, may_set(text))
+        prepare = partial(self._session.prepare, text)
         if len(payload) > PREPARED_INLINE_BYTES_MAX:
-            self._reply.work(prepare, prepared)
+            self._reply.work(prepare, self._prepared)
         else:
-            self._reply.call(prepare, prepared)
+            self._reply.call(prepare, self._prepared)
 
-    def add(self, prepare: Callable[[], Prepared], text: str, then: Callable[[], None]) -> None:
+    def add(self, prepare: Callable[[], Prepared], then: Callable[[], None]) -> None:
         """Add a statement whose COM_STMT_PREPARE has been answered already. `prepare` may raise MustMove."""
 
         def added(prepared: Prepared) -> None:
-            self._statements[prepared.statement_id] = PreparedStatement(prepared, may_set(text))
+            self._statements[prepared.statement_id] = PreparedStatement(prepared)
             then()
 
         self._reply.call(prepare, added)
 
-    def _prepared(self, may_set: bool, prepared: Prepared) -> None:
+    def _prepared(self, prepared: Prepared) -> None:
         reply, charsets = self._reply, self._charsets
-        statement = self._last = self._statements[prepared.statement_id] = PreparedStatement(prepared, may_set)
+        statement = self._last = self._statements[prepared.statement_id] = PreparedStatement(prepared)
         columns = prepared.columns or ()
         pieces = [replies.prepared(reply.sequence, statement.statement_id, len(columns), statement.param_count, 0)]
         sequence = reply.sequence + 1
@@ -144,7 +144,6 @@ class PreparedStatements:
         execution = self._execution
         execution.formats = self._charsets.binary
         execution.cursor_for = statement if flags & protocol.CURSOR_TYPE_READ_ONLY and statement.columns is not None else None
-        execution.may_set = statement.may_set
         if len(payload) + statement.long_bytes > LONG_BYTES and statement.param_count:
             read = partial(statement.params, payload, self._charsets.client, self._reader.payload_bytes_max)
             self._reply.work(read, partial(self._execute_long, statement_id))
@@ -263,7 +262,6 @@ class PreparedStatements:
         execution = self._execution
         execution.formats = self._charsets.binary
         execution.cursor_for = None
-        execution.may_set = False
         execute = partial(self._session.execute_bulk, statement.statement_id)
         execution.run(bulk.BulkExecution(execute, payload, position, statement.decoder))
 

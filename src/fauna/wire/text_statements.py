@@ -12,7 +12,7 @@ from fauna.session.charset import LONG_BYTES
 from fauna.session.status.global_counters import Counters
 from fauna.session.status.session_counters import ASKED
 from fauna.sqltypes import MustMove, MustWait
-from fauna.wire.client_charsets import NEVER_SET, ClientCharsets, may_set
+from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.execution import Execution
 from fauna.wire.offload_reads import ReadOffloader
@@ -72,7 +72,6 @@ class TextStatements:
                 return
             if texts:
                 text = texts[0]
-        execution.may_set = text[:1] not in NEVER_SET
         try:
             result = self._session.execute(text, inline=True)
         except MustMove:
@@ -86,7 +85,6 @@ class TextStatements:
 
     def tell(self, result: Result) -> None:
         """Send the result of a write or a commit that has run elsewhere."""
-        self._execution.may_set = False
         self._execution.tell(result)
 
     def _read_long(self, payload: bytes) -> list[str]:
@@ -131,7 +129,6 @@ class TextStatements:
 
     def run(self, text: str) -> None:
         execution = self._execution
-        execution.may_set = may_set(text)
         if type(text) is not str or len(text) > LONG_BYTES:
             execution.move(partial(self._session.execute, text))
         else:

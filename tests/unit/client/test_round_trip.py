@@ -96,6 +96,15 @@ def test_a_repeated_statement_follows_the_session(db: database.Database, form: s
     db.execute("SET NAMES utf8mb4, sql_mode = DEFAULT")
 
 
+def test_a_repeated_statement_follows_an_anonymous_block(db: database.Database) -> None:
+    sql = "SELECT HEX(?), DATABASE(), 'é'"
+    home = db.query(sql, ("é",))[0][1]
+    db.execute("BEGIN NOT ATOMIC SET NAMES latin1; EXECUTE IMMEDIATE 'USE mysql'; END")
+    assert tuple(db.query(sql, ("é",))[0]) == ("E9", "mysql", "é")
+    db.execute(f"USE {home}")
+    db.execute("SET NAMES utf8mb4")
+
+
 def test_a_syntax_error_with_parameters_is_listed(db: database.Database) -> None:
     with pytest.raises(Error):
         db.query("SELEC ?", (1,))

@@ -174,6 +174,7 @@ class MemorySession:
         words = text.split()
         upper = [word.upper() for word in words]
         if upper[:2] == ["SET", "NAMES"]:
+            self.set_count += 1
             name = words[2].strip("'\"")
             self.variables["character_set_client"] = self.variables["character_set_results"] = name
         elif upper[:1] == ["SET"] and "=" in text:
@@ -265,6 +266,7 @@ class MemorySession:
         return self.variables[name]
 
     results_collation = ""
+    set_count = 0
 
     def state_changes(self) -> None:
         return None

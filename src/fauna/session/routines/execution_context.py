@@ -48,6 +48,13 @@ def inside(session: State, surroundings: RoutineEnvironment, invoker: str = "") 
     return ExecutionContext(surroundings.database, (*settings, _ALL_ROWS), principal, as_of, literal_collation)
 
 
+def after_block(session: State, outside: ExecutionContext, used: str | None) -> ExecutionContext:
+    """Return the caller's context after an anonymous block, whose USE and character sets remain in effect."""
+    sql_mode, *_, limit = outside.settings
+    charsets = [session.variables.values[name] for name in OWN[1:-1]]
+    return outside._replace(database=used or outside.database, settings=(sql_mode, *charsets, limit))
+
+
 class ScopeSwitch(NamedTuple):
     """A cached switch between scopes, valid while the origin scope and the ACL snapshot are unchanged."""
 

@@ -46,11 +46,12 @@ class Frame:
     group     for an aggregate function, the parameters of the remaining rows
     inner     produces the next result of a CALL that the current instruction started by EXECUTE
     waiting   that CALL, if it waits before its first result
+    used      the database that dynamic SQL has chosen with USE; the body's own statements keep the body's database
     """
 
     __slots__ = (
         "around", "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "invoker", "leaves", "linked",
-        "typed", "values", "waiting",
+        "typed", "used", "values", "waiting",
     )  # fmt: skip
 
     def __init__(self, linked: Linked, given: list[Value]) -> None:
@@ -71,6 +72,7 @@ class Frame:
         self.group: Iterator[list[Value]] | None = None
         self.inner: Callable[..., Result] | None = None
         self.waiting: Any = None
+        self.used: str | None = None
 
     def close(self) -> None:
         for cursor in self.cursors:

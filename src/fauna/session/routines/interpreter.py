@@ -18,12 +18,13 @@ from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor, read_to_end
-from fauna.session.routines.execution_context import ExecutionContext, exchange, inside
+from fauna.session.routines.execution_context import ExecutionContext, after_block, exchange, inside
 from fauna.session.routines.expression_warnings import ExpressionWarnings
 from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.session.routines.linked import result_type
 from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
+from fauna.session.statement import Params
 from fauna.shard.postponed import Postponed
 from fauna.sql.bind.coerce import without_hex
 from fauna.sql.convert.timestamp import as_local_time
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
 
 _LOOK_INSTRUCTIONS: Final = 0x3F  # instructions between two checks for interruption
 _LOCK_ERRORS: Final = frozenset({1020, 1205, 1213})
+_DYNAMIC: Final = (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate)
 FRAMES_MAX: Final = 256
 NESTED_MAX: Final = 32  # by functions, triggers and EXECUTE; each takes some of the thread's stack
 CACHED: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
@@ -85,7 +87,10 @@ class Running:
         """Pop the frame of a body that has ended or failed."""
         frame = self._frames.pop()
         frame.close()
-        exchange(self.session, self._outside.pop())
+        session, outside = self.session, self._outside.pop()
+        exchange(session, outside if frame.linked.name else after_block(session, outside, frame.used))
+        if frame.used is not None:
+            session.adopt_database_collation()
         return frame
 
     # ── running ──
@@ -394,11 +399,27 @@ def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tupl
     result: Result | LocalInfile
     if isinstance(statement, CACHED):
         result = session.run_cached(frame.linked.statement(statement, len(slots)), given)
+    elif isinstance(statement, _DYNAMIC):
+        result = _run_dynamic(session, frame, statement, given)
     else:
         result = session.run_statement(statement, given, False)
     if isinstance(result, LocalInfile):
         raise unsupported("LOAD DATA LOCAL in a procedure")
     return _counted(run, result)
+
+
+def _run_dynamic(session: State, frame: Frame, statement: ast.Statement, given: Params) -> Result | LocalInfile:
+    """Run dynamic SQL in the database that the body's last dynamic USE has chosen."""
+    own = session.database
+    if frame.used is not None:
+        session.database = frame.used
+        session.scope_changed()
+    try:
+        return session.run_statement(statement, given, False)
+    finally:
+        if frame.used is not None:
+            session.database = own
+            session.scope_changed()
 
 
 def _counted(run: Running, result: Result) -> Result:

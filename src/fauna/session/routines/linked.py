@@ -49,7 +49,9 @@ class RoutineEnvironment(NamedTuple):
 
 
 class Linked:
-    """A body linked for one session.  `name` is the routine's name in errors; `returns` is a function's type."""
+    """A body linked for one session.  `name` is the routine's name in errors, or "" for an anonymous block.
+
+    `returns` is a function's type."""
 
     __slots__ = ("_prepared", "_types", "code", "name", "quick", "returns", "surroundings")
 

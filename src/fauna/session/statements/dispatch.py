@@ -160,6 +160,8 @@ def _sets_only_retention(statement: ast.Statement) -> bool:
 
 def _use(session: State, statement: ast.Use) -> Result:
     session.use(statement.database)
+    if session.bodies.frame is not None:
+        session.bodies.frame.used = session.database
     return session.done()
 
 

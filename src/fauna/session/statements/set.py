@@ -38,6 +38,7 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     is_global = any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items)
     if (audits or is_global and session.instance.node is not None) and session.statement.inline:
         raise MustMove
+    session.set_count += 1
     before = dict(session.variables.values), dict(session.variables.user_defined)
     new_globals: dict[str, Any] = {}  # assigned last, because undoing them could overwrite another session's change
     ticket = None
