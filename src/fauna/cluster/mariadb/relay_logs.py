@@ -6,6 +6,7 @@ therefore applies them first, by file and offset. See docs/decisions/0024-relay-
 
 from __future__ import annotations
 
+import logging
 import time
 from pathlib import Path
 from typing import Final
@@ -15,6 +16,8 @@ from fauna.binlog.files import Location, Span, transactions_after
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.sql import THREADS_S_MAX, ServerFailed, ServerSql
 
+log = logging.getLogger("fauna")
+_PROGRESS_S: Final = 10.0
 _INDEX: Final = "relay.index"
 _POLL_S: Final = 0.02
 _FAILED: Final = "the received changes cannot be applied"
@@ -44,13 +47,17 @@ def _apply(span: Span, sql: ServerSql) -> None:
         f"START SLAVE SQL_THREAD UNTIL {_clause(span.end)}",
         answer_s_max=THREADS_S_MAX,
     )
-    while True:
+    report_at_s = time.monotonic() + _PROGRESS_S
+    while True:  # without a time limit, because giving up would discard acknowledged commits
         status = sql.replication(THREADS_S_MAX)
         _, applied = sql.positions(THREADS_S_MAX)
         if position_of(applied) >= span.last:
             break
         if status["Slave_SQL_Running"] != "Yes":
             raise ServerFailed(f"{_FAILED}: {status['Last_SQL_Error'][:400] or 'the SQL thread stopped early'}")
+        if time.monotonic() >= report_at_s:
+            log.info("Relay log recovery has reached GTID %s, and ends at sequence number %d.", applied, span.last)
+            report_at_s += _PROGRESS_S
         time.sleep(_POLL_S)
     sql.run("STOP SLAVE", f"SET GLOBAL slave_parallel_threads = {threads}", answer_s_max=THREADS_S_MAX)
 
