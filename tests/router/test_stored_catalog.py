@@ -356,6 +356,9 @@ def test_migrated_functions_keep_their_meaning() -> None:
         *[f"CREATE FUNCTION {name}(x TEXT) RETURNS TEXT RETURN 'mine'" for name in names],
         f"CREATE VIEW calling AS SELECT {calls}", f"CREATE PROCEDURE calling() SELECT {calls}",
         "CREATE FUNCTION czech(a TEXT, b TEXT) RETURNS INT RETURN a COLLATE utf8mb4_czech_ci < b",
+        "CREATE TABLE bytes (e ENUM('a', 0xFF) CHARSET binary)", "INSERT INTO bytes VALUES (2)",
+        "ALTER DATABASE d COLLATE utf8mb4_czech_ci", "CREATE FUNCTION after_h(a TEXT) RETURNS INT RETURN a > 'h'",
+        "CREATE PROCEDURE sorting(a TEXT) SELECT a > 'h' FROM t", "ALTER DATABASE d COLLATE utf8mb4_general_ci",
         "CREATE PROCEDURE ranked() SELECT RANK() OVER (ORDER BY id), MEDIAN(id) OVER () FROM t",
         "CREATE FUNCTION unloadable() RETURNS ENUM('😀', '😁') COLLATE utf8mb4_bin RETURN '😁'",
         "SET sql_mode = NO_BACKSLASH_ESCAPES", r"CREATE PROCEDURE noted() COMMENT 'a\b' DO 0",
@@ -368,13 +371,14 @@ def test_migrated_functions_keep_their_meaning() -> None:
             run(root, "CREATE OR REPLACE FUNCTION is_uuid(x TEXT) RETURNS TEXT RETURN 'mine'")
             for query in (f"SELECT {calls}", "SELECT * FROM calling", "CALL calling"):
                 assert run(root, query) == (("mine",) * len(names),)
-            assert run(root, "SELECT czech('ch', 'd')") == ((0,),)
+            assert run(root, "SELECT czech('ch', 'd'), after_h('ch'), HEX(e) FROM bytes") == ((0, 1, "FF"),)
+            assert errno(root, "SELECT HEX(e), @planned FROM bytes") == 1235
             assert r"a\b" in run(root, "SHOW PROCEDURE STATUS LIKE 'noted'")[0]
             run(root, "DROP FUNCTION is_uuid", "CREATE FUNCTION is_uuid(x TEXT) RETURNS TEXT RETURN 'new'")
             assert run(root, "SELECT is_uuid('a')") == ((0,),)
             run(root, "DROP FUNCTION unloadable")
         log = "".join(found.node.output)
-        assert "`czech`" in log and "`unloadable`" in log and "`ranked`" not in log
+        assert "`czech`" in log and "`sorting`" in log and "`unloadable`" in log and "`ranked`" not in log
 
 
 KEYLESS_WRITES = (

@@ -106,13 +106,16 @@ class Importer:
 
     def table(self, catalog: Catalog, name: Name, text: str, known: Table | None, options: str | None = None) -> Catalog:
         """Record a table from SHOW CREATE TABLE.  It continues `known`, whose policies it keeps unless `options` has others."""
-        text = self._exact(name, text)
+        values = ProbedValues(self._ask, name)
+        text = self._exact(name, text, values)
         has_row_key = f"`{ROW_KEY}` binary(16) NOT NULL INVISIBLE DEFAULT unhex(" in text
         text = _HASH_CHECK.sub(" HASHED", _COUNTER.sub("", _ROW_KEY.sub("", text) if has_row_key else text))
         without = catalog.without_relation(*name) if catalog.relation(*name) is not None else catalog
         try:
             if _TWO_DIGIT_YEAR.search(text):  # FaunaDB would read it as YEAR(4)
                 raise unsupported("YEAR(2)")
+            if values.has_binary_member:
+                raise unsupported("an ENUM or SET member that is not text")
             table = self._table(without, name, _with_options(text, options or ""))
         except SqlError as problem:
             log.info("Only MariaDB understands the table %s: %s", quote_name(*name), problem)
@@ -123,12 +126,12 @@ class Importer:
         table = replace(with_new_id(table, known.id), origin=known.origin, created=known.created, triggers=known.triggers)
         return without.with_relation(table if options is not None else replace(table, row_security=known.row_security))
 
-    def _exact(self, name: Name, text: str) -> str:
+    def _exact(self, name: Name, text: str, values: ProbedValues) -> str:
         """Correct the values that MariaDB misprints, because planned writes take them from the catalog."""
         doubts: list[str] = []
         text = decoded(text.encode("utf-8", "surrogateescape"))
         try:
-            text = exact_table(ProbedValues(self._ask, name), text, doubts, exact_texts=False)
+            text = exact_table(values, text, doubts, exact_texts=False)
         except SqlError as problem:
             doubts.append(f"its exact defaults cannot be read: {problem}")
         if "WITH SYSTEM VERSIONING" in text:

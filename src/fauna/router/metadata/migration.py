@@ -33,7 +33,13 @@ from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.importing import Importer
 from fauna.router.metadata.intents import Ask, run_step, show_create
-from fauna.router.metadata.native_ddl import collations_of, needs_server, plan_program
+from fauna.router.metadata.native_ddl import (
+    collations_of,
+    declares_server_collation,
+    is_self_contained,
+    needs_server,
+    plan_program,
+)
 from fauna.session.privileges.definers import definer_of
 from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
 from fauna.sql.runtime.collation import is_supported
@@ -212,7 +218,12 @@ class Import:
             character_set_client=session[1], collation_connection=session[2], now_utc=created,
         )  # fmt: skip
         is_trusted = self._importer.session.instance.accounts.acl.definer_privileges("@".join(user)) is None
-        if not (is_trusted and needs_server(statement, self._importer.server_functions)):
+        is_for_server = needs_server(statement, self._importer.server_functions)
+        if declares_server_collation(statement, session[3]):
+            name = statement.trigger if isinstance(statement, CreateTrigger) else statement.procedure
+            log.warning("%s declares text in a collation that query nodes cannot compare.", quote_name(database, name.name))
+            is_for_server = is_for_server or is_self_contained(statement)
+        if not (is_trusted and is_for_server):
             try:
                 return plan(statement, then).catalog
             except SqlError as problem:

@@ -52,6 +52,23 @@ def needs_server(statement: ast.Statement, server_functions: Collection[str]) ->
     )  # fmt: skip
 
 
+def declares_server_collation(statement: ast.Statement, database_collation: str) -> bool:
+    """Tell whether a routine or trigger declares text that only MariaDB can compare."""
+    types = [node for node in walk(statement) if isinstance(node, ast.TypeName) and node.name.endswith(("CHAR", "TEXT"))]
+    collations = {each.collation or database_collation for each in types if each.collation or not each.charset}
+    return any(map(_is_only_on_server, collations))
+
+
+def is_self_contained(statement: ast.Statement) -> bool:
+    """Tell whether the statement defines a function that needs no table, other routine or session, and so can run anywhere."""
+    if not isinstance(statement, ast.CreateProcedure) or statement.returns is None or needs_client_session(statement):
+        return False
+    return not any(
+        isinstance(node, (ast.TableName, ast.CallProcedure)) or isinstance(node, ast.Call) and not is_native(node.name)
+        for node in walk(statement.body)
+    )
+
+
 def _is_only_on_server(collation: str) -> bool:
     try:
         return not is_supported(collation.lower())

@@ -21,9 +21,11 @@ class ProbedValues(DefinitionValues):
     def __init__(self, ask: Ask, table: Name) -> None:
         super().__init__(lambda sql: next(iter(ask(_BRIEFLY + sql)), (None,))[0], quote_name(*table))
         self._ask = ask
+        self.has_binary_member = False  # the catalog can hold a member only as text
 
     def member(self, column: str, place: int, *, is_set: bool) -> str | None:
         value = self._probe(column, str(1 << place if is_set else place + 1))
+        self.has_binary_member |= isinstance(value, bytes) and not value.isascii()
         return value if isinstance(value, str) else None
 
     def text_default(self, column: str) -> str | bytes | None:
