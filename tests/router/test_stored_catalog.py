@@ -304,6 +304,7 @@ MISPRINTED = (
     "BLOB DEFAULT X'FF00'", "VARCHAR(9) DEFAULT (CONCAT('😀', id))", "VARCHAR(9) AS (CONCAT('😀', id))", "DOUBLE DEFAULT 0.1e-40",
     "CHAR(2) CHARSET latin1 DEFAULT 'é?'", "CHAR(2) DEFAULT '?' INVISIBLE CHECK (id > 0)", "TEXT DEFAULT 'why?'",
     "TIMESTAMP(2) DEFAULT '2020-01-01 01:02:03.45'", "BIT(9) DEFAULT 257", "ENUM('😀', 'b') AS ('😀')",
+    "ENUM('a', 'é', '😀') CHARSET binary DEFAULT '😀'", "SET('é', '?') CHARSET binary DEFAULT 'é,?'",
 )  # fmt: skip
 
 

@@ -25,8 +25,11 @@ class ProbedValues(DefinitionValues):
 
     def member(self, column: str, place: int, *, is_set: bool) -> str | None:
         value = self._probe(column, str(1 << place if is_set else place + 1))
-        self.has_binary_member |= isinstance(value, bytes) and not value.isascii()
-        return value if isinstance(value, str) else None
+        try:
+            return value.decode() if isinstance(value, bytes) else value
+        except UnicodeDecodeError:
+            self.has_binary_member = True
+            return None
 
     def text_default(self, column: str) -> str | bytes | None:
         return self._probe(column, "DEFAULT")
