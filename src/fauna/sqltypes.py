@@ -287,7 +287,8 @@ class MustWait(Exception):
 
 
 class MustMove(Exception):
-    """Raised by execute(inline=True) when the statement has used up what may run on the event loop.
+    """The signal from execute(inline=True) that the statement has exceeded its budget on the event loop and needs a worker
+    thread.
 
     Nothing has been done; the caller runs the same call again in a worker thread with inline=False.
     """

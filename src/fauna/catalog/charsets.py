@@ -228,7 +228,7 @@ def find_charset(name: str) -> Charset | None:
 
 
 def must_charset(name: str) -> Charset:
-    """Raises 1115 for an unknown name."""
+    """Return the named character set; raise error 1115 for an unknown name."""
     found = find_charset(name)
     if found is None:
         raise error("UNKNOWN_CHARACTER_SET", name)

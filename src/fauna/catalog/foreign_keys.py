@@ -200,7 +200,7 @@ def _parent_triggers_in_order(catalog: Catalog, parent: tuple[str, str]) -> dict
 
 
 def _labelled(catalog: Catalog, names: Iterable[tuple[str, str]], labels: set[tuple[int, int]]) -> list[tuple[Table, ForeignKey]]:
-    """The keys of the named tables that are among `labels`: pairs of table id and key number."""
+    """Select the foreign keys of the named tables that are in `labels`, which are pairs of table id and key number."""
     tables = [table for name in names if isinstance(table := catalog.relation(*name), Table)]
     return [(table, key) for table in tables for key in table.foreign_keys if (table.id, key.number) in labels]
 

@@ -1,4 +1,4 @@
-"""Names and constants as SHOW CREATE TABLE writes them, and as SQLite reads them."""
+"""Quoting of names and constants, for SHOW CREATE TABLE and for SQLite."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ class Subpartitioning(NamedTuple):
 
 
 class Place(NamedTuple):
-    """The position of a partition, and that of a subpartition in it; None: all of the partition."""
+    """The positions of a partition and of one of its subpartitions; None means the whole partition."""
 
     at: int
     sub: int | None = None

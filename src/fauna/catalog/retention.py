@@ -38,7 +38,7 @@ def _bad(written: str) -> Exception:
 
 
 def limit_us(retention: str, now_us: int) -> int:
-    """The time before which nothing is kept, in microseconds since 1970 UTC; 0: everything is.
+    """Return the retention cutoff in microseconds since 1970 UTC, or 0 if everything is kept.
 
     A month before the 31st is the last day of the month before, if that is shorter."""
     if retention == FOREVER:

@@ -213,7 +213,7 @@ class Table:
 
     @property
     def declared_columns(self) -> tuple[Column, ...]:
-        """The columns that users know of: all but those of functional key parts."""
+        """Return the columns that users see, without the hidden ones of functional key parts."""
         return tuple([column for column in self.columns if not column.is_functional])
 
     def expression_of(self, part: IndexPart) -> str:
@@ -315,7 +315,7 @@ class Parameter:
 
 @dataclass(frozen=True, slots=True)
 class Procedure:
-    """A procedure, or a function, which has `returns`, its type.
+    """A stored procedure, or a stored function if it has the return type `returns`.
 
     body            its text, parsed again when called, under the sql_mode it was made with
     parameter_list  the parameters as written, for SHOW CREATE PROCEDURE"""

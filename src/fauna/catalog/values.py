@@ -1,4 +1,4 @@
-"""Stored values as Python objects and as text: what a client of either protocol, and of the SDK, finally sees.
+"""Conversion of stored values to the Python objects and texts that clients receive.
 
 `text_of` and `to_python` take a type once and give back a function for its values, so that nothing is decided per
 value.  NULL is the caller's: no function here is called with None, except where it says so.
@@ -69,7 +69,7 @@ Text = Callable[[Any], Any]
 
 
 def format_double(value: float) -> str:
-    """A DOUBLE as MariaDB prints it: the shortest digits that give the value back."""
+    """Format a DOUBLE as MariaDB does, with the shortest digits that round-trip."""
     text = repr(value)
     if -_PLAIN_BELOW < value < _PLAIN_BELOW and "e" not in text:
         if not value:
@@ -89,12 +89,12 @@ def format_fixed(value: float, scale: int) -> str:
 
 
 def format_float(value: float) -> str:
-    """A FLOAT as MariaDB prints it: six digits."""
+    """Format a FLOAT as MariaDB does, with six significant digits."""
     return _general(f"{value:.{FLOAT_DIGITS - 1}e}")
 
 
 def _general(text: str) -> str:
-    """Python's digits with MariaDB's rule for when an exponent is written: 0.00001, 1e15, 1.5e-16."""
+    """Apply MariaDB's rule for exponent notation to Python's digits: 0.00001, 1e15, 1.5e-16."""
     mantissa, _, exponent = text.partition("e")
     sign = "-" if mantissa[0] == "-" else ""
     whole, _, fraction = mantissa.lstrip("-").partition(".")
@@ -117,7 +117,7 @@ def _general(text: str) -> str:
 
 
 def format_scaled(scaled: int, scale: int) -> str:
-    """A DECIMAL from its scaled integer."""
+    """Format a DECIMAL, given as a scaled integer."""
     if not scale:
         return str(scaled)
     digits = str(abs(scaled)).zfill(scale + 1)
@@ -125,7 +125,7 @@ def format_scaled(scaled: int, scale: int) -> str:
 
 
 def format_time(microseconds: int, digits: int) -> str:
-    """A TIME: '-01:02:03.50'; hours take at least two places."""
+    """Format a TIME, such as '-01:02:03.50'. Hours have at least two digits."""
     size = abs(microseconds)
     seconds, fraction = divmod(size, SECOND_US)
     minutes, second = divmod(seconds, 60)
@@ -135,7 +135,7 @@ def format_time(microseconds: int, digits: int) -> str:
 
 
 def member_text(members: tuple[str, ...], position: int) -> str:
-    """An ENUM's text; position 0 is the error value ''."""
+    """Return an ENUM member's text. Position 0 is the error value ''."""
     return members[position - 1] if 0 < position <= len(members) else ""
 
 
@@ -145,13 +145,13 @@ def set_text(members: tuple[str, ...], mask: int | bytes) -> str:
 
 
 def bit_bytes(value: int | bytes, length: int) -> bytes:
-    """A BIT as the text protocol sends it."""
+    """Encode a BIT value for the text protocol."""
     # For `k = -1 AND k LIKE …`, SQLite passes the constant in place of the column, although no row can have that value.
     return (from_unsigned(value) & (1 << length) - 1).to_bytes((length + 7) // 8, "big")
 
 
 def single(value: float) -> float:
-    """The nearest FLOAT."""
+    """Round to the nearest single-precision value."""
     try:
         return float(struct.unpack("f", struct.pack("f", value))[0])
     except OverflowError:
@@ -285,7 +285,7 @@ def _datetime_object(value: str) -> datetime.datetime | str:
 
 
 def from_python(value: object) -> tuple[SqlType, Stored]:
-    """A client's parameter as a typed value.  Raises SqlError for what MySQL has no type for."""
+    """Convert a client's parameter to a typed value; raise SqlError if MySQL has no matching type."""
     convert = _FROM_PYTHON.get(type(value))
     if convert is not None:
         return convert(value)
@@ -379,7 +379,7 @@ _FROM_PYTHON: Final[dict[type, Callable[[Any], tuple[SqlType, Stored]]]] = {
 
 
 def column_type_text(column: Column) -> str:
-    """COLUMN_TYPE of a column, as it was declared."""
+    """Return a column's COLUMN_TYPE, using its declared type name."""
     return column.declared or type_text(column.sql_type)
 
 
@@ -388,7 +388,7 @@ ESCAPES: Final = str.maketrans({"'": "''", "\\": "\\\\", "\n": "\\n", "\r": "\\r
 
 
 def type_text(sql_type: SqlType) -> str:
-    """COLUMN_TYPE of information_schema, as SHOW COLUMNS and SHOW CREATE TABLE print it."""
+    """Format a type for COLUMN_TYPE, SHOW COLUMNS and SHOW CREATE TABLE."""
     kind = sql_type.kind
     name = kind.name.lower()
     if kind is Kind.JSON:

@@ -18,7 +18,7 @@ VERSION: Final = 1
 
 @dataclass(frozen=True, slots=True)
 class Consistency:
-    """A later checkpoint, and for each shard of the earlier one the path from there (RFC 9162 §2.1.4)."""
+    """A consistency proof: a later checkpoint, and a path from each shard's earlier tree (RFC 9162 §2.1.4)."""
 
     later: Checkpoint
     paths: dict[int, tuple[bytes, ...]]

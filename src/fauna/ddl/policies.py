@@ -1,4 +1,4 @@
-"""CREATE, ALTER and DROP POLICY, and what other changes of a table mean for its row policies."""
+"""CREATE, ALTER and DROP POLICY, and the effects of other DDL on a table's row policies."""
 
 from __future__ import annotations
 

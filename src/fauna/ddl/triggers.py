@@ -1,4 +1,4 @@
-"""CREATE and DROP TRIGGER, and what other changes of a table mean for its triggers."""
+"""CREATE and DROP TRIGGER, and the effects of other DDL on a table's triggers."""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ from fauna.txn.storage import Storage
 
 
 class RowIds:
-    """The next id of each table, by table id, in memory; what a transaction does not use is a gap."""
+    """The in-memory allocator of row ids, by table id. Ids that a transaction does not use become gaps."""
 
     def __init__(self, storage: Storage) -> None:
         self._storage = storage

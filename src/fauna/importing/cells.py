@@ -1,4 +1,4 @@
-"""Cells as the readers of tables deliver them, and the record of what a reader changed or skipped.
+"""The cell types that file readers produce, and the record of the values that they changed or skipped.
 
 A cell is a string, or None if it is empty.  A subclass of `str` carries the type that the source declares for the cell.
 """

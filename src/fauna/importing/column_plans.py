@@ -1,5 +1,4 @@
-"""The plan for each column of a file: its type, which is inferred, told by the user or that of an existing column, and the
-notes on what reading it as that type reinterprets."""
+"""Import plans for a file's columns: each column's type (inferred, given or existing), and notes on reinterpreted values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Substitutes for features of MySQL 9 and MariaDB 11 that the target refuses, so that a table's rows arrive all the same.
+"""Substitutes for unsupported features of MySQL 9 and MariaDB 11, so that a table's rows can still be imported.
 
 The patterns match the output of SHOW CREATE, which has one column or index on each line, after `sql_text.masked`.
 """

@@ -36,7 +36,7 @@ class Named(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Native(Operation):
-    """A function of MySQL's that the engine computes itself, exactly as MySQL does.  of_time: over a TIME."""
+    """A MySQL function that the engine computes natively with identical results. `of_time` means that its argument is a TIME."""
 
     name: str
     of_time: bool = False
@@ -66,7 +66,7 @@ class Case(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Position(Operation):
-    """INTERVAL(): how many of the tests behind the first operand fail before one holds; -1 where that operand is NULL."""
+    """INTERVAL(): the number of tests after the first operand that fail before one holds, or -1 if that operand is NULL."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,7 +334,7 @@ class WithTiesTest(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Free(Operation):
-    """SKIP LOCKED: whether the row of `table` with this number may be taken."""
+    """The SKIP LOCKED test, which is true if the row of `table` with this rowid can be locked."""
 
     table: str
 
@@ -373,7 +373,7 @@ class InSubquery(Operation):
 
 @dataclass(frozen=True, slots=True)
 class AnyRow(Operation):
-    """= ANY and its like: whether the test that is the operand holds for a row of the subquery, which is called `alias`."""
+    """A quantified comparison such as = ANY: true if the operand holds for some row of the subquery named `alias`."""
 
     alias: str
 
@@ -393,7 +393,7 @@ class Window(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Count(Operation):
-    """COUNT: of all rows, of one operand, or of the different values of any number; collations: of those that are texts."""
+    """COUNT of all rows, of one operand, or of distinct operand tuples. `collations` are those of the text operands."""
 
     distinct: bool = False
     collations: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""Rows as the SDK hands them out: tuples whose values also go by column name.
+"""The SDK's rows: tuples whose values can also be read by column name.
 
     row[0]    row["id"]    row.total    id, total = row    dict(row)
 

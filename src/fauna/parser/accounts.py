@@ -1,4 +1,4 @@
-"""CREATE, ALTER, DROP and RENAME USER, CREATE and DROP ROLE, SET ROLE: accounts as statements name and describe them."""
+"""The grammar of CREATE, ALTER, DROP and RENAME USER, of CREATE and DROP ROLE, and of SET ROLE."""
 
 from __future__ import annotations
 

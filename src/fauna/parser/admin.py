@@ -1,4 +1,4 @@
-"""Transactions, prepared statements, and administration."""
+"""The grammar of transaction control, prepared statements and administrative statements."""
 
 from __future__ import annotations
 

@@ -229,7 +229,7 @@ def _versioning(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def system_versioning(p: Stream) -> None:
-    """WITH SYSTEM VERSIONING, which every table and column has; without it there is none."""
+    """Parse WITH SYSTEM VERSIONING. Every table and column is versioned, so WITHOUT is error 1235."""
     without = p.advance().key == "WITHOUT"
     p.expect_words("SYSTEM", "VERSIONING")
     if without:

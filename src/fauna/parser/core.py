@@ -1,4 +1,4 @@
-"""The token stream that every grammar module reads from, and what all of them need: names, lists, errors."""
+"""The token stream, and the helpers for names, lists and errors that all grammar modules share."""
 
 from __future__ import annotations
 

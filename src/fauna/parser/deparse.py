@@ -1,4 +1,4 @@
-"""Syntax trees back to text.
+"""The deparser, which turns syntax trees into SQL text.
 
 `deparse(expr)` is the text that SHOW CREATE TABLE and SHOW CREATE VIEW print: MariaDB's own normal form (functions in
 lower case under their one name, columns in backticks, NOT carried inwards).  `deparse_default(expr)` is that of a DEFAULT
@@ -318,7 +318,7 @@ def _is_test(expr: IsTest) -> tuple[str, int]:
 
 
 def _tested(expr: Between | InList | Like) -> str:
-    """The left side: a NOT would otherwise join what stands before it (a LIKE b NOT IN (c) is a LIKE (b NOT IN (c)))."""
+    """Print the left operand. NOT needs parentheses, because `a LIKE b NOT IN (c)` means `a LIKE (b NOT IN (c))`."""
     return _print(expr.operand, _BIT_OR if expr.negated else _LIKE)
 
 
@@ -557,7 +557,7 @@ def deparse_query(query: Query) -> str:
 
 
 def _set_operand(query: Query, parent: str | None) -> str:
-    """An operand of UNION and its like; only a chain of one operator to the left goes without parentheses."""
+    """Print an operand of a set operation. Only a left-deep chain of one operator needs no parentheses."""
     text = deparse_query(query)
     if isinstance(query, Select):
         bare = not (query.order_by or query.limit or query.locking or query.with_)

@@ -193,7 +193,7 @@ def _several_bytes_codec(name: str, charset: str) -> codecs.CodecInfo:
 
 
 def _codec(name: str) -> codecs.CodecInfo | None:
-    """Python's search function: a codec by its name."""
+    """Find a codec by name, for `codecs.register`."""
     charset = name.removeprefix(CODEC_PREFIX)
     if charset == name:
         return None

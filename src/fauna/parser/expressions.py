@@ -539,7 +539,7 @@ _BRACES: Final = {"D": LiteralKind.DATE, "T": LiteralKind.TIME, "TS": LiteralKin
 
 
 def _braces(p: Stream) -> Expr:
-    """{d '2020-01-01'} and its like, as ODBC writes them; {anything expr} is expr, and so is a text of another form."""
+    """Parse an ODBC escape such as {d '2020-01-01'}. Any other {word expr}, or a text of another form, is just the expression."""
     p.expect("{")
     kind = _BRACES.get(p.token.key)
     identifier(p)

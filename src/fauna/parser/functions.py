@@ -1,4 +1,4 @@
-"""Calls: ordinary ones, aggregates, windows, and the functions with a syntax of their own."""
+"""The grammar of function calls, including aggregates, window functions and functions with special syntax."""
 
 from __future__ import annotations
 
@@ -215,7 +215,7 @@ def _partition_only(p: Stream) -> WindowSpec:
 
 
 def _date_arithmetic_call(function: str, plain_days: bool) -> Callable[[Stream], Expr]:
-    """DATE_ADD(d, INTERVAL n unit); with plain_days also ADDDATE(d, n)."""
+    """Parse DATE_ADD(d, INTERVAL n unit), and with `plain_days` also ADDDATE(d, n)."""
 
     def parse(p: Stream) -> Expr:
         p.enter()
@@ -418,7 +418,7 @@ def match(p: Stream) -> Expr:
 
 
 def _mod(p: Stream) -> Expr:
-    """MOD(a, b) is a MOD b."""
+    """Parse MOD(a, b) as `a MOD b`."""
     mark = p.mark()
     p.advance()
     args = _arguments(p)

@@ -1,4 +1,4 @@
-"""Text to tokens, by MariaDB's rules.
+"""The lexer, which follows MariaDB's rules.
 
 `tokenize` never fails: what it cannot read becomes an ERROR token, at which the parser then reports 1064; no token but
 END comes after it (so that text full of quotes that never close is not searched again from each of them).  Executable

@@ -27,7 +27,7 @@ _FIRST_WORD: Final = re.compile(r"(?:[\s(]|/\*(?!M?!).*?\*/|(?:--(?=\s)|\#)[^\n]
 
 
 class Charset(Protocol):
-    """The client's.  codec: Python's name; decode never fails."""
+    """The client's character set. `codec` is Python's name for it, and `decode` never fails."""
 
     @property
     def codec(self) -> str: ...
@@ -117,7 +117,7 @@ _LEFT: Final = re.compile(rb"\\([^%_])", re.S)
 
 
 def _without_escapes(part: bytes) -> bytes:
-    """`part` of a string, in which no backslash stands for itself."""
+    """Unescape a part of a string that contains no escaped backslash."""
     if b"\\" in part:
         for pair, char in _USUAL:
             part = part.replace(pair, char)
@@ -262,7 +262,7 @@ class _Reader:
     # ── hexadecimal literals ──
 
     def _take_hexadecimal(self, start: int) -> bool:
-        """X'…', whose quote is at `start`."""
+        """Extract the X'…' literal whose opening quote is at `start`."""
         end = self._data.find(b"'", start + 1)
         value = self._bytes(start + 1, end) if end >= 0 else None
         if value is None:
@@ -293,7 +293,7 @@ class _Reader:
         return True
 
     def _bytes(self, start: int, end: int) -> bytes | None:
-        """The bytes whose digits are there; None when there is something else."""
+        """Decode hexadecimal digits; return None if there is any other character."""
         try:
             return b"".join([unhexlify(self._data[i : min(i + PIECE_BYTES, end)]) for i in range(start, end, PIECE_BYTES)])
         except NotHexadecimal:

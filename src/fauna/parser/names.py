@@ -18,7 +18,7 @@ def identifier(p: Stream) -> str:
 
 
 def identifier_after_dot(p: Stream) -> str:
-    """Right after a dot every word is a name (after a dot and a space only one that is not reserved)."""
+    """Parse a name after a dot. It may be a reserved word, unless a space precedes it."""
     token = p.token
     if token.kind not in (QUOTED, WORD) or (token.key in RESERVED and token.start != p.tokens[p.position - 1].end):
         p.fail()

@@ -119,7 +119,7 @@ _ODD: Final = rf"(?<=[{_CONTROL}])|(?<=[xXbB@]')|(?<=@\")|(?<=['\"`])[\s\S]*|(?<
 
 
 def _literal_pattern(flags: int, quiet: bool) -> re.Pattern[str]:
-    """Captures literals; unless `quiet` also quoted names and comments."""
+    """Build the pattern that captures literals and, unless `quiet`, quoted names and comments."""
     single = rf"(?<=')(?<![xXbB@]'){string_pattern(chr(39), flags)[1:]}"
     double = rf'(?<=")(?<!@"){string_pattern(chr(34), flags)[1:]}'
     if flags & ANSI_QUOTES:
@@ -306,7 +306,7 @@ _CLOSED: Final[dict[int, re.Pattern[str]]] = {}
 
 
 def _closed(flags: int) -> re.Pattern[str]:
-    """A string that ends."""
+    """Return the pattern of a string literal with its closing quote."""
     found = _CLOSED.get(flags)
     if found is None:
         found = _CLOSED[flags] = re.compile(f"{string_pattern(chr(39), flags)}|{string_pattern(chr(34), flags)}", re.S)

@@ -1,4 +1,4 @@
-"""CREATE, ALTER and DROP of everything but tables: databases, views, sequences; and what is understood but not supported."""
+"""The grammar of CREATE, ALTER and DROP for databases, views and sequences, and for recognized but unsupported objects."""
 
 from __future__ import annotations
 

@@ -103,7 +103,7 @@ def row_security(p: Stream, found: dict[str, Any]) -> bool:
 
 
 def policy_option(p: Stream, found: dict[str, Any]) -> bool:
-    """POLICY name …, as SHOW CREATE TABLE has it"""
+    """Parse the table option POLICY name …, which SHOW CREATE TABLE prints."""
     p.expect("POLICY")
     found["policies"] = (*found.get("policies", ()), CreatePolicy(identifier(p), TableName(""), **_definition(p)))
     return True

@@ -460,7 +460,7 @@ def joined_table(p: Stream) -> TableRef:
 
 
 def _cross(left: TableRef, right: TableRef, factors: set[int], straight: bool) -> TableRef:
-    """left JOIN right without a condition.
+    """Build a join without a condition.
 
     `a JOIN b JOIN c ON x` was read as a JOIN (b JOIN c ON x), but x may name a: it is (a JOIN b) JOIN c ON x.
     """
@@ -470,7 +470,7 @@ def _cross(left: TableRef, right: TableRef, factors: set[int], straight: bool) -
 
 
 def _join_words(p: Stream) -> tuple[bool, _Pending]:
-    """The words of a join: whether it is NATURAL, and what it is."""
+    """Parse a join's keywords; return whether it is NATURAL, and its kind."""
     natural = p.accept("NATURAL")
     kind: OneOf["INNER", "LEFT", "RIGHT"] = "INNER"
     if p.token.key in ("LEFT", "RIGHT"):
@@ -617,7 +617,7 @@ def _point(p: Stream) -> Expr:
 
 
 def _index_hint(p: Stream) -> list[str]:
-    """USE | FORCE | IGNORE INDEX [FOR …] (names): the names."""
+    """Parse USE | FORCE | IGNORE INDEX [FOR …] (names)."""
     names: list[str] = []
     p.advance()
     p.advance()

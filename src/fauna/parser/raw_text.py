@@ -59,7 +59,7 @@ _BYTE: Final = re.compile("[\udc00-\udcff]")
 
 
 def _in_pieces(data: bytes, codec: str, cut: re.Pattern[bytes], read: Callable[[bytes, str], str]) -> str:
-    """`data` as text that `read` makes, but for the bytes in the pattern's group; before them it takes whole characters."""
+    """Decode `data` with `read`, but escape the bytes in the pattern's group. The pattern skips only whole characters."""
     pieces: list[str] = []
     position = 0
     while found := cut.match(data, position):
@@ -80,7 +80,7 @@ def _one_of(values: frozenset[int] | set[int]) -> bytes:
 
 @cache
 def _ambiguous(codec: str) -> re.Pattern[bytes] | None:
-    """Codes of characters that encoding gives another code for, in a text read from its start; None: there are none."""
+    """Return a pattern for the codes that do not survive decoding and encoding, or None. Match it from the start of a text."""
     firsts, seconds = PAIRS.get(codec.removeprefix(CODEC_PREFIX), (frozenset[int](), frozenset[int]()))
     codes = [bytes((byte,)) for byte in range(0x80, 0x100) if byte not in firsts]
     codes += [bytes((first, second)) for first in firsts for second in seconds]

@@ -1,4 +1,4 @@
-"""The body of a routine, a trigger or an event: SQL's statements, and between them those that only a body has."""
+"""The grammar of the bodies of routines, triggers and events: compound statements around ordinary SQL."""
 
 from __future__ import annotations
 
@@ -383,7 +383,7 @@ def get_diagnostics(p: Stream) -> GetDiagnostics:
 
 
 def _diagnosed(p: Stream, allowed: tuple[str, ...]) -> tuple[str, str]:
-    """The target, a user variable with its @, and what it gets."""
+    """Parse one `target = item` of GET DIAGNOSTICS. A user variable keeps its @."""
     target = "@" + str(p.advance().value) if p.token.kind == VARIABLE else identifier(p)
     if not target.startswith("@") and not p.in_body:
         raise error("SP_UNDECLARED_VAR", target)

@@ -73,7 +73,7 @@ def show(p: Stream) -> Show:
 
 
 def _filtered(p: Stream, found: Show) -> Show:
-    """[LIKE 'pattern' | WHERE expr], and nothing else; the rest of forms never executed is skipped."""
+    """Parse an optional LIKE or WHERE clause. The other clauses of statements that are never executed are skipped."""
     if p.accept("LIKE"):
         return replace(found, like=p.string())
     if p.accept("WHERE"):

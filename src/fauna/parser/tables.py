@@ -104,7 +104,7 @@ def create_table(p: Stream, or_replace: bool, temporary: bool) -> CreateTable:
 
 
 def _element(p: Stream, table: TableName) -> TableElement:
-    """A column's name may be qualified with those of its table and its database."""
+    """Parse a table element. A column's name may be qualified with its table and database."""
     if p.peek().key != "." or p.token.kind not in (WORD, QUOTED):
         return table_element(p)
     qualifiers: list[str] = []
@@ -267,7 +267,7 @@ def _with(p: Stream, found: dict[str, Any]) -> bool:
 
 
 def _partition(p: Stream, found: dict[str, Any]) -> bool:
-    """PARTITION BY KEY (columns) is the shard key, too."""
+    """Parse PARTITION BY, if present. The columns of PARTITION BY KEY are also the shard key."""
     if p.peek().key != "BY":
         return False
     p.advance()

@@ -1,4 +1,4 @@
-"""Sequences: values handed out from memory, reserved in the file a thousand at a time (gaps after a crash, never repeats).
+"""Sequences. Values come from memory and are reserved on disk a thousand at a time, so a crash leaves gaps but no repeats.
 
 Reserving needs the write lock, which no function inside a running query can wait for: the session reserves before a
 statement starts, and again (`NoValuesLeft`) when it turns out to take more than there are.

@@ -16,7 +16,7 @@ _HEAP_SWEEP_MIN: Final = 1024
 
 
 class Waiting(Protocol):
-    """A place in a queue.  `deadline_s` is on the clock's monotonic scale."""
+    """An entry in a wait queue. `deadline_s` is on the monotonic clock."""
 
     deadline_s: float
 

@@ -122,7 +122,7 @@ class RowChange:
 
 
 class Counted(NamedTuple):
-    """A row of a table of counters, and the statement that raises it."""
+    """A row of a counter table, and the statement that advances it."""
 
     table: str
     rowid: int
@@ -213,7 +213,7 @@ class Rows(Protocol):
 
 
 class Transaction(Protocol):
-    """A transaction, on however many shards.  A branch is one on a single shard."""
+    """A transaction on any number of shards. Its part on one shard is a branch."""
 
     lock_wait_timeout_s: float  # for the next wait
     published: Callable[[], None] | None  # for DDL: `commit` calls it once the changes are visible, before others can write
@@ -585,7 +585,7 @@ class Snapshot(Protocol):
         ...
 
     def open_all(self, reads: Sequence[TableAccess]) -> object:
-        """Fix the snapshot for a plain read, with those of the siblings."""
+        """Open the snapshot for a consistent read, together with the transaction's snapshots on other shards."""
         ...
 
     def may_move(self, tables: Collection[str] = ()) -> bool:
@@ -684,7 +684,7 @@ class Branch(Transaction, Protocol):
 
 
 class PreparedBranch(Protocol):
-    """A transaction on this shard that is prepared: its rows stay locked until `commit` or `undo`, also over restarts."""
+    """A prepared branch. Its rows stay locked until `commit` or `undo`, even across restarts."""
 
     @property
     def ticket(self) -> Ticket:

@@ -26,7 +26,7 @@ TableStatistics = Mapping[str, IndexStatistics]
 
 
 class Statistics(Protocol):
-    """Statistics are local to a shard's file.  They are in no block, and never change a query's result.
+    """The planner statistics of one shard's file. They are not part of the chain, and never change a query's result.
 
     Tables are given by their physical names.  Only `publish` takes the write lock."""
 

@@ -147,7 +147,7 @@ def _string(kind: Kind, name: ast.TypeName, column: str, table_collation: str, s
 
 
 def sized_text(kind: Kind, length: int | None, collation: str) -> SqlType:
-    """TEXT(n) and BLOB(n) are the smallest of their family that holds n characters."""
+    """Choose the smallest TEXT or BLOB type that holds n characters, for TEXT(n) and BLOB(n)."""
     if length is not None and kind in (Kind.TEXT, Kind.BLOB):
         length_bytes = length * bytes_per_character(collation)
         sizes = _TEXT_SIZES if kind is Kind.TEXT else _BLOB_SIZES

@@ -1,4 +1,4 @@
-"""A statement with the values of its parameters in the places of markers: for what is run from its tree, such as DDL."""
+"""Substitution of parameter values for markers, in statements that run from their syntax tree, such as DDL."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rules for which views are updatable: those of which each row is made of one row of each of its tables."""
+"""The rules for updatable views: each of their rows must come from one row of each base table."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""User variables: what type a value has once it is in @name.
+"""The types that values take when they are stored in user variables.
 
 As in MariaDB a variable remembers a class of value rather than the type of what was assigned: integers become BIGINT,
 text and temporal values LONGTEXT, bytes LONGBLOB.

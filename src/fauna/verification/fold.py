@@ -15,7 +15,7 @@ PROBLEMS_MAX: Final = 200
 
 
 class Forest:
-    """The complete subtrees of the Merkle tree over a chain (RFC 9162 §2.1) that a run of its leaves makes up."""
+    """The complete subtrees that a range of leaves forms in a chain's Merkle tree (RFC 9162 §2.1)."""
 
     def __init__(self, start: int = 0) -> None:
         """Start after `start` earlier leaves."""

@@ -136,7 +136,7 @@ def _check(table: Table, mark: str, name: str) -> Check | None:
 
 
 def entry_text(table: Table, index: Index, values: Sequence[Stored]) -> str:
-    """The entry of error 1062: the key's values joined by '-', cut to the key's prefixes."""
+    """Format the key for error 1062: its values, cut to the key's prefixes and joined by '-'."""
     texts = []
     for part, value in zip(index.parts, values, strict=False):
         column = table.column(part.column)

@@ -37,7 +37,7 @@ class Failed(Exception):
 
 
 class Leave(Exception):
-    """The user asked to leave."""
+    """The signal that the user has asked to exit the shell."""
 
 
 class Shell:

@@ -165,7 +165,7 @@ def create_whole(table: Table, context: DdlContext, first: int = 1) -> list[Scri
 
 
 def add_column(table: Table, column: Column, value: Stored, context: DdlContext) -> ScriptLine:
-    """ALTER TABLE … ADD COLUMN; existing rows read `value`."""
+    """Build ALTER TABLE … ADD COLUMN, with `value` as the value of existing rows."""
     checks = [check for check in table.checks if check.column and check.column.lower() == column.name.lower()]
     text = column_text(table, column, context, checks)
     if value is not None:

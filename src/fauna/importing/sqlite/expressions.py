@@ -1,4 +1,4 @@
-"""Expressions from SQLite's definitions: finding them, respelling them, and naming what means something else in MySQL."""
+"""Extraction and translation of the expressions in SQLite's definitions, with reports of those that differ in MySQL."""
 
 from __future__ import annotations
 

@@ -58,7 +58,7 @@ class Marker(Expr):
 
 @dataclass(frozen=True, slots=True)
 class Variable(Marker):
-    """A variable in a routine's body, whose value is given as a marker's is.  target: its slot, or a user variable's `@name`.
+    """A routine's variable, which is bound like a parameter. `target` is its slot, or a user variable's `@name`.
 
     name: "" for a value that the body keeps without declaring it, such as the operand of CASE."""
 
@@ -374,7 +374,7 @@ class TableRef:
 
 @dataclass(frozen=True, slots=True)
 class SystemTime:
-    """FOR SYSTEM_TIME …: the time that the rows are read as of.  start: of AS OF, the time itself."""
+    """A FOR SYSTEM_TIME clause. For AS OF, `start` is the point in time."""
 
     kind: OneOf["AS OF", "BETWEEN", "FROM", "ALL"]
     start: Expr | None = None
@@ -1011,7 +1011,7 @@ class DropSequence(Statement):
 
 @dataclass(frozen=True, slots=True)
 class RowType:
-    """ROW (a INT, b TEXT): fields; ROW TYPE OF t, ROW TYPE OF cursor: like"""
+    """A row type: ROW (a INT, b TEXT) sets `fields`, and ROW TYPE OF a table or cursor sets `like`."""
 
     fields: tuple[tuple[str, TypeName], ...] = ()
     like: TableName | None = None
@@ -1039,7 +1039,7 @@ class Characteristics:
 
 @dataclass(frozen=True, slots=True)
 class CreateProcedure(Statement):
-    """A procedure, or a function, which has `returns`, its type.
+    """CREATE PROCEDURE, or CREATE FUNCTION if it has the return type `returns`.
 
     body and text are the same: a statement, and how it was written; so are parameters and parameter_list."""
 
@@ -1210,7 +1210,7 @@ class SetForStatement(Statement):
 
 @dataclass(frozen=True, slots=True)
 class SetPassword(Statement):
-    """SET PASSWORD, and ALTER USER … IDENTIFIED; no user is the session's own account.
+    """SET PASSWORD or ALTER USER … IDENTIFIED. Without a user, it applies to the session's account.
 
     hashed: `password` is an authentication string as MySQL stores it; with either_way (SET PASSWORD = 'x') it is one
     if it looks like one.  plugin: None keeps the account's.  settings: what else the same SET has after it.

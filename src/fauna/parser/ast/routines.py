@@ -196,14 +196,14 @@ class GetDiagnostics(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Compound(Statement):
-    """A statement of a body that a client sends as it is: BEGIN NOT ATOMIC … END, IF … END IF, SIGNAL …"""
+    """A compound statement outside a routine, such as BEGIN NOT ATOMIC … END, IF … END IF or SIGNAL."""
 
     body: Statement
 
 
 @dataclass(frozen=True, slots=True)
 class AlterRoutine(Statement):
-    """ALTER PROCEDURE or FUNCTION: None is left as it is."""
+    """ALTER PROCEDURE or ALTER FUNCTION. A characteristic that is None stays unchanged."""
 
     kind: OneOf["PROCEDURE", "FUNCTION"]
     routine: TableName

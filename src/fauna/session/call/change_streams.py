@@ -52,7 +52,7 @@ _VERSION_COLUMNS: Final = (
 
 
 class OpenStream:
-    """A session's place in the change stream, between two calls and during one that waits."""
+    """A session's position in the change stream, kept between calls and while a call waits."""
 
     def __init__(self, reader: ChangeReader, begin: str | None, tables: Sequence[str]) -> None:
         self._reader = reader
@@ -97,7 +97,7 @@ class OpenStream:
 
 
 def changes(session: State, args: Args) -> Result:
-    """CALL fauna.changes."""
+    """Run CALL fauna.changes."""
     if not 3 <= len(args) <= 4:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.changes", "3 or 4", len(args))
     begin = plain_value(*args[0])
@@ -150,7 +150,7 @@ def _tables(value: Stored) -> tuple[str, ...]:
 
 
 def history(session: State, args: Args) -> Result:
-    """CALL fauna.history."""
+    """Run CALL fauna.history."""
     if len(args) < 2:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.history", "2 or more", len(args))
     schema, name = table_argument(session, args[0][1])

@@ -119,7 +119,7 @@ class Sessions:
         return list(self._by_id.values())
 
     def owner(self, connection_id: int) -> Name | None:
-        """The account of a connection."""
+        """Return the account of a connection."""
         session = self._by_id.get(connection_id)
         return session.security.account if session is not None else None
 

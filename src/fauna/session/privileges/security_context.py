@@ -69,7 +69,7 @@ class SecurityContext:
 
     @property
     def effective(self) -> Name:
-        """The account that CURRENT_USER names.  A session does not stand for a later account that has its name."""
+        """Return the account that CURRENT_USER names. An account that was recreated under the same name does not count."""
         if self.definer:
             return self._account_of(self.definer)
         return self.account if self._dropped_in is None else Name(self.account.user, "(dropped)")

@@ -1,4 +1,4 @@
-"""CHECKSUM TABLE: one number for the rows of a table, whatever their order, which is MariaDB's for the same rows."""
+"""CHECKSUM TABLE, which gives MariaDB's order-independent checksum of a table's rows."""
 
 from __future__ import annotations
 

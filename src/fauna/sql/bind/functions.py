@@ -1,4 +1,4 @@
-"""Function calls: those that need the binder (IF, COALESCE, ROUND, CAST …), and the library's.
+"""Binding of function calls: the special forms (IF, COALESCE, ROUND, CAST …) and the function library.
 
 A library function's arguments are brought into the forms its entry asks for (`registry.Arg`); its result type comes from
 the entry's rule.

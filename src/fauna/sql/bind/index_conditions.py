@@ -152,7 +152,7 @@ class _Inverse:
 
     @property
     def sides(self) -> tuple[int, ...]:
-        """The bounds that an equal value may be."""
+        """Return the bounds that an equality has to test."""
         return (LOW, HIGH) if self.function == "instant_bound" and not self.exact else (LOW,)
 
 

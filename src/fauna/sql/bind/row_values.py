@@ -1,4 +1,4 @@
-"""Rows that are compared, `(a, b) < (1, 2)`, and IN with a list."""
+"""Binding of row comparisons, such as `(a, b) < (1, 2)`, and of IN lists."""
 
 from __future__ import annotations
 

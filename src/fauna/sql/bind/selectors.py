@@ -1,4 +1,4 @@
-"""Expressions that return one of their arguments, and so pass on what is known of those."""
+"""Expressions that return one of their arguments, and so inherit the arguments' properties."""
 
 from __future__ import annotations
 

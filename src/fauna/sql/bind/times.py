@@ -1,4 +1,4 @@
-"""The times that a statement reads tables as of."""
+"""Binding of the points in time at which a statement reads its tables."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Numbers out of text, rounding, and the number that a temporal value stands for.
+"""Parsing and rounding of numbers, and the numeric values of dates and times.
 
 Exact values are Python integers with a scale, here as everywhere; no float comes between them.
 """
@@ -177,7 +177,7 @@ def datetime_number(value: str) -> int:
 
 
 def time_number(digits: int) -> Callable[[int], int]:
-    """HHMMSS and the fraction's digits behind it."""
+    """Convert a TIME to the number HHMMSS, followed by the digits of its fraction."""
     unit = 10 ** (6 - digits)
 
     def number(value: int) -> int:

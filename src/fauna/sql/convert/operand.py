@@ -1,4 +1,4 @@
-"""Conversions of operands, implicit ones and CAST: they never fail, they warn.
+"""Implicit conversions of operands, and CAST. Invalid values give warnings instead of errors.
 
 While a strict statement stores, a warning from here is an error, as in MySQL.
 """
@@ -92,7 +92,7 @@ def operand_conversion(source: SqlType, target: SqlType, mode: Mode) -> Converte
 
 
 def _to_bits(source: SqlType) -> Converter:
-    """Rounded, and clipped to BIGINT UNSIGNED, a negative number to BIGINT."""
+    """Convert an operand of a bit operator: round it, and clip it to BIGINT UNSIGNED, or to BIGINT if it is negative."""
     read: Callable[[Any], tuple[int, int]] = _finite
     if is_exact(source):
         exact, fixed_scale = exact_reader(source)
@@ -151,7 +151,7 @@ def _time_to_unsigned(source: SqlType, exact: Callable[[Any], int], scale: int) 
 
 
 def _wrap_unsigned(value: int, text: bool) -> int | bytes:
-    """Two's complement, as CAST AS UNSIGNED does."""
+    """Reinterpret a negative value in two's complement, as CAST AS UNSIGNED does."""
     if value < 0 and text:
         note("UNKNOWN_ERROR", CAST_TO_UNSIGNED)
     return to_unsigned(value & UINT64_MAX)
@@ -247,7 +247,7 @@ def _to_decimal(source: SqlType, target: SqlType, mode: Mode) -> Converter | Non
 
 
 def _exact_text(source: SqlType) -> Callable[[Any], tuple[int, int]]:
-    """A text as (scaled integer, scale)."""
+    """Parse a text into a scaled integer and its scale."""
     text_of_value = text_reader(source)
     assert text_of_value is not None
     read_text = text_of_value
@@ -380,7 +380,7 @@ def _to_text(source: SqlType, target: SqlType, mode: Mode) -> Converter | None:
 
 
 def _cut(source: SqlType, target: str, text: str | bytes) -> None:
-    """A text may be cut by CAST in strict mode, too; a number may not."""
+    """Report a truncation by CAST. Strict mode allows it for a text, but not for a number."""
     (current().warn if source.kind in STRINGS else report)("TRUNCATED_WRONG_VALUE", target, shown(text))
 
 
@@ -469,7 +469,7 @@ _ANY_DAY: Final = DateModes(allow_invalid_dates=True)
 
 
 def _any_day(read: ReadDatetime) -> ReadDatetime:
-    """`read`, which takes the 30th of February for a date, as comparisons do."""
+    """Wrap `read` so that it accepts dates such as February 30, as comparisons do."""
 
     def lenient(value: Any) -> Fields | None:
         context = current()
@@ -502,7 +502,7 @@ def _to_time(source: SqlType, target: SqlType, mode: Mode) -> Converter | None:
 
 
 def _shown_bytes(value: str | bytes) -> str:
-    """Messages of temporal operands show what is not ASCII byte by byte."""
+    """Format a temporal operand for a message, with non-ASCII characters shown byte by byte."""
     if isinstance(value, str) and not value.isascii():
         value = raw(value, "utf-8")
     return shown(value)

@@ -1,4 +1,4 @@
-"""A conversion as a short text, to stand inside SQLite SQL: `cv('<spec>', x)`.
+"""Conversion specs: short texts that name a conversion in SQLite's SQL, as in `cv('<spec>', x)`.
 
 The text is stable: it also stands in the schema of database files (generated columns, CHECKs).
 

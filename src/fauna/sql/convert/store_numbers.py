@@ -91,7 +91,7 @@ def _double_to_integer(target: SqlType, put: Callable[[int], Any], reporter: Rep
 
 
 def _decimal_to_integer(source: SqlType, target: SqlType, put: Callable[[int], Any], reporter: Reporter) -> Converter:
-    """A DECIMAL goes through a BIGINT, whose range is reported on its own."""
+    """Convert a DECIMAL through BIGINT, whose overflow is reported separately."""
     exact, scale = exact_reader(source)
     twice = target.kind is not Kind.BIGINT
 
@@ -256,7 +256,7 @@ def _float_putter(target: SqlType, reporter: Reporter) -> Callable[[float], floa
 
 
 def round_double(value: float, scale: int) -> float:
-    """Rounded as MariaDB does: the whole part set apart, then rint of the scaled fraction."""
+    """Round as MariaDB does: split off the integer part, then apply rint to the scaled fraction."""
     whole = math.floor(value)
     unit = 10.0**scale
     fraction = (value - whole) * unit

@@ -196,7 +196,7 @@ def store_text(source: SqlType, target: SqlType, reporter: Reporter) -> Converte
 
 
 def _double_to_text(limit: int, put: Converter, reporter: Reporter) -> Converter:
-    """A double too long for the column loses digits before it is refused."""
+    """Convert a DOUBLE to text. If it is too long for the column, try fewer digits before refusing it."""
 
     def convert(value: float) -> Any:
         text = format_double(value)
@@ -240,7 +240,8 @@ def fitting_double(value: float, width: int) -> tuple[str, bool]:
 
 
 def _decoder(target: SqlType, reporter: Reporter) -> Callable[[bytes], str]:
-    """Bytes into the column's character set; what is malformed is 1366, and cut off or a question mark."""
+    """Build the decoder for the column's character set. Malformed bytes give condition 1366, and are cut off or replaced by
+    '?'."""
     charset = charset_of(target.collation)
     codec = charset.codec
 
@@ -280,7 +281,7 @@ def _text_putter(source: SqlType, target: SqlType, reporter: Reporter) -> Conver
 
 
 def _charset_fitter(source: SqlType, target: SqlType, reporter: Reporter) -> Callable[[str], str]:
-    """Checks that a text's characters are in the column's character set, and are characters."""
+    """Build the check that a text has only valid characters of the column's character set."""
     charset = charset_of(target.collation)
     source_codec = string_codec(source.collation if source.kind in STRINGS else "")
 

@@ -66,7 +66,7 @@ def store_datetime(source: SqlType, target: SqlType, reporter: Reporter) -> Conv
 
 
 def _allowed(year: int, month: int, day: int, timestamp: bool) -> bool:
-    """Zero dates, zero parts and days beyond the month's end, as sql_mode and TIMESTAMP have it."""
+    """Tell whether sql_mode and the type allow a date, which may be zero, have a zero part or exceed its month."""
     if month and day > 28 and day > month_days(year, month):
         return not timestamp and current().dates.allow_invalid_dates
     if month and day:

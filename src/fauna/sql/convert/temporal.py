@@ -69,7 +69,7 @@ def cut_time(microseconds: int, digits: int) -> int:
 
 
 def today() -> datetime.date:
-    """The date that a TIME becomes a DATETIME of: the statement's, when the context knows it."""
+    """Return the date for converting a TIME to a DATETIME: the statement's date, if the context has one."""
     now = current().session.now()
     if now:
         return datetime.date.fromisoformat(now[:10])
@@ -111,7 +111,8 @@ def _time_of_number(scaled: int, scale: int) -> TimeFields | None:
 
 
 def _time_of_date(whole: int, micros: int) -> TimeFields | None:
-    """A number too large for a time may still be a date, whose time is midnight; days are not checked against the month."""
+    """Read a number that is too large for a TIME as a date or datetime, and return its time. The month's length is not
+    checked."""
     month, day = whole // 100 % 100, whole % 100
     if DATE_NUMBER_MIN <= whole <= DATE_NUMBER_MAX and month <= 12 and day <= 31:
         return TimeFields(0)

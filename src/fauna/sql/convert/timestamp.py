@@ -257,8 +257,8 @@ def system_zone_name() -> str:
 
 
 def store_timestamp(text: str, tz_name: str, label: StoreLabel) -> str:
-    """`timestamp_to_utc` on assignment to a column: what cannot be is an error under strict mode, else zero with a
-    warning; a time that clocks skip moves to the end of the gap under lax mode."""
+    """Convert an assigned TIMESTAMP to UTC. An invalid value is an error in strict mode, and otherwise zero with a warning; a
+    time in a daylight saving gap then moves to the end of the gap."""
     utc = timestamp_to_utc(text, tz_name)
     context = current()
     if utc is not None and (is_utc(tz_name) or is_zero(text) or not in_gap(text, tz_name)):

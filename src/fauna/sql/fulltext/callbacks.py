@@ -68,7 +68,7 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
 
 
 class _Expanded:
-    """WITH QUERY EXPANSION.  A word is added as it is first written, unless an equal one is there."""
+    """The aggregate of WITH QUERY EXPANSION, which collects each distinct word in its first spelling."""
 
     def __init__(self) -> None:
         self._texts: list[str] = []

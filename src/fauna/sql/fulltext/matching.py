@@ -171,7 +171,7 @@ class _Writer:
         return f"({f' {operator} '.join([first, *others])})"
 
     def steered(self, rows: Rows, steered: list[tuple[Term | Phrase, str]]) -> str:
-        """`rows`, and words that change nothing but the relevance."""
+        """Write the FTS5 expression for `rows`, with further words that affect only the relevance."""
         text, first = self.write(rows), len(self.weights)
         again = self.write(rows)
         self.weights[first:] = [weight._replace(counts=0, adds=0.0) for weight in self.weights[first:]]

@@ -29,7 +29,7 @@ def rarity(rows: int, having: int) -> float:
 
 
 def weighed(found: Search, rows: int, count: Count) -> list[tuple[int, float, float]]:
-    """(number of the phrase, what each mention counts, what it adds by being there), without those that do neither."""
+    """Return (phrase number, weight per occurrence, bonus for presence) for each phrase that affects the relevance."""
     return [
         (number, rarity(rows, count(weight.alone)) ** 2 if weight.counts else 0.0, weight.adds)
         for number, weight in enumerate(found.weights) if weight.counts or weight.adds

@@ -28,7 +28,7 @@ Mode = Literal["NATURAL", "BOOLEAN"]
 
 @dataclass(slots=True, eq=False)
 class Term:
-    """A word, as the index spells it.  begins: words that begin so."""
+    """A search term, in the index's encoding. `begins` makes it a prefix search."""
 
     word: str
     begins: bool = False
@@ -36,7 +36,7 @@ class Term:
 
 @dataclass(slots=True, eq=False)
 class Phrase:
-    """Words in their order.  distance: all of them within so many words, in any order; 0: next to each other."""
+    """A phrase. With a `distance`, its words may occur in any order within that many words; 0 requires the exact sequence."""
 
     words: list[str]
     distance: int = 0
@@ -51,14 +51,14 @@ class Group:
 
 @dataclass(slots=True, eq=False)
 class Items:
-    """Words and operators in order; an operator is for what follows it."""
+    """A sequence of words and operators. Each operator applies to the item after it."""
 
     items: list[Node] = field(default_factory=list)
 
 
 @dataclass(slots=True, eq=False)
 class Prefix:
-    """An operator.  met: whoever goes through the tree has been here, which matters for + and -."""
+    """A prefix operator. `met` records that the traversal has visited it, which matters for + and -."""
 
     sign: str
     met: bool = False
@@ -82,7 +82,7 @@ class _Reader:
         return items
 
     def _next(self) -> str:
-        """The sign that comes next, or what kind of token; "" at the end."""
+        """Peek at the next token: return its operator or its kind, or "" at the end."""
         if self._at >= len(self._tokens):
             return ""
         kind, text = self._tokens[self._at]
@@ -142,7 +142,7 @@ class _Reader:
         return Items(terms) if len(terms) > 1 else terms[0] if terms else None
 
     def _runs(self, text: str, begins: bool) -> Node | None:
-        """A text is the phrase of its runs, or, in natural language, any of them."""
+        """Split a text into n-grams. Boolean mode searches for them as a phrase, and natural language mode for any of them."""
         rules = self._rules
         found = spelled(rules, runs(text, rules.ngram))
         if not found:

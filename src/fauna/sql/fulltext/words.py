@@ -68,7 +68,8 @@ class Rules:
 
 
 class _Spelling(dict[int, str]):
-    """Code point -> what stands for its weights: ASCII where a letter or digit has them, and never a separator of FTS5's."""
+    """A mapping from code points to their encoded weights: an equal ASCII letter or digit if possible, never an FTS5
+    separator."""
 
     def __init__(self, collation: str) -> None:
         super().__init__()
@@ -86,7 +87,7 @@ class _Spelling(dict[int, str]):
 
 
 def _apart(weight: str) -> str:
-    """Characters that FTS5 would take for separators, or for their small letters, and halves of surrogate pairs."""
+    """Move ASCII and surrogate weights to a private-use plane, so that FTS5 neither splits nor case-folds them."""
     point = ord(weight)
     return chr(_PRIVATE + point) if point < 0x80 or 0xD800 <= point < 0xE000 else weight
 
@@ -102,7 +103,7 @@ def _spelling(collation: str) -> tuple[Spell, bool]:
 
 @cache
 def _word() -> re.Pattern[str]:
-    """A run of letters, digits and underscores; marks belong to the letter before them."""
+    """Build the pattern of a word: letters, digits and underscores, with their combining marks."""
     marks = [point for point in range(0x300, sys.maxunicode) if unicodedata.category(chr(point))[0] == "M"]
     runs: list[list[int]] = []
     for point in marks:

@@ -38,7 +38,7 @@ _ALL_BITS: Final = (1 << 64) - 1
 
 
 class GroupConcat:
-    """Values joined, cut at group_concat_max_len bytes with a warning."""
+    """GROUP_CONCAT. The result is cut at group_concat_max_len bytes, with a warning."""
 
     def __init__(self) -> None:
         self._values: deque[str | bytes] = deque()
@@ -251,7 +251,7 @@ class _JsonItems:
 
 
 class JsonArrayAgg(_JsonItems):
-    """step(value, letters), or for DISTINCT and LIMIT step(value, letters, collation, offset, count).
+    """JSON_ARRAYAGG: step(value, letters), or with DISTINCT or LIMIT step(value, letters, collation, offset, count).
 
     collation  by which DISTINCT compares texts; 'binary' for other values; '' without DISTINCT
     count      -1 without LIMIT
@@ -317,7 +317,7 @@ class DeclaredExtreme:
 
 
 class JsonObjectAgg(_JsonItems):
-    """A row whose key is NULL is left out."""
+    """JSON_OBJECTAGG, which skips a row whose key is NULL."""
 
     name = "JSON_OBJECTAGG"
     separator = ", "
@@ -332,7 +332,7 @@ class JsonObjectAgg(_JsonItems):
 
 
 class DecimalSum:
-    """Exact sum of stored DECIMALs (narrow or wide) or integers; 28 bytes, NULL for none."""
+    """The exact SUM of stored DECIMALs or integers. The result has the wide form of 28 bytes, and is NULL without values."""
 
     def __init__(self) -> None:
         self._total = 0
@@ -356,7 +356,7 @@ class DecimalSum:
 
 
 class DecimalAverage(DecimalSum):
-    """Exact average, rounded half away from zero.  step(value, digits more in the result than in the values, wide: 0 or 1)."""
+    """The exact AVG, rounded half away from zero: step(value, extra digits of the result, 1 if it is wide)."""
 
     def __init__(self) -> None:
         super().__init__()

@@ -1,4 +1,4 @@
-"""Day numbers and calendar sums on MySQL's calendar, which has a year 0 and zero dates."""
+"""Day numbers and date arithmetic on MySQL's calendar, which has a year 0 and zero dates."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ US_PER_DAY: Final = 86_400 * US_PER_SECOND
 
 
 def day_number(year: int, month: int, day: int) -> int:
-    """TO_DAYS: day 1 of year 1 is 366.  Months and days may be zero."""
+    """Compute TO_DAYS, which is 366 for January 1 of year 1. The month and the day may be zero."""
     if year >= 1 and month >= 1 and 1 <= day <= 28:
         return date(year, month, day).toordinal() + 365
     if year == 0 and month == 0:

@@ -32,7 +32,7 @@ def _octets(info: ArgInfo) -> int:
 
 
 def _sha2(data: bytes | None, bits: int | None) -> str | None:
-    """A NULL length counts as 0, which means 256."""
+    """Compute SHA2. A NULL length counts as 0, which means 256."""
     if data is None:
         return None
     make = _SHA2.get(bits or 0)
@@ -70,7 +70,7 @@ def _castagnoli(data: bytes, start: int) -> int:
 
 
 def _register_checksum(name: str, compute: Callable[[bytes, int], int]) -> None:
-    """NAME(data), and NAME(checksum, data), which continues the checksum of the data before."""
+    """Register NAME(data), and NAME(checksum, data), which continues an earlier checksum."""
 
     def call(*values: Any) -> int:
         return compute(values[-1], values[0] & _UINT32 if len(values) > 1 else 0)
@@ -236,7 +236,7 @@ register(Function("UNCOMPRESSED_LENGTH", _B, 1, 1, fixed(SqlType(Kind.INT, 10)),
 
 
 def _scrambled(data: bytes, password: bytes, *, decoding: bool) -> bytes:
-    """ENCODE and DECODE: a substitution and a key stream that the old password hash seeds.  It is not secure."""
+    """Compute ENCODE or DECODE: a substitution and a key stream, seeded by the old password hash. This is not secure."""
     seeds = _old_password(password or b" ")
     random = Random.of_state(int(seeds[:8], 16), int(seeds[8:], 16))
     plain = list(range(256))

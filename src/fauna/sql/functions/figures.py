@@ -1,4 +1,4 @@
-"""A geometry as numbers: read from its stored form, and written to it."""
+"""Decoded geometries, and their conversion from and to the stored form."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Figure(NamedTuple):
             yield from parts if kind == POLYGON else [parts] if kind == LINE else [[parts]]
 
     def box(self) -> Box | None:
-        """The rectangle around it; None around nothing."""
+        """Return the bounding box, or None for an empty geometry."""
         if self.kind == POINT:
             x, y = self.parts
             return x, y, x, y

@@ -18,7 +18,7 @@ _TYPES: Final = ("", "Point", "LineString", "Polygon", "MultiPoint", "MultiLineS
 
 
 def _as_geojson(data: bytes, digits: int | None = None, options: int = 0) -> str | None:
-    """options: an odd number asks for the rectangle around it, too."""
+    """Compute ST_AsGeoJSON. Odd `options` add the bounding box."""
     figure = figure_of(data)
     if figure is None:
         return None
@@ -73,7 +73,7 @@ def _figure(kind: int, coordinates: Any) -> Figure:
 
 
 def _point(numbers: Any) -> Point:
-    """A third coordinate is left out."""
+    """Read a point, ignoring a third coordinate."""
     x, y = numbers[:2]
     if not (math.isfinite(x) and math.isfinite(y)):
         raise ValueError("a coordinate is not a number")

@@ -79,7 +79,7 @@ class _Text:
             raise _Malformed from None
 
     def listed(self, read: Any, least: int = 1) -> bytes:
-        """( item, item, … ) as a count and the items."""
+        """Parse a parenthesized list, and encode it as a count followed by the items."""
         self.expect("(")
         items = [read()]
         while self.next == ",":
@@ -211,7 +211,7 @@ def well_known_text(data: bytes) -> str | None:
 
 
 def bound(which: str, data: bytes | None) -> float | None:
-    """x0, x1, y0 or y1 of the rectangle around a shape; None around nothing."""
+    """Return x0, x1, y0 or y1 of a geometry's bounding box, or None if the geometry is empty."""
     box = None if data is None else box_of(data)
     return None if box is None else box[_BOUNDS.index(which)]
 
@@ -241,7 +241,7 @@ def _coordinate(data: bytes, place: int) -> float | None:
 
 
 def _gathered(kind: int, *parts: int) -> Callable[..., bytes | None]:
-    """LINESTRING(point, …) and its like: of geometries of these types, any if none is said."""
+    """Build a constructor such as LINESTRING(point, …). `parts` are the allowed argument types; none means any."""
 
     def make(*shapes: bytes | None) -> bytes | None:
         if any(shape is None for shape in shapes):
@@ -273,7 +273,7 @@ def _little_endian(shape: bytes) -> bytes:
 
 
 def _is_ring(points: bytes) -> bool:
-    """A count and points, of which the last is the first."""
+    """Tell whether an encoded point list is a closed ring."""
     return len(points) >= 4 + 4 * 16 and points[4:20] == points[-16:]
 
 

@@ -25,7 +25,7 @@ def _system_text(chars: int) -> TypeRule:
 
 
 def _session(name: str, value: str, rule: Any, *synonyms: str, nullable: bool = True) -> None:
-    """A function without arguments whose value the session supplies."""
+    """Register a function without arguments whose value the session supplies."""
     register(
         Function(name, (), 0, 0, rule, lambda x: x, null_aware=True, nullable=nullable, deterministic=False, session=(value,)),
         *synonyms,

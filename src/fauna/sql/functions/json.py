@@ -44,11 +44,11 @@ _GROWING: Final = frozenset({
 
 
 class _Bad(Exception):
-    """A bad document or path; the warning has been given, the result is NULL."""
+    """The signal for an invalid document or path. The warning has been added, and the result is NULL."""
 
 
 def _value_chars(info: ArgInfo) -> int:
-    """Characters that an argument takes inside JSON: strings may need escapes, NULL is 'null'."""
+    """Return the maximum length of an argument as JSON: a string may need escapes, and NULL is 'null'."""
     chars = width(info.type)
     doubled = info.type.kind in STRINGS or info.type.kind in TEMPORAL
     return max(chars * 2 if doubled else chars, 4) + 4
@@ -267,7 +267,7 @@ def _valid(text: str) -> int:
 
 
 class _Containment:
-    """MariaDB's rule: an array contains what any of its items contains, and an array all of whose items it contains.
+    """JSON containment, as in MariaDB: an array contains a value if one of its items does, and an array if it contains each item.
 
     Each array and object of the target is indexed once, so scalars and keys are found in constant time."""
 
@@ -318,7 +318,7 @@ def _contains(text: str, candidate: str, *path: str) -> int | None:
 
 
 def _one_or_all(mode: str, function: str) -> bool:
-    """True for 'all'."""
+    """Read the argument 'one' or 'all'; return True for 'all'."""
     lowered = mode.lower()
     if lowered not in ("one", "all"):
         report("JSON_ONE_OR_ALL", function)
@@ -604,7 +604,7 @@ def _merger(function: str, merge: Callable[[Any, Any], Any]) -> Callable[..., st
 
 
 def _merge_patch(*texts: str | None) -> str | None:
-    """A patch that is no object replaces all that came before it, so the result may be known after a NULL."""
+    """Compute JSON_MERGE_PATCH. A patch that is not an object replaces all earlier arguments, even NULL ones."""
     merged: Any = NOTHING
     for index, text in enumerate(texts, 1):
         patch = NOTHING if text is None else _document(text, index, "json_merge_patch")

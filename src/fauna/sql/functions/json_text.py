@@ -35,13 +35,13 @@ class Raw(str):
 
 
 class Verbatim(str):
-    """JSON text that goes in as it stands."""
+    """JSON text that is inserted unchanged."""
 
     __slots__ = ()
 
 
 class Obj(list[tuple[str, Any]]):
-    """An object: (key, value) pairs in order, repeated keys and all."""
+    """A JSON object: its (key, value) pairs in order, including duplicate keys."""
 
     __slots__ = ("span",)
     span: tuple[int, int]
@@ -58,7 +58,7 @@ class Obj(list[tuple[str, Any]]):
 
 
 class Arr(list[Any]):
-    """An array from the careful parser, which remembers where it stood."""
+    """A JSON array with its position in the source text, from `_Parser`."""
 
     __slots__ = ("span",)
     span: tuple[int, int]
@@ -140,7 +140,7 @@ def _spaces_end(text: str, start: int) -> int:
 
 
 class _Parser:
-    """The careful parser: finds where it goes wrong, keeps escapes, and remembers spans."""
+    """The slow JSON parser, which reports error positions and keeps escapes and source spans."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -362,7 +362,7 @@ def _write(value: Any, comma: str, colon: str, add: Callable[[str], None]) -> No
 
 
 def dump_detailed(value: Any, indent: int = 4) -> str | None:
-    """JSON_DETAILED: a member or an item a line.  None, with a warning, when that exceeds max_allowed_packet."""
+    """Format for JSON_DETAILED, one member or item per line. Warn and return None beyond max_allowed_packet."""
     if not fits(_indentation(value, indent, 0), "json_detailed"):
         return None
     parts: list[str] = []
@@ -407,7 +407,7 @@ def _write_detailed(value: Any, indent: int, depth: int, add: Callable[[str], No
 
 
 def normalize(value: Any) -> Any:
-    """Keys sorted, numbers as d.dE0: JSON_NORMALIZE's form."""
+    """Format for JSON_NORMALIZE, with sorted keys and numbers as d.dE0."""
     if isinstance(value, Obj):
         return Obj(sorted(((key, normalize(member)) for key, member in value), key=lambda pair: str(pair[0])))
     if isinstance(value, list):
@@ -430,7 +430,7 @@ def _scientific(text: str) -> str:
 
 
 def equal(left: Any, right: Any) -> bool:
-    """Equal as JSON: 1 equals 1.0, the order of members does not matter."""
+    """Compare JSON values: 1 equals 1.0, and the order of members does not matter."""
     if isinstance(left, Num) and isinstance(right, Num):
         return left == right or _scientific(left) == _scientific(right)
     if isinstance(left, list) and isinstance(right, list):
@@ -458,7 +458,7 @@ _INDEX = re.compile(r"\[\s*(?:(\*)|(last(?:\s*-\s*\d+)?|-?\d+)(?:\s+to\s+(last(?
 
 
 def _index(text: str) -> int:
-    """Negative counts from the end: last is -1."""
+    """Read an array index. A negative one counts from the end, so `last` is -1."""
     if text.startswith("last"):
         return -1 - int(text[4:].strip().lstrip("-").strip()[:_INDEX_DIGITS_MAX] or "0")
     return int(text[:_INDEX_DIGITS_MAX])

@@ -28,7 +28,7 @@ def document(text: str, argument: int, function: str) -> Any:
 
 
 def json_cast(value: Any, letter: str) -> str | None:
-    """CAST(value AS JSON): a string is JSON text, any other value becomes a JSON scalar."""
+    """Compute CAST(value AS JSON). A string is parsed as JSON text, and any other value becomes a scalar."""
     if value is None:
         return None
     if letter not in "sj":
@@ -48,7 +48,7 @@ def json_key(text: Any) -> bytes | None:
 
 
 def _key(value: Any) -> bytes:
-    """No key is a prefix of another one, so the keys of an array's items can be joined."""
+    """Build a sort key. No key is a prefix of another, so the keys of an array's items can be concatenated."""
     if value is None:
         return b"\x01"
     if isinstance(value, Num):
@@ -77,7 +77,7 @@ def _number_key(text: str) -> bytes:
 
 
 def json_value_as(text: Any, path: Any, if_empty: Any, if_error: Any, rule: str, kind: str, on_empty: str, on_error: str) -> Any:
-    """JSON_VALUE … RETURNING.
+    """Compute JSON_VALUE … RETURNING.
 
     rule                the conversion that stores a text in the type
     kind                'JSON', 'NUMBER' or 'TEXT': how the type takes the value

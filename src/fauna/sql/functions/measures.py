@@ -49,7 +49,7 @@ _ROUNDING: Final = 1e-14  # relative error of a product of differences of double
 
 
 def _one(names: str, work: Callable[..., Any], result: Any, *kinds: int, numbered: bool = False) -> None:
-    """A function of a geometry of one of these kinds; numbered: and of a number.  What it makes is in the same system."""
+    """Register a function of one geometry of these kinds, and with `numbered` of a number too. A result keeps the SRID."""
 
     def call(data: bytes, *more: Any) -> Any:
         figure = figure_of(data)
@@ -190,7 +190,7 @@ def _crossings(ring: Line, point: Point) -> int:
 
 
 def _side(a: Point, b: Point, point: Point) -> float | Fraction:
-    """Above 0 for a point on the left of the way from a to b, 0 for one in line with it."""
+    """Return the orientation of a point: positive if it is left of the line from a to b, 0 if it is collinear."""
     left, right = (b[0] - a[0]) * (point[1] - a[1]), (b[1] - a[1]) * (point[0] - a[0])
     if abs(left - right) > _ROUNDING * (abs(left) + abs(right)) or not math.isfinite(left + right):
         return left - right
@@ -218,7 +218,7 @@ def _to_way(a: Point, b: Point, point: Point) -> float:
 
 
 def _on_sphere(one: bytes, other: bytes, radius: float = EARTH_RADIUS_M) -> float | None:
-    """Metres along the surface between the nearest of their points, given as longitude and latitude."""
+    """Return the great-circle distance in metres between the nearest points, given as longitude and latitude."""
     first, second = figure_of(one), figure_of(other)
     if first is None or second is None:
         return None

@@ -13,7 +13,7 @@ _PICO_UNITS: Final = (("d", 86_400e12), ("h", 3_600e12), ("min", 60e12), ("s", 1
 
 
 def _format_bytes(count: float) -> str:
-    """MySQL 8's FORMAT_BYTES: '1.00 KiB'."""
+    """Compute MySQL 8's FORMAT_BYTES, such as '1.00 KiB'."""
     unit = 0
     size = abs(count)
     while size >= 1024 and unit < len(_BYTE_UNITS) - 1:

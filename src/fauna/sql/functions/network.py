@@ -17,7 +17,7 @@ _FLAG: Final = fixed(SqlType(Kind.INT, 1))
 
 
 def _inet_aton(text: str) -> int | None:
-    """Missing middle parts are zero: '127.1' is 127.0.0.1.  More than four parts go on counting, as in MariaDB."""
+    """Compute INET_ATON. Missing middle parts are zero, so '127.1' is 127.0.0.1. As in MariaDB, over four parts are accepted."""
     parts = text.split(".")
     if len(parts) > 8 or not all(part.isascii() and part.isdigit() and len(part) <= 9 for part in parts):
         return None
@@ -34,7 +34,7 @@ def _inet_aton(text: str) -> int | None:
 
 
 def _ipv4(text: str) -> bytes | None:
-    """Four decimal numbers of up to three digits, leading zeros and all."""
+    """Parse four decimal numbers of up to three digits each; leading zeros are allowed."""
     parts = text.split(".")
     if len(parts) != 4 or not all(part.isascii() and part.isdigit() and len(part) <= 3 and int(part) < 256 for part in parts):
         return None

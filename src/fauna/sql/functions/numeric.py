@@ -23,7 +23,7 @@ _UINT64: Final = 0xFFFF_FFFF_FFFF_FFFF
 
 
 def _finite(name: str, compute: Callable[..., float]) -> Callable[..., float]:
-    """`compute`; a result beyond a double's range is error 1690."""
+    """Wrap `compute` so that a result outside DOUBLE's range is error 1690."""
 
     def call(*args: float) -> float:
         try:
@@ -49,7 +49,7 @@ def _within_one(compute: Callable[[float], float]) -> Callable[[float], float | 
 
 
 def _logarithm(compute: Callable[[float], float]) -> Callable[[float], float | None]:
-    """Zero and below: NULL with "Division by 0"."""
+    """Wrap a logarithm so that an argument of zero or less gives NULL and the warning "Division by 0"."""
 
     def call(x: float) -> float | None:
         if x <= 0.0:
@@ -201,7 +201,7 @@ def _rand(*seed: int | None) -> float:
 
 
 def _rand_sequence(seed: int | None, site: int) -> float:
-    """RAND(seed) at one place of a statement: one sequence as long as the seed stays the same."""
+    """Compute RAND(seed). Each call site continues its sequence while the seed stays the same."""
     kept = current().scratch
     key = ("rand", site)
     found = kept.get(key)

@@ -149,7 +149,7 @@ def _pair(text: Text, pattern: Text) -> tuple[Text, Text]:
 
 
 def regexp_like(text: Text, pattern: Text, *rest: str, regex_flags: str = "") -> int:
-    """`text REGEXP pattern`: the collation is the last argument."""
+    """Compute `text REGEXP pattern`. The last argument is the collation."""
     text, pattern = _pair(text, pattern)
     found = compile_pattern(pattern, rest[-1], rest[0] if len(rest) > 1 else "", regex_flags)
     is_short = len(text) <= _LENGTHS[0]

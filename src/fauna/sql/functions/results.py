@@ -51,7 +51,7 @@ def width(sql_type: SqlType) -> int:
 
 
 def collation_of(args: Sequence[ArgInfo]) -> str:
-    """'binary' when any argument is a byte string; else '': the binder takes the arguments' common collation."""
+    """Return 'binary' if any argument is a byte string; otherwise '', which makes the binder aggregate their collations."""
     return "binary" if any(arg.type.kind in BYTES for arg in args) else ""
 
 
@@ -72,7 +72,7 @@ def string_type(chars: int, collation: str = "") -> SqlType:
 
 
 def fixed(sql_type: SqlType) -> TypeRule:
-    """Always this type."""
+    """Build a type rule that always gives this type."""
     return lambda _args: sql_type
 
 
@@ -89,7 +89,7 @@ def double_rule(_args: Sequence[ArgInfo]) -> SqlType:
 
 
 def text_of(chars: int) -> TypeRule:
-    """A string of a fixed most length in the connection's collation."""
+    """Build the type rule for a string of a fixed maximum length in the connection's collation."""
     return fixed(string_type(chars))
 
 
@@ -128,7 +128,7 @@ def date_rule(_args: Sequence[ArgInfo]) -> SqlType:
 
 @dataclass(frozen=True, slots=True)
 class DateText(ArgInfo):
-    """A text that a date function has made.  fraction: the most digits of a second that it has."""
+    """A text that a date function returns. `fraction` is its maximum number of fractional digits."""
 
     fraction: int
 

@@ -65,7 +65,7 @@ def _stored(shape: Shape | None, srid: int = 0) -> bytes | None:
 
 
 def _computed(work: Callable[..., Any], *arguments: Any) -> Any:
-    """Error 1210 where GEOS gives up: on overflowing coordinates, or a polygon that crosses itself."""
+    """Call GEOS, and raise error 1210 if it fails, as for overflowing coordinates or a self-intersecting polygon."""
     try:
         return work(*arguments)
     except _library().GEOSException as failure:

@@ -43,7 +43,7 @@ def _extras(function: Function) -> int:
 
 
 def _stored(value: Any) -> Any:
-    """A result as SQLite holds it."""
+    """Convert a function's result to its stored form."""
     return value.to_bytes(8, "big") if type(value) is int and value > INT64_MAX else value
 
 
@@ -120,7 +120,7 @@ def _paced(call: Call, function: Function, decode: Callable[[Values], Values] | 
 
 
 def _given_bytes(call: Call, forms: Sequence[Arg], extras: int) -> Call:
-    """`call`, for arguments that may arrive as text: MAKE_SET or CONCAT_WS of bytes says bytes even when it gives ''."""
+    """Wrap `call` to encode byte arguments that arrive as text, such as the '' of a binary MAKE_SET or CONCAT_WS."""
     last = len(forms) - 1
 
     def run(*values: Any) -> Any:
@@ -139,8 +139,8 @@ def _given_bytes(call: Call, forms: Sequence[Arg], extras: int) -> Call:
 
 
 def _as_text(values: tuple[Any, ...]) -> tuple[Any, ...]:
-    """The values with byte strings as text.  An expression's bytes may arrive where its type promised characters (a
-    function of a BLOB that says VARCHAR); without any the caller's exception goes on."""
+    """Decode the byte strings among the values; without any, re-raise the current exception. A function of a BLOB may return
+    bytes although its type is VARCHAR."""
     if bytes not in map(type, values):
         raise  # noqa: PLE0704 (called while the exception is being handled)
     return tuple(value.decode("latin-1") if type(value) is bytes else value for value in values)
@@ -161,7 +161,7 @@ def _decoder(function: Function) -> Callable[[Values], Values]:
 
 
 class _Window:
-    """An aggregate's object as apsw wants it, with SQLite's values decoded."""
+    """An adapter from an aggregate to apsw's window function interface, which decodes stored values."""
 
     __slots__ = ("_forms", "_inner")
 
@@ -248,13 +248,13 @@ def _with_setting(pace: WorkMeter, *values: Any) -> Any:
 
 
 def _decimal_argument(*values: Any) -> Any:
-    """A stored DECIMAL, and its scale, as the text in which functions are handed it."""
+    """Format a stored DECIMAL, given with its scale, as the text that functions receive."""
     value, scale = values
     return value if value is None else format_scaled(scaled_of(value), scale)
 
 
 def _unsigned_argument(*values: Any) -> Any:
-    """A stored BIGINT UNSIGNED stays what it is: the wrappers decode it."""
+    """Pass a stored BIGINT UNSIGNED on unchanged, because the function wrappers decode it."""
     return values[0]
 
 

@@ -84,7 +84,7 @@ _ALL_BITS: Final = (1 << 64) - 1
 
 
 def _whole(value: float) -> int:
-    """A number that is no integer as HEX takes it: a double, with all bits set where 64 do not do."""
+    """Round a DOUBLE for HEX. A value that does not fit 64 bits has all bits set."""
     return int(value + (0.5 if value > 0 else -0.5)) if -(2.0**63) < value < 2.0**64 else _ALL_BITS
 
 
@@ -165,7 +165,7 @@ def _char_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def _char(*values: Any) -> Text | None:
-    """The last argument may be the keyword of USING, a character set's name."""
+    """Compute CHAR(). The last argument may be the character set of USING."""
     *numbers, letters = values
     charset = find_charset(numbers[-1]) if len(numbers) > 1 and isinstance(numbers[-1], str) else None
     if charset is not None:
@@ -184,7 +184,7 @@ _UNITS: Final = {"ucs2": 2, "utf16": 2, "utf16le": 2, "utf32": 4}  # bytes that 
 
 
 def _decoded(data: bytes, charset: Charset) -> str | None:
-    """Text; NULL with a warning for what cannot be text.  Every byte may be, in a set of one byte for each character."""
+    """Decode bytes; warn and return None if they are invalid. Every byte is valid in a single-byte character set."""
     try:
         return data.decode(charset.codec, "strict" if charset.maxlen > 1 else "replace").replace("\ufffd", "?")
     except UnicodeDecodeError as err:
@@ -444,7 +444,7 @@ def _length_argument(info: ArgInfo) -> int | None:
 
 
 def _count_rule(name: str) -> TypeRule:
-    """REPEAT, SPACE: as long as the text times the count, when that is a constant."""
+    """Derive the type of REPEAT or SPACE: the text's length times the count, if the count is constant."""
 
     def rule(args: Sequence[ArgInfo]) -> SqlType:
         count = _length_argument(args[-1])
@@ -513,7 +513,7 @@ _SOUNDEX: Final = "01230120022455012623010202"
 
 
 def _soundex(text: str) -> str:
-    """MariaDB's variant: vowels do not separate equal codes, and the code may be longer than four."""
+    """Compute MariaDB's SOUNDEX: vowels do not separate equal codes, and the result may exceed four characters."""
     letters = [char for char in text if char.isalpha()]
     if not letters:
         return ""
@@ -641,7 +641,7 @@ _FLOAT_PREFIX = re.compile(r"\s*[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?", 
 
 
 def to_float(value: Any) -> float:
-    """A number, or the number that text starts with."""
+    """Convert a number, or the numeric prefix of a text, to a float."""
     if isinstance(value, (int, float)):
         return float(value)
     text = as_str(value)
@@ -738,7 +738,7 @@ def _smallest_group(locale: Sequence[ArgInfo]) -> int:
 
 
 def _format_rule(args: Sequence[ArgInfo]) -> SqlType:
-    """Room for the digits, one more when rounding may carry, a separator for every three, a sign and the fraction."""
+    """Derive FORMAT's length: the digits, a possible carry, the thousands separators, a sign and the fraction."""
     sql_type = args[0].type
     digits = constant_int(args[1])
     known = digits is not None
@@ -770,7 +770,7 @@ class _BadFormat(Exception):  # noqa: N818
 
 
 def _sformat(pattern: str, *rest: Any) -> str | None:
-    """fmt's format strings, as far as Python's agree; attribute and item access are not part of them."""
+    """Compute SFORMAT, for the fmt syntax that Python shares. Attribute and item access are not allowed."""
     *values, letters = rest
     automatic = iter(range(len(values)))
 
@@ -811,7 +811,7 @@ register(Function("SFORMAT", (Arg.STRING, Arg.ANY), 1, None, text_of(BLOB_WIDTH)
 
 
 def _natural_sort_key(text: str) -> str:
-    """Digit runs led by their length, so that 'a10' sorts after 'a9'."""
+    """Prefix each run of digits with its length, so that 'a10' sorts after 'a9'."""
 
     def key(match: re.Match[str]) -> str:
         if match.lastgroup:
@@ -831,7 +831,7 @@ register(Function("NATURAL_SORT_KEY", _S, 1, 1, _natural_sort_key_rule, bounded(
 
 
 def _weight_string(value: Any, *rest: Any) -> bytes | None:
-    """WEIGHT_STRING(value), and WEIGHT_STRING(value, length) for `AS CHAR(length)`: the value cut or padded to that."""
+    """Compute WEIGHT_STRING. A length, from `AS CHAR(length)`, cuts or pads the value first."""
     *length, collation, letters = rest
     if letters[0] not in "sxj" or length and (length[0] < 0 or not fits(length[0], "weight_string")):
         return None

@@ -255,12 +255,12 @@ def _day(text: str) -> int:
 
 
 def _on_whole(compute: Callable[..., Any]) -> Callable[..., Any]:
-    """`compute` over dates without zero parts; others give NULL and a warning."""
+    """Wrap `compute` so that a date with a zero part gives NULL and a warning."""
     return lambda date, *rest: compute(date, *rest) if _whole(date) else None
 
 
 def _with_mode(compute: Callable[[str, int], int]) -> Callable[..., int | None]:
-    """WEEK and YEARWEEK: no mode is the default (the last value), a NULL mode is 0."""
+    """Wrap WEEK or YEARWEEK. An omitted mode means the default, which is the last argument; a NULL mode is 0."""
     return lambda date, *modes: (
         compute(date, from_unsigned(modes[0] or 0) if modes else 0) if date is not None and _whole(date) else None
     )
@@ -486,7 +486,7 @@ def _date_add(sign: int) -> Callable[..., Any]:
 
 
 def _add_plain(base: str, days_or_time: timedelta, scale: int, date_only: bool) -> str | None:
-    """The common case, by Python's own dates; None: zero parts, or out of range, which `_add` looks at closely."""
+    """Add an interval with Python's dates, as a fast path. Return None for zero parts or overflow, which `_add` handles."""
     try:
         if date_only:
             return (date.fromisoformat(base) + days_or_time).isoformat()
@@ -600,7 +600,7 @@ def _add_time_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def interval_time(value: Any, letter: str) -> int | None:
-    """The second argument of ADDTIME and TIMESTAMP: a time, never a datetime."""
+    """Read the second argument of ADDTIME or TIMESTAMP, which must be a time and not a datetime."""
     if letter == "t":
         return int(value)
     if letter in "DT":
@@ -941,7 +941,7 @@ def _str_to_date_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def _str_to_date(text: str, pattern: str, scale: int, as_datetime: int = 0) -> Any:
-    """as_datetime: the result is a DATETIME whatever the pattern has, because that was not known when it was typed."""
+    """Compute STR_TO_DATE. `as_datetime` forces a DATETIME, for a format that was unknown when the call was bound."""
     has_date, has_time, _ = format_parts(pattern)
     kind = "datetime" if as_datetime or has_date and has_time else "time" if has_time else "date"
     fields = parse_by_format(text, pattern, kind)

@@ -22,12 +22,12 @@ from fauna.sql.functions.temporal_parse import (
 
 
 def warn_incorrect(what: str, value: object) -> None:
-    """Warning 1292 "Incorrect datetime value: '…'"."""
+    """Add warning 1292, "Incorrect datetime value: '…'"."""
     report("WRONG_VALUE", what, value)
 
 
 def warn_truncated(what: str, value: object) -> None:
-    """Warning 1292 "Truncated incorrect datetime value: '…'"."""
+    """Add warning 1292, "Truncated incorrect datetime value: '…'"."""
     report("TRUNCATED_WRONG_VALUE", what, value)
 
 

@@ -168,7 +168,7 @@ class _Failed(Exception):
 
 
 class _Scan:
-    """STR_TO_DATE's cursor and what it has gathered."""
+    """The state of STR_TO_DATE: its position in the text, and the fields that it has read."""
 
     def __init__(self, text: str) -> None:
         self.text, self.end, self.pos = text, len(text), 0
@@ -340,7 +340,7 @@ class _Scan:
 
 
 def parse_by_format(text: str, pattern: str, kind: str) -> Fields | None:
-    """STR_TO_DATE; `kind` ('date', 'datetime', 'time') is for the warnings."""
+    """Parse a text for STR_TO_DATE. `kind` is 'date', 'datetime' or 'time', and appears in warnings."""
     scan = _Scan(text)
     try:
         scan.run(pattern)

@@ -1,4 +1,4 @@
-"""Dates, times and datetimes from text and from numbers, as relaxed as MySQL reads them.
+"""Parsing of dates, times and datetimes from text and numbers, with MySQL's lenient rules.
 
 Text is read field by field: any punctuation separates, leading and trailing spaces are skipped, years of two digits
 are of 1970 … 2069, an all-digits string is YYMMDD, YYYYMMDD, YYMMDDHHMMSS or YYYYMMDDHHMMSS.  Fractions beyond
@@ -31,7 +31,7 @@ DAYS_IN_MONTH: Final = (0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 
 @dataclass(slots=True)
 class Fields:
-    """A datetime taken apart.  `digits`: how many fraction digits were written; `has_time`: it was not only a date."""
+    """The fields of a datetime. `digits` counts the written fractional digits; `has_time` is false for a plain date."""
 
     year: int = 0
     month: int = 0
@@ -236,7 +236,7 @@ def datetime_fields(text: str) -> Fields | None:
 
 
 def _plain(text: str) -> Fields | None:
-    """The common form 'YYYY-MM-DD[ HH:MM:SS[.ffffff]]', quickly; None: not (surely) that."""
+    """Parse 'YYYY-MM-DD[ HH:MM:SS[.ffffff]]' as a fast path; return None if the general parser is needed."""
     size = len(text)
     if size < 10 or text[4] != "-" or text[7] != "-" or not text.isascii():
         return None
@@ -381,7 +381,7 @@ def parse_time(text: str) -> int | None:
 
 
 def fields_from_number(number: int, microsecond: int = 0) -> Fields | None:
-    """YYMMDD, YYYYMMDD, YYMMDDHHMMSS or YYYYMMDDHHMMSS as a number, or None."""
+    """Read a number as YYMMDD, YYYYMMDD, YYMMDDHHMMSS or YYYYMMDDHHMMSS; return None if it is invalid."""
     if number < 0:
         return None
     has_time = number >= 10000101000000 or 100000000 < number
@@ -429,7 +429,7 @@ def datetime_from_number(number: int, microsecond: int = 0) -> tuple[str, int, b
 
 
 def time_from_number(number: int, microsecond: int = 0) -> TimeFields | None:
-    """HHMMSS as a number (or a full datetime, of which the time part is taken); None when minutes or seconds are above 59."""
+    """Read a number as HHMMSS, or take the time of a full datetime. Return None if minutes or seconds exceed 59."""
     size = abs(number)
     if size > 8385959:
         if size >= 10_000_000_000:

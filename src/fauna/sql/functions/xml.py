@@ -42,7 +42,7 @@ _PATH_MAX: Final = 65_535
 
 @dataclass(slots=True, eq=False)
 class _Node:
-    """An element or, if its name begins with @, an attribute.  start, end: its place in the text.  texts: by their places."""
+    """An XML element, or an attribute if its name begins with @. `start`, `end` and the keys of `texts` are text offsets."""
 
     name: str
     parent: _Node | None

@@ -68,7 +68,7 @@ class _Source:
 def records(
     pieces: Iterator[bytes], layout: Layout, charset: str, front: Front | None = None
 ) -> Iterator[Record | tuple[Sequence[object], None]]:
-    """Every record of the file, which is in the character set `charset`.  Rows that `front` has read come together, with None."""
+    """Yield the records of a file in `charset`. The rows that the fast path `front` reads come in batches, paired with None."""
     reader = _Reader(_Source(pieces), layout, charset)
     reader.front = front if reader.is_simple and not layout.widths else None
     skipped = layout.skipped
@@ -127,7 +127,7 @@ class _Reader:
             yield record
 
     def _front_rows(self, read: Front) -> Iterator[tuple[Sequence[object], None]]:
-        """Up to a line that is not plain, or not there yet.  A file with hardly any plain line is not tried for long."""
+        """Yield rows from the fast path up to a line that it declines or that is incomplete. Repeated failures turn it off."""
         source = self.source
         self._in_vain += 1
         while True:
@@ -170,7 +170,7 @@ class _Reader:
         return True
 
     def _next(self) -> Record | None:
-        """The next record, whatever is in it; None at the end of the file."""
+        """Read the next record by the general path; return None at the end of the file."""
         source, layout = self.source, self.layout
         if layout.line_start and not self._find_start():
             return None
@@ -275,7 +275,7 @@ class _Reader:
     # ── fields side by side ────────────────────────────────────────────────────────────────────────────────────────
 
     def _fixed(self, text: str, at: int) -> tuple[list[Field], int]:
-        """A row of as many bytes as the columns have together."""
+        """Read a fixed-width row."""
         layout, size = self.layout, len(text)
         row: list[str] = []
         stop = _FIELD
@@ -311,7 +311,7 @@ class _Reader:
 
 
 def _run(stops: str, character: str) -> Run:
-    """A run without the bytes `stops`, which may stand inside a `character` of several bytes."""
+    """Build a scanner that stops at any byte in `stops`, except inside a multibyte `character`."""
     stopping = re.escape(stops)
     if not stops:
         return _ends(r"[\s\S]*+")

@@ -45,7 +45,7 @@ IN_PASSING: Final = {
 
 
 def _keep_bytes(problem: UnicodeError) -> tuple[str | bytes, int]:
-    """Bytes that are no character, one by one; and back."""
+    """Handle a codec error by mapping each invalid byte to a surrogate, and back."""
     if isinstance(problem, UnicodeDecodeError):
         return chr(_LOST_FIRST + problem.object[problem.start]), problem.start + 1
     assert isinstance(problem, UnicodeEncodeError)
@@ -54,7 +54,7 @@ def _keep_bytes(problem: UnicodeError) -> tuple[str | bytes, int]:
 
 
 def _keep_latin1(problem: UnicodeError) -> tuple[str | bytes, int]:
-    """MariaDB's latin1 is cp1252, with the five bytes that have no character there standing for themselves."""
+    """Handle a codec error for MariaDB's latin1, which is cp1252 with its five undefined bytes mapped to themselves."""
     if isinstance(problem, UnicodeDecodeError):
         return chr(problem.object[problem.start]), problem.start + 1
     assert isinstance(problem, UnicodeEncodeError)
@@ -89,7 +89,7 @@ class FileText:
 
 
 def separator(text: str) -> str:
-    """A separator as it looks in the file: MariaDB compares bytes, whatever the file's character set."""
+    """Convert a separator to its form in the file. MariaDB compares bytes, whatever the file's character set."""
     return text.encode("utf-8", "surrogateescape").decode(RAW)
 
 

@@ -111,5 +111,5 @@ _BY_FOLDED: Final = {name.upper(): table for name, table in TABLES.items()}
 
 
 def find(name: str) -> InfoTable | None:
-    """The table of that name, in any case, as MySQL finds them."""
+    """Find a table by name, ignoring case as MySQL does."""
     return _BY_FOLDED.get(name.upper())

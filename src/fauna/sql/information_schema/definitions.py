@@ -16,7 +16,7 @@ _TYPE: Final = re.compile(r"(\w+)(?:\((.*)\))?( unsigned)?")
 
 
 def type_of(text: str) -> SqlType:
-    """'bigint(21) unsigned' -> its SqlType."""
+    """Parse a type such as 'bigint(21) unsigned'."""
     found = _TYPE.fullmatch(text)
     assert found is not None, text
     name, inside, unsigned = found[1], found[2], bool(found[3])
@@ -50,7 +50,7 @@ def _columns(schema: str, table: str, text: str) -> tuple[ResultColumn, ...]:
 
 
 def load(file: str = "definitions.json", schema: str = SCHEMA) -> dict[str, tuple[ResultColumn, ...]]:
-    """Table name -> columns."""
+    """Load the columns of each table, by table name."""
     text = Path(__file__).parent.joinpath(file).read_text("utf-8")
     saved: dict[str, str] = json.loads(text)
     return {table: _columns(schema, table, definition) for table, definition in saved.items()}

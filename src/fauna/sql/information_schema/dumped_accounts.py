@@ -176,7 +176,7 @@ def _db(acl: AclSnapshot, row: Values) -> AclSnapshot:
 
 
 def _listed(text: Any, words: Mapping[str, str]) -> list[str]:
-    """'Select,Insert' -> the privileges."""
+    """Parse a privilege list such as 'Select,Insert'."""
     named = set(_text(text).lower().split(","))
     return [privilege for privilege, word in words.items() if word.lower() in named]
 

@@ -178,5 +178,5 @@ class InfoContext:
 
     @property
     def names(self) -> Names:
-        """The catalog's, to find what is wanted."""
+        """Return the catalog's name indexes."""
         return self.names_of(self.catalog)

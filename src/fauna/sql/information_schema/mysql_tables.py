@@ -52,7 +52,7 @@ SSL_TYPES: Final = ("", "ANY", "X509", "SPECIFIED")
 
 
 def flag_name(privilege: str) -> str:
-    """SELECT -> Select_priv"""
+    """Return a privilege's column name, such as Select_priv for SELECT."""
     return _SHORT.get(privilege, privilege.capitalize().replace(" ", "_")) + "_priv"
 
 

@@ -97,7 +97,7 @@ def in_database(catalog: Catalog, schema: str, test: Callable[[str], bool] = eve
 
 
 def one_table(catalog: Catalog, schema: str, name: str) -> Wanted:
-    """The table of exactly that name, if there is one."""
+    """Select the table with exactly this name, if it exists."""
     relation = catalog.relation(schema, name)
     relations = [relation] if relation is not None else []
     return Wanted([], relations, schema.lower() == SCHEMA, name.__eq__, schema.lower() == FAUNA, schema.lower() == MYSQL)
@@ -165,7 +165,7 @@ class Names:
         return found
 
     def _owning(self, condition: Condition) -> Iterable[Relation]:
-        """The tables that have such a constraint, or such a parent."""
+        """Return the tables whose constraint names or referenced tables may match the condition."""
         if condition.how == "like":
             return self._all()
         owners = self._owners.get(condition.what)
@@ -217,7 +217,7 @@ def _test(condition: Condition) -> Callable[[str], bool]:
 
 
 def _own_test(condition: Condition) -> Callable[[str], bool]:
-    """information_schema and its tables are found in any case."""
+    """Build the case-insensitive name test for information_schema and its tables."""
     if condition.how == "like":
         return like(COLLATION, condition.text)
     folded = _folded(condition.text)

@@ -303,7 +303,7 @@ def extra(column: Column) -> str:
 
 
 def _lengths(sql_type: SqlType) -> tuple[int | None, int | None]:
-    """Characters and bytes at most, of strings."""
+    """Return a string type's maximum length in characters and in bytes."""
     kind = sql_type.kind
     if kind in TEXTS or kind in BLOBS or kind is Kind.JSON:
         return sql_type.length, sql_type.length
@@ -402,7 +402,7 @@ def views(context: InfoContext) -> Iterator[Row]:
 
 
 def geometry_columns(context: InfoContext) -> Iterator[Row]:
-    """Kinds are numbered as in well-known binary."""
+    """List GEOMETRY_COLUMNS. Geometry types are numbered as in well-known binary."""
     for table in _base_tables(context):
         for column in table.columns:
             if column.declared.upper() in GEOMETRIES and context.on_column(table.schema, table.name, column.name):

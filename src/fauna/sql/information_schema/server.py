@@ -48,7 +48,7 @@ def collations(context: InfoContext) -> Iterator[Row]:
 
 
 def _is_multilevel(name: str) -> bool:
-    """Unicode collations other than the simple ones compare by weights of several bytes."""
+    """Tell whether a collation has multibyte weights, as all but the simple Unicode ones do."""
     unicode_set = name.startswith(("utf8", "ucs2", "utf16", "utf32"))
     return unicode_set and not name.endswith(_BYTE_SORTED) and not name.endswith("general_mysql500_ci")
 
@@ -122,7 +122,7 @@ def processlist(context: InfoContext) -> Iterator[Row]:
 
 
 def _wide(scaled: int) -> bytes:
-    """TIME_MS is DECIMAL(22,3): wide."""
+    """Encode TIME_MS, which is a DECIMAL(22,3) and so has the wide stored form."""
     return (scaled + (1 << 223)).to_bytes(28, "big")
 
 

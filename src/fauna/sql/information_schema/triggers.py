@@ -56,7 +56,7 @@ def _event(context: InfoContext, event: Event) -> Row:
 
 
 def event_rows(context: InfoContext) -> Iterator[Row]:
-    """`mysql.event`: its times are in UTC, and its ENUMs by their positions."""
+    """List `mysql.event`, with times in UTC and ENUM values as positions."""
     for event in _known(context, all_visible=True):  # SELECT on this table stands for the EVENT privilege
         body = event.body.encode()
         every = (interval_number(event), _UNITS.index(event.unit) + 1) if event.unit else (None, None)

@@ -62,7 +62,7 @@ class _Table:
         return (_FUNCTIONS[name], _true) if name in _FUNCTIONS else None
 
     def BestIndexObject(self, index: apsw.IndexInfo) -> bool:  # noqa: N802
-        """The plan: for each argument of `Filter` what it is, and which columns have to be worked out."""
+        """Choose the scan: the meaning of each argument of `Filter`, and the columns to compute."""
         plan: list[str] = []
         rows = _ROWS
         for place in range(index.nConstraint):

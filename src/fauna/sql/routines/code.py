@@ -17,7 +17,7 @@ Target = int | str
 
 
 class Expression:
-    """An expression over variables: they are its markers, in the order of `slots`."""
+    """An expression whose variables were replaced by markers, in the order of `slots`."""
 
     __slots__ = ("node", "slots")
 
@@ -86,12 +86,12 @@ class JumpUnless(Instruction):
 
 
 class Declare(Instruction):
-    """A variable comes into being, each time that its block begins."""
+    """The instruction that initializes a variable each time its block is entered."""
 
     __slots__ = ("default", "name", "slot", "type")
 
     def __init__(self, slot: int, name: str, type_: VariableType | int, default: Expression | None) -> None:
-        """type_: a slot stands for the type of that variable."""
+        """Create the instruction. An integer `type_` is the slot of a variable whose type is copied."""
         super().__init__()
         self.slot = slot
         self.name = name
@@ -100,7 +100,7 @@ class Declare(Instruction):
 
 
 class DeclareRow(Instruction):
-    """The fields of a ROW TYPE OF a table or a cursor's query, as far as the body names them."""
+    """The instruction that initializes the referenced fields of a ROW TYPE OF a table or cursor."""
 
     __slots__ = ("like", "row", "slots")
 
@@ -211,13 +211,13 @@ class Return(Instruction):
 
 
 class EndHandler(Instruction):
-    """A handler's body is over."""
+    """The instruction that ends a handler's body."""
 
     __slots__ = ()
 
 
 class ClosedCursor(Instruction):
-    """A cursor comes into being, each time that its block begins."""
+    """The instruction that resets a cursor to closed each time its block is entered."""
 
     __slots__ = ("cursor",)
 
@@ -243,7 +243,7 @@ class Open(Instruction):
 
 
 class Fetch(Instruction):
-    """The next row.  row: a variable with fields, in place of `into`.  to: where the last row leads; 0: to an error."""
+    """FETCH. `row` is a row variable that replaces `into`. `to` is the jump target at the end of the rows; 0 raises an error."""
 
     __slots__ = ("cursor", "into", "row", "to")
 
@@ -256,7 +256,7 @@ class Fetch(Instruction):
 
 
 class FetchGroup(Instruction):
-    """The parameters of an aggregate function become those of the group's next row."""
+    """FETCH GROUP NEXT ROW, which loads the next row into an aggregate function's parameters."""
 
     __slots__ = ()
 
@@ -293,7 +293,7 @@ class Diagnose(Instruction):
 
 
 class Fail(Instruction):
-    """An error of CONDITIONS."""
+    """The instruction that raises an error named in CONDITIONS."""
 
     __slots__ = ("condition", "words")
 

@@ -132,7 +132,7 @@ class _Compiler:
         self._add(to.Run(bound, slots, into))
 
     def _targets(self, given: Sequence[str], names: Names) -> tuple[Target, ...] | Row:
-        """A variable with fields stands for all of them."""
+        """Resolve assignment targets. A single row variable stands for all its fields."""
         if len(given) == 1 and isinstance(given[0], tree.LocalName):
             found = names.find(given[0])
             if isinstance(found, Row):
@@ -177,11 +177,11 @@ class _Compiler:
         return found if found is not None and self._has_all_fields(found) else None
 
     def _has_all_fields(self, row: Row) -> bool:
-        """NEW and OLD have only those that the body names."""
+        """Tell whether a row variable is complete. NEW and OLD have only the fields that the body names."""
         return self._place.kind != "TRIGGER" or row not in self._code.rows.values()
 
     def _packed(self, node: ast.Expr, names: Names) -> int:
-        """The slot to which a value goes that is meant for all fields of a variable."""
+        """Compile a value for a whole row variable, and return the temporary slot that holds it."""
         slot, row = names.new_slot(""), self._row_named(node, names)
         if row is not None:
             self._add(to.Pack(slot, row))
@@ -275,7 +275,7 @@ class _Compiler:
             first = slot if first is None else first
 
     def _type(self, type_: Any, names: Names) -> Any:
-        """TYPE OF a variable is known by its slot."""
+        """Resolve TYPE OF a variable to that variable's slot; return other types unchanged."""
         if isinstance(type_, tree.TypeOf) and len(type_.name) == 1:
             slot = names.slot(type_.name)
             if slot is None:
@@ -378,7 +378,7 @@ class _Compiler:
         del label
 
     def _for_range(self, node: tree.ForRange, names: Names) -> None:
-        """The variable is an integer of its own; both bounds are computed once."""
+        """Compile a FOR loop over a range. It declares its integer variable, and evaluates both bounds once."""
         inner = names.inner()
         low, high = self._expression(node.low, names), self._expression(node.high, names)
         last = inner.new_slot("")
@@ -409,7 +409,7 @@ class _Compiler:
         self._land(has_one)
 
     def _for_rows(self, node: tree.ForRows, names: Names) -> None:
-        """The variable has a field for each column."""
+        """Compile a FOR loop over a cursor. Its variable has a field for each column."""
         inner = names.inner()
         if node.query is not None:
             number = inner.new_cursor()

@@ -1,4 +1,4 @@
-"""Statements and expressions of a body with markers in the place of variables, so that their plans serve every run."""
+"""Replacement of a body's variables with parameter markers, so that its plans can be reused."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _OF_COLUMNS: Final = (ast.InsertedValue, ast.DefaultValue, ast.ColumnDef, ast.Ch
 
 
 def with_markers(node: Any, names: Names) -> tuple[Any, tuple[Target, ...]]:
-    """The tree, and the variable of each of its markers.  User variables are among them where it sets none."""
+    """Replace variables with markers; return the tree and each marker's variable. User variables count if it assigns none."""
     reads_only = isinstance(node, _PLANNED) and not any(isinstance(each, ast.AssignVariable) for each in walk(node))
     marking = _Marking(names, (ast.UserVariable,) if reads_only else ())
     found = replaced(node, marking.marked)
@@ -58,14 +58,14 @@ class _Marking:
         return replaced(node, self.marked)
 
     def _listed(self, node: ast.Expr) -> ast.RowExpr | None:
-        """A variable that lists its fields stands for the row of them."""
+        """Expand a row variable with declared fields to a row expression; return None for anything else."""
         row = self._names.row(node)
         if row is None or not row.fixed:
             return None
         return ast.RowExpr(tuple([ast.Name((row.name, field)) for field in row.fields]))
 
     def _item(self, name: ast.Name) -> ast.SelectItem | None:
-        """A field's column has both names."""
+        """Build the select item for a field of a row variable, whose column is named `variable.field`."""
         if len(name.parts) == 2 and self._names.slot(name.parts) is not None:
             return ast.SelectItem(self._inside(name), None, ".".join(name.parts))
         return None

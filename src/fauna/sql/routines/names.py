@@ -1,4 +1,4 @@
-"""The names that a body declares, block by block, and what they stand for."""
+"""The symbol table of a body, with a scope for each block."""
 
 from __future__ import annotations
 

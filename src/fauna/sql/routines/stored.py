@@ -25,7 +25,7 @@ def code_of(routine: Procedure) -> Code:
 
 @lru_cache(maxsize=512)
 def _compiled(body: str, sql_mode: str, place: Place, parameters: tuple[tuple[str, str], ...]) -> Code:
-    """parameters: names, and the types of those that have fields."""
+    """Compile a body, with a cache. `parameters` are names, each with its type if that is a row type."""
     flags = parse_flags_of(sql_mode)
     typed = [(name, parse_row_type(text, flags) if text else None) for name, text in parameters]
     return compile_body(parse_body(body, flags), place, typed)

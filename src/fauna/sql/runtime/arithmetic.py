@@ -179,14 +179,14 @@ def dec_rescale(a: Any, scale: int, target: int) -> Any:
 
 
 def _any_integer(value: int | bytes) -> int:
-    """A DECIMAL, or a large BIGINT UNSIGNED on its way to one."""
+    """Decode a stored DECIMAL or BIGINT UNSIGNED to an integer."""
     if isinstance(value, int):
         return value
     return from_unsigned(value) if len(value) == 8 else from_wide(value)
 
 
 def _digits(value: Any) -> int:
-    """The second argument of ROUND and TRUNCATE, of whatever kind."""
+    """Convert the second argument of ROUND or TRUNCATE to an integer."""
     return int(value) if isinstance(value, float) else from_unsigned(value)
 
 
@@ -258,7 +258,7 @@ def _refuse_sum() -> None:
 
 
 class DecSum:
-    """The state of dec_sum: NULL until a value came."""
+    """The state of dec_sum, which is NULL until the first value."""
 
     def __init__(self) -> None:
         self.total = 0

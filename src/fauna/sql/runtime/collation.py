@@ -55,7 +55,7 @@ _SPACE_WITHIN, _SPACE_AT_END = (" " + _GREATER).encode(), (" " + _END).encode()
 
 
 def translated(text: str, table: Mapping[int, str]) -> str:
-    """`str.translate`, for a long text in pieces: other threads run between them."""
+    """Apply `str.translate`, in pieces for a long text so that other threads can run."""
     if len(text) <= _PIECE_CHARACTERS:
         return text.translate(table)
     return "".join([text[at : at + _PIECE_CHARACTERS].translate(table) for at in range(0, len(text), _PIECE_CHARACTERS)])
@@ -120,7 +120,7 @@ _RULES: Final[dict[str, Callable[[int], str]]] = {
 
 
 class WeightTable(dict[int, str]):
-    """Code point -> its weights as a str.  Filled as code points are met; pages are unpacked when first touched."""
+    """A lazy mapping from code points to their weights, as strings. A page is unpacked on first use."""
 
     def __init__(self, name: str) -> None:
         super().__init__()
@@ -131,7 +131,7 @@ class WeightTable(dict[int, str]):
         self._pages = self._index()
 
     def _index(self) -> dict[int, int]:
-        """Page number -> where its counts begin."""
+        """Map each page number to the offset of its weight counts."""
         pages, pos = {}, 0
         while pos < len(self._data):
             pages[int.from_bytes(self._data[pos : pos + 2], "big")] = pos + 2
@@ -166,7 +166,7 @@ class _ContractingTable(WeightTable):
 
 
 class _ByCode(dict[int, str]):
-    """Weights for collations that go by a character's bytes in its own set; is_ci: ASCII letters are as their upper-case ones."""
+    """The weights of a collation that orders by encoded bytes. With `is_ci`, ASCII letters are folded to upper case."""
 
     def __init__(self, charset: str, *, is_ci: bool) -> None:
         super().__init__()
@@ -186,7 +186,7 @@ class _ByCode(dict[int, str]):
 
 
 class _AllLevels(dict[int, str]):
-    """Code point -> its weights of several levels, one after another."""
+    """A mapping from code points to their concatenated weights of several levels."""
 
     def __init__(self, names: list[str]) -> None:
         super().__init__()
@@ -321,7 +321,7 @@ def _levels_key(collation: str) -> Fold:
 
 
 def weight_string(collation: str, text: str) -> bytes:
-    """WEIGHT_STRING: the weights of a text, level after level, each in as many bytes as MariaDB gives it."""
+    """Compute WEIGHT_STRING: the weights level by level, each with the byte length that MariaDB uses."""
     table, charset = _must_table(collation), charset_of(collation)
     if collation == "utf8mb4_0900_bin":
         return _bytes_of(text)
@@ -383,7 +383,7 @@ def _compare_code_points_padded(a: str, b: str) -> int:
 
 
 def _compare_upper(table: str, pads: bool) -> Compare:
-    """ASCII characters weigh what their upper-case letter does; every character has one weight."""
+    """Build the comparison of a collation that has one weight per character and folds ASCII letters to upper case."""
 
     def compare_padded(a: str, b: str) -> int:
         if a == b:
@@ -412,7 +412,7 @@ def _compare_upper(table: str, pads: bool) -> Compare:
 
 @lru_cache(maxsize=4)
 def _ascii_ranks(table: str) -> tuple[bytes, bytes]:
-    """(translation of ASCII bytes to ranks in the order of the table's weights, ignorable bytes).
+    """Return a table that translates ASCII bytes to their ranks by weight, and the ignorable bytes.
 
     Translating bytes is several times faster in CPython than translating a str.
     """
@@ -482,7 +482,7 @@ def _same(text: str) -> str:
 
 
 def weights_of_pages(collation: str) -> tuple[Callable[[int], list[str]] | None, bool]:
-    """The weights of 256 characters by the number of their page, None when each weighs itself; and whether it is PAD SPACE.
+    """Return the weights by page of 256 characters (None if weights are code points), and whether the collation is PAD SPACE.
 
     One table cannot describe a collation with several levels: ValueError."""
     if levels_of(collation):
@@ -495,7 +495,7 @@ def weights_of_pages(collation: str) -> tuple[Callable[[int], list[str]] | None,
 
 
 def character_weights(collation: str) -> Mapping[int, str] | None:
-    """Code point -> its weights, each a character; None when each weighs itself."""
+    """Return the mapping from code points to weights, or None if the weights are the code points."""
     name = _character_table(collation)
     return None if name == "" else _table(name)
 
@@ -598,7 +598,7 @@ def _bytes_of(value: str | bytes) -> bytes:
 
 
 def _padded_key(key: str, space: str) -> str:
-    """A key that orders as if it went on with spaces for ever.
+    """Build a sort key that orders as if the text were padded with infinitely many spaces.
 
     After each space stands how the first weight behind its run compares with a space; the end of the string is a space
     that only spaces follow.
@@ -623,7 +623,7 @@ _BEYOND_BMP: Final = re.compile("[\U00010001-\U0010ffff]")
 
 
 class _Representatives(dict[int, str]):
-    """Code point -> one character that stands for all of the same weights; ASCII letters stand in upper case."""
+    """A mapping from code points to one representative of all characters with equal weights; for ASCII, the upper-case letter."""
 
     def __init__(self, table: dict[int, str]) -> None:
         super().__init__()
@@ -719,6 +719,6 @@ def without_wildcards(pattern: str, escape: str = "\\") -> str | None:
 
 
 def ilike(pattern: bytes, escape: bytes = b"\\") -> Callable[[bytes], bool]:
-    """LIKE over byte strings: byte by byte."""
+    """Build the test for LIKE on byte strings, which compares byte by byte."""
     test = like_test(list(like_parts(pattern.decode("latin-1"), escape.decode("latin-1"))))
     return lambda data: test(data.decode("latin-1"))

@@ -36,7 +36,7 @@ def offer_collations(connection: apsw.Connection) -> None:
 
 
 def register_collations(connection: apsw.Connection) -> None:
-    """The collations, and the functions that go with them."""
+    """Register the collations and their related functions."""
     offer_collations(connection)
     library = native.library(connection)
     functions: tuple[tuple[str, Callable[..., Any], int, Callable[[str], Any]], ...] = (

@@ -10,7 +10,7 @@ from fauna.sql.runtime.collation import contractions_of, folds_of_pages, levels_
 
 
 def collation_in_c(name: str) -> Any:
-    """A `Collation` of the compiled module.  None: there is no such module, it is off, or the collation has levels."""
+    """Return the C implementation of a collation, or None if C is unavailable or the collation has several levels."""
     return None if native.compiled() is None or levels_of(name) else _made(name)
 
 

@@ -1,4 +1,4 @@
-"""Types that the catalog keeps as another type and a word (Column.declared): UUID, INET4, INET6 and the geometries.
+"""UUID, INET4, INET6 and the geometry types, which the catalog stores as a base type and a name (`Column.declared`).
 
 `checked` is what an assignment does besides converting to the other type: it brings a value into its one form, or
 refuses it.  `compared` does so with what such a column is compared with.  `order_key` gives the order of the type.
@@ -38,7 +38,7 @@ _OF_VARIABLES: Final = {id(sql_type): word.lower() for word, sql_type in IN_VARI
 
 
 def word_of_variable(sql_type: SqlType) -> str:
-    """'' for an ordinary type."""
+    """Return a variable's declared type name, such as 'uuid', or '' for an ordinary type."""
     return _OF_VARIABLES.get(id(sql_type), "")
 
 

@@ -1,4 +1,4 @@
-"""The rows of a group as one value: how the engine hands them to a stored aggregate function."""
+"""Packing of a group's rows into one value, in which the engine passes them to a stored aggregate function."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ GROUP_BYTES_MAX: Final = 256 << 20
 
 
 class GroupRows:
-    """The aggregate that makes the value."""
+    """The aggregate that packs the rows."""
 
     def __init__(self) -> None:
         self._rows = bytearray()

@@ -37,7 +37,7 @@ def like_parts(pattern: str, escape: str) -> Parts:
 
 
 def like_test(parts: Parts) -> Callable[[str], bool]:
-    """'abc', 'abc%', '%abc' and '%abc%' need no regular expression."""
+    """Build the test for a LIKE pattern. 'abc', 'abc%', '%abc' and '%abc%' need no regular expression."""
     match parts:
         case []:
             return lambda text: not text
@@ -57,7 +57,7 @@ def like_test(parts: Parts) -> Callable[[str], bool]:
 
 
 def _expression(parts: Parts) -> str:
-    """A regular expression that never goes back over a '%': the leftmost place for what follows one is as good as any.
+    """Build a regular expression that never backtracks over a '%', because the leftmost match of the next part suffices.
 
     Without the atomic groups, '%a%a%a%b' would take time beyond all bounds on a long text of a's.
     """

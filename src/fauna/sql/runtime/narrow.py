@@ -10,11 +10,11 @@ INT64_LIMIT: Final = 1 << 63
 
 
 class NarrowOverflow(FaunaError):
-    """A DECIMAL left 64 bits; never reaches a client: the statement is bound again with wide decimals."""
+    """The signal that a DECIMAL has overflowed 64 bits. The statement is bound again with wide decimals, so no client sees it."""
 
 
 def narrow(value: int) -> int:
-    """`value`, which must fit 64 bits."""
+    """Return `value`, or raise NarrowOverflow if it does not fit 64 bits."""
     if not -INT64_LIMIT <= value < INT64_LIMIT:
         raise NarrowOverflow
     return value

@@ -276,7 +276,7 @@ def _ord(value: Any, codec: str) -> Any:
 
 
 def _read(value: Any, codec: str) -> Any:
-    """Bytes as text; as they are when they are none."""
+    """Decode bytes, or return them unchanged if they are invalid."""
     try:
         return value.decode(codec) if isinstance(value, bytes) else value
     except UnicodeDecodeError:
@@ -291,7 +291,7 @@ _SUPPLEMENTARY: Final = re.compile("[\U00010000-\U0010ffff]")
 
 
 def _recode_from(value: Any, source: str, target: str) -> Any:
-    """Text converted from one character set to another, with a warning for the first character that is lost."""
+    """Convert text between character sets, and warn of the first character that is lost."""
     if type(value) is not str or value.isascii():
         return value
     wanted = must_charset(target)
@@ -350,7 +350,7 @@ def _i_truncate(value: Any, digits: Any) -> Any:
 
 
 class _First:
-    """The first value that came."""
+    """The aggregate that keeps its first value."""
 
     __slots__ = ("_seen", "_value")
 

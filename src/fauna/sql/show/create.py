@@ -1,4 +1,4 @@
-"""SHOW CREATE …: the statements that would make a table, view, sequence or database again, in MariaDB's own layout.
+"""SHOW CREATE of tables, views, sequences and databases, in MariaDB's format.
 
 >>> show_create_table(table, next_auto_increment=7)
 CREATE TABLE `t` (

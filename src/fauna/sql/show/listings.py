@@ -1,4 +1,4 @@
-"""SHOW and DESCRIBE: what they list, computed from information_schema's tables and the catalog.
+"""The listings of SHOW and DESCRIBE, computed from information_schema and the catalog.
 
 `show` answers every form.  LIKE is applied here.  A WHERE clause needs the binder: the result then carries `filter`, a
 query that gives the positions of the rows that stay; the caller runs it and takes `result.kept(positions)`.
@@ -152,7 +152,7 @@ _POSITION: Final = "position of the row"
 
 
 def _filter_query(columns: Sequence[ResultColumn], rows: Sequence[Row], where: ast.Expr) -> ast.Query:
-    """SELECT position FROM (VALUES …) AS shown(position, columns …) WHERE …"""
+    """Build the query that filters a listing: SELECT position FROM (VALUES …) AS shown(position, columns …) WHERE …"""
     writers = [text_of(column.sql_type) for column in columns]
     values = tuple(
         (_number(at), *(_literal(value, writer) for value, writer in zip(row, writers, strict=True)))
@@ -377,7 +377,7 @@ def _headed(table: str, at: int, name: str) -> ResultColumn:
 
 
 def _heading(shown: str, statement: ast.Show, info: InfoContext) -> str:
-    """SHOW DATABASES and SHOW TABLES say the database and the pattern in the heading."""
+    """Build the column heading, in which SHOW DATABASES and SHOW TABLES include the database and the pattern."""
     if shown == "Tables_in_":
         shown += statement.database or info.database or ""
     elif shown != "Database":
@@ -386,7 +386,7 @@ def _heading(shown: str, statement: ast.Show, info: InfoContext) -> str:
 
 
 def _scoped(listing: _List, statement: ast.Show, context: ShowContext) -> tuple[InfoContext, dict[str, str]]:
-    """The context narrowed to what is wanted, and the columns that say so."""
+    """Restrict the context to the objects that SHOW names; also return the column values that select them."""
     info = context.info
     if listing.scope == "database":
         schema = _must_get_database(statement.database, info)
@@ -452,7 +452,7 @@ def _must_get_relation(table: ast.TableName, info: InfoContext) -> tuple[str, Re
 
 
 def _heads(*specs: tuple[str, str], required: bool = True) -> tuple[ResultColumn, ...]:
-    """Columns from (name, type); a type that ends in '?' may be NULL."""
+    """Build result columns from (name, type) pairs. A type that ends in '?' is nullable."""
     return tuple(ResultColumn(name, type_of(text.removesuffix("?")), text.endswith("?") or not required) for name, text in specs)
 
 

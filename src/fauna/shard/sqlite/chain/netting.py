@@ -1,4 +1,4 @@
-"""A transaction's changes, netted: each row once, as it was before and as it is after."""
+"""The net changes of a transaction: one before image and one after image for each row."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Queries and expressions to SQLite's text, and the list of what their parameters are.
+"""Compilation of queries and expressions to SQLite's SQL, with the sources of their parameters.
 
 Nothing is decided here: types, conversions and collations were settled when binding.  Parameters are numbered `?N`, so that
 one used twice is bound once.

@@ -1,4 +1,4 @@
-"""Subqueries in expressions; `query` is the text of one."""
+"""Compilation of subqueries in expressions. An argument named `query` is a subquery's SQL text."""
 
 from __future__ import annotations
 

@@ -191,7 +191,7 @@ class PendingWrites:
             self.base = len(self.writer.change_capture.changes)
 
     def rollback_to(self, name: str) -> None:
-        """Go back to a savepoint."""
+        """Roll back to a savepoint."""
         view = self.view
         replays = view is not None and self.locked and not self.savepoints.is_in_engine(name)
         if view is not None and replays:

@@ -112,7 +112,7 @@ class Snapshot:
         self._skipped_phantoms: Changed = _UNCHANGED  # the phantoms that it has moved past, which still count as changed
 
     def open(self) -> Handle:
-        """Fix the state that is read, if it is not fixed yet."""
+        """Open the snapshot, unless it is open already."""
         if self.reader is not None:
             return self.reader
         shard = self._shard
@@ -133,7 +133,7 @@ class Snapshot:
         return reader
 
     def open_all(self, reads: Sequence[TableAccess]) -> Handle:
-        """Fix the snapshot for a plain read, with those of the siblings."""
+        """Open the snapshot for a consistent read, together with the transaction's snapshots on other shards."""
         if self.reader is not None and not self.provisional:
             if self._unreadable and any(access.table in self._unreadable for access in reads):
                 raise error("TABLE_DEF_CHANGED")

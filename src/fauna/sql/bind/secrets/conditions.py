@@ -196,7 +196,7 @@ class _Unmasking:
         return replace(query, ctes=tuple(reversed(ctes)))
 
     def _cte(self, name: str, query: BoundQuery) -> BoundQuery:
-        """Visit a CTE until it wants no further columns of itself."""
+        """Visit a CTE repeatedly until its recursive reference needs no further columns."""
         while True:
             wanted = list(self._wanted[name])
             visited = self.query(query, wanted)
