@@ -290,7 +290,7 @@ class _BackupRun:
         try:
             handle.execute("BEGIN")
             reader = BlockReader(handle.connection)
-            self._must_go_on(reader, shard.number, first - 1, previous)
+            self._check_continuity(reader, shard.number, first - 1, previous)
             last = reader.height_at(at_us)
             if last >= first:
                 self._write_range(reader, shard.number, first, last, previous)
@@ -310,7 +310,7 @@ class _BackupRun:
         height, head = max(ends, default=(0, genesis(self._source.database, shard).hex()))
         return height + 1, head
 
-    def _must_go_on(self, reader: BlockReader, shard: int, height: int, head: str) -> None:
+    def _check_continuity(self, reader: BlockReader, shard: int, height: int, head: str) -> None:
         """Check that the database contains the block at which the backup ends."""
         if not height:
             return

@@ -48,7 +48,7 @@ class Access:
         """Return the TLS context, or None without TLS; raise StartError if a file cannot be used."""
         if not self.tls:
             return None
-        self.must_be_there()
+        self.must_exist()
         try:
             context = ssl.create_default_context(cafile=self.ca or None)
             if self.cert:
@@ -58,7 +58,7 @@ class Access:
             raise StartError(f"cannot use the coordinator's certificates ({files}): {problem}") from None
         return context
 
-    def must_be_there(self) -> None:
+    def must_exist(self) -> None:
         missing = [file for file in (self.ca, self.cert, self.key) if file and not Path(file).is_file()]
         if missing:
             raise StartError(f"the coordinator address refers to a file that does not exist: {', '.join(missing)}")

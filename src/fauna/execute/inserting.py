@@ -18,7 +18,7 @@ from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_numbering import RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, upsert_affected, whole_row
+from fauna.execute.run import Args, Counts, Run, assignments, find_row, replaced, upsert_affected, whole_row
 from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard
@@ -54,10 +54,10 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
                 yield build(args, supply) if build is not None else _evaluated(run, plan, program, args)
                 context.row += 1
                 if not context.row % BATCH_ROWS:
-                    _must_go_on(run)
+                    _check_cancelled(run)
 
 
-def _must_go_on(run: Run) -> None:
+def _check_cancelled(run: Run) -> None:
     """Check for cancellation.  Each row is a short engine statement, which never reaches the progress handler."""
     reason = run.stop_reason() if run.stop_reason is not None else None
     if reason is not None:
@@ -583,7 +583,7 @@ class Inserter:
             rowid = rowid_after(target, values)
             for shard in shards[:1] if target.move is None else range(run.shards):
                 writer = run.transaction.writer(shard)
-                now = row_if_there(writer, plan.table, rowid)
+                now = find_row(writer, plan.table, rowid)
                 if now is not None and plan.auto >= 0:
                     self.numbering.own_id = number_of(now[plan.columns[plan.auto].name.lower()])
                 if now is not None and by_row.returned:

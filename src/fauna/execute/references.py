@@ -14,7 +14,7 @@ from fauna.catalog.sqlite.columns import column_collation
 from fauna.errors import error
 from fauna.execute.engine import equal_key
 from fauna.execute.row_moves import move_row
-from fauna.execute.run import Run, row_if_there, shard_after_move, whole_row
+from fauna.execute.run import Run, find_row, shard_after_move, whole_row
 from fauna.execute.unique_keys import claim
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.shard.engine_errors import RaisedByTrigger
@@ -111,7 +111,7 @@ def _children(run: Run, child: ChildAction, values: Sequence[Stored], depth: int
 
 
 def _delete(run: Run, child: ChildAction, shard: int, rowid: Stored, depth: int) -> None:
-    old = row_if_there(run.transaction.writer(shard), child.table, rowid)
+    old = find_row(run.transaction.writer(shard), child.table, rowid)
     if old is None:  # the cascade from an earlier sibling has deleted or moved it
         if (moved := shard_after_move(run, child.table, rowid, shard)) is not None:
             _delete(run, child, moved, rowid, depth)
@@ -126,7 +126,7 @@ def _change(
 ) -> None:
     """Set the foreign key of a child row.  before: the parent's old key, whose unchanged parts keep the child's spelling."""
     transaction, table = run.transaction, child.table
-    old = row_if_there(transaction.writer(shard), table, rowid)
+    old = find_row(transaction.writer(shard), table, rowid)
     if old is None:
         if (moved := shard_after_move(run, table, rowid, shard)) is not None:
             _change(run, child, moved, rowid, values, depth, before)

@@ -132,12 +132,12 @@ def replaced(written: Written) -> int:
 
 def whole_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored]:
     """Return the current values of a row, by lower-case column name."""
-    row = row_if_there(writer, table, rowid)
+    row = find_row(writer, table, rowid)
     assert row is not None
     return row
 
 
-def row_if_there(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored] | None:
+def find_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored] | None:
     text = COMPILER.row_statement(ReadRow(table, tuple([column.physical for column in table.columns])))
     for row in list(writer.query(text, (rowid,), (), inline=False)):
         return dict(zip([column.name.lower() for column in table.columns], row, strict=True))
@@ -151,4 +151,4 @@ def shard_after_move(run: Run, table: Table, rowid: Stored, shard: int) -> int |
     if run.shards == 1 or table.temporary or placement_of(table).kind != "HASH" or not placement_of(table).columns:
         return None
     others = [each for each in run.transaction.written if each != shard]
-    return next((each for each in others if row_if_there(run.transaction.writer(each), table, rowid) is not None), None)
+    return next((each for each in others if find_row(run.transaction.writer(each), table, rowid) is not None), None)

@@ -15,7 +15,7 @@ from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, shard_after_move, update_counts, whole_row
+from fauna.execute.run import Args, Counts, Run, assignments, check, find_row, shard_after_move, update_counts, whole_row
 from fauna.execute.searches import note_search
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
@@ -187,7 +187,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                 shards = _shards_now(run, target, row, may_have_moved)
                 outcome = update_row(run, target, shards, values, ignore=plan.ignore, found=row)
                 if outcome == 0 and changed and target is not plan.targets[0]:
-                    _must_be_there(run, target, shards[0], values[0])
+                    _must_still_exist(run, target, shards[0], values[0])
                 if outcome is not None:
                     matched += 1
                     changed += outcome
@@ -200,9 +200,9 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     return Counts(matched if run.found_rows else changed, matched, changed)
 
 
-def _must_be_there(run: Run, target: TargetUpdate, shard: int, rowid: Stored) -> None:
+def _must_still_exist(run: Run, target: TargetUpdate, shard: int, rowid: Stored) -> None:
     """Raise error 1032 if an earlier target's cascade or trigger has renumbered a found row, whose assignments would be lost."""
-    if row_if_there(run.transaction.writer(shard), target.table, rowid) is None:
+    if find_row(run.transaction.writer(shard), target.table, rowid) is None:
         raise error("KEY_NOT_FOUND", target.table.name)
 
 
@@ -281,7 +281,7 @@ def _moves_other_rows(run: Run, plan: RowwisePlan) -> bool:
 def _shards_now(run: Run, target: TargetUpdate | TargetDelete, row: Row, may_have_moved: bool) -> Sequence[int]:
     """Return the shards that a found row is on when its turn comes."""
     shards, rowid = _shards_of_found(run, target.place, row), row[_rowid_at(target)]
-    if may_have_moved and len(shards) == 1 and row_if_there(run.transaction.writer(shards[0]), target.table, rowid) is None:
+    if may_have_moved and len(shards) == 1 and find_row(run.transaction.writer(shards[0]), target.table, rowid) is None:
         moved = shard_after_move(run, target.table, rowid, shards[0])
         return shards if moved is None else (moved,)
     return shards
@@ -298,7 +298,7 @@ def update_row(
     if not target.triggered:
         return _update_row(run, target, shards, values, found, ignore=ignore, upsert=upsert)
     table, writer = target.table, run.transaction.writer(shards[0])
-    old = row_if_there(writer, table, values[0])
+    old = find_row(writer, table, values[0])
     if old is None:
         return 0  # a trigger for an earlier row has deleted it
     new = {name: value for name, value in old.items() if not table.by_name[name].generated}
@@ -346,7 +346,7 @@ def _update_row(
     old: dict[str, Stored] = {}
     try:
         if children or target.move is not None:
-            old = row_if_there(transaction.writer(shard), target.table, values[0]) or {}
+            old = find_row(transaction.writer(shard), target.table, values[0]) or {}
         transaction.writer(shard).write(target.sql, values)
         matched, changed = context.matched, context.changed
         if changed:
@@ -479,7 +479,7 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
 def delete_row(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored, *, ignore: bool = False) -> int:
     """Delete a row, or its copy on each of `shards`, and return 1 or 0.  ignore: undo only this row if it is refused."""
     if target.triggered:
-        row = row_if_there(run.transaction.writer(shards[0]), target.table, rowid)
+        row = find_row(run.transaction.writer(shards[0]), target.table, rowid)
         if row is None:
             return 0  # already deleted along with another row
         run.fire(target.table, "BEFORE", "DELETE", row, None)

@@ -87,7 +87,7 @@ class ServerLink:
             except pymysql.err.Error as problem:
                 raise _translated(problem) from None
 
-    def _go_on(self) -> None:
+    def _reconnect_if_lost(self) -> None:
         """Reconnect to another host if the current one is gone. Only the autocommit setting is carried over."""
         if self._address.others and not self._connection.open:
             commits = self._commits
@@ -102,7 +102,7 @@ class ServerLink:
             raise InterfaceError(0, "the connection is closed")
         with self._guard:
             try:
-                self._go_on()
+                self._reconnect_if_lost()
                 held = self.in_transaction or not self._commits
                 if params is None:
                     return self._run_text(sql, stream, as_text)

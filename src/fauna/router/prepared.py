@@ -111,7 +111,7 @@ class RouterPrepared:
         else:
             command = payload if found.text is sent else b"\x16" + self._statements.encoded(found.text)
             self._reply_with(
-                self._prepare_there(command, _OnServer(sent, route, self._context(route), found.text is sent)), locally
+                self._prepare_on_server(command, _OnServer(sent, route, self._context(route), found.text is sent)), locally
             )
 
     def _prepare_locally(self, payload: bytes, route: Route) -> None:
@@ -122,7 +122,7 @@ class RouterPrepared:
         self._statements.hand_to_session(LOCAL)
         self._here.com_stmt_prepare(payload)
 
-    async def _prepare_there(self, command: bytes, statement: _OnServer) -> bytes | None:
+    async def _prepare_on_server(self, command: bytes, statement: _OnServer) -> bytes | None:
         reply = await self._server.whole(command, _PREPARE)
         session = self._statements.session
         if reply[4] != 0:

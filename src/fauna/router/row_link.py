@@ -194,13 +194,13 @@ class Link:
 
     def stop(self) -> None:
         """Stop the running statement on the data node.  Any thread may call this."""
-        self._bridge.soon(self._stop_there)
+        self._bridge.soon(self._stop_on_server)
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
         return self._bridge.loop
 
-    def _stop_there(self) -> None:
+    def _stop_on_server(self) -> None:
         self._stopping = self._bridge.loop.create_task(self._target.kills.stop(self.backend))
 
     def abandon(self) -> None:

@@ -44,7 +44,7 @@ from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
 from fauna.session.charset import LONG_BYTES, UTF8MB4, charset_named
 from fauna.session.long_planning import LONG_CHARACTERS
-from fauna.session.privileges.restrictions import must_go_on
+from fauna.session.privileges.restrictions import check_restrictions
 from fauna.session.session import Session
 
 _IN_READ_ONLY_TRANSACTION: Final = 0x2000
@@ -298,7 +298,7 @@ class RouterSession:
         Raise error 1317 if the statement was killed while it waited to be sent."""
         session = self.session
         if session.security.restricted:
-            must_go_on(session, text, again=False)
+            check_restrictions(session, text, again=False)
         if session.routed is not None:
             session.routed.digest = route.digest
         self.let_kill_reach(route.shard)

@@ -198,10 +198,10 @@ class Transaction(RemoteTransaction):
 
     def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
         """Run statements on a table, and raise the first error."""
-        self._must_go_on()
+        self._check_cancelled()
         return self._checked(layout, self._request_on(layout, [prefix + each for each in statements], effect))
 
-    def _must_go_on(self) -> None:
+    def _check_cancelled(self) -> None:
         reason = self.host.watch.stop_reason()
         if reason is not None:
             raise reason

@@ -84,7 +84,7 @@ class EmbeddedShards:
         else:
             reads = plan.reads(args, session.supply)
             packets = transaction.reader(step.shard).packets(statement.sql, values, reads, form)
-        self._must_be_there(transaction)
+        self._check_slot_map(transaction)
         return packets
 
     def packet_source(
@@ -102,7 +102,7 @@ class EmbeddedShards:
         else:
             source = transaction.reader(step.shard).packet_source(sql, values, plan.reads(args, session.supply), form)
         try:
-            self._must_be_there(transaction)
+            self._check_slot_map(transaction)
         except RowsMoved:
             if source is not None:
                 source.close()
@@ -116,7 +116,7 @@ class EmbeddedShards:
         if gate is not None and (transaction is None or transaction.reads_latest):
             gate.pass_through(inline=inline)
 
-    def _must_be_there(self, transaction: Transaction | None) -> None:
+    def _check_slot_map(self, transaction: Transaction | None) -> None:
         """Raise RowsMoved if the read used another slot map than the plan."""
         session = self._session
         if session.storage.gate is not None and _slots_read(session, transaction) is not session.scope.slots:

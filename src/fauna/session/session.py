@@ -46,7 +46,7 @@ from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.restrictions import must_be_free, must_go_on
+from fauna.session.privileges.restrictions import check_restrictions, must_be_free
 from fauna.session.remote.executor import RemoteRows
 from fauna.session.routines import functions
 from fauna.session.sequences import NoValuesLeft
@@ -185,7 +185,7 @@ class Session(State):
             raise MustWait(held)
         if self.security.restricted:
             again, self.called_again = self.called_again, False
-            must_go_on(self, text, again=again)
+            check_restrictions(self, text, again=again)
         if self.hashes.used and not self.hashes.goes_on:
             self.hashes.forget()
         limit_s = self.variables.values["max_statement_time"]
@@ -362,7 +362,7 @@ class Session(State):
 
     def prepare(self, text: str) -> PreparedStatement:
         if self.security.restricted:
-            must_go_on(self, text, again=True)
+            check_restrictions(self, text, again=True)
         try:
             with preparing(self, text):
                 return self.prepared.add(text)
@@ -442,7 +442,7 @@ class Session(State):
         """Run a statement for EXECUTE.  It shares the enclosing statement's pending KILL and time limit."""
         inline = self.statement.inline
         if self.security.restricted:
-            must_go_on(self, statement.text, again=True)
+            check_restrictions(self, statement.text, again=True)
         hooks.replaced(self)
         self.statement = Statement(statement.text, params, inline, self.storage.clock.statement_s())
         return self._run_begun(self.statement, statement, params, inline, 0)

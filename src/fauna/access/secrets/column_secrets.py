@@ -144,7 +144,7 @@ class ColumnSecrets:
     def _store(self) -> KeyStore | None:
         return self._shared if self._shared is not None else self.keys
 
-    def must_be_there(self, catalog: Catalog) -> None:
+    def must_exist(self, catalog: Catalog) -> None:
         """Raise StartError if the key file is missing.  A new file would have different keys, so equality lookups would fail."""
         if self.keys is None and any(column.is_encrypted for table in catalog.tables() for column in table.columns):
             raise StartError(

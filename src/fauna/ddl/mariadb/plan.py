@@ -164,7 +164,7 @@ def _truncate_table(statement: ast.TruncateTable, change: Change) -> Script:
 
 
 def _drop_relations(statement: ast.DropTable | ast.DropView | ast.DropSequence, change: Change) -> Script:
-    names = [(each.schema, each.name) for each in difference.lost(change.before, change.after) if _is_there(each)]
+    names = [(each.schema, each.name) for each in difference.lost(change.before, change.after) if _exists_on_server(each)]
     if not names:
         return Script()
     kind = "VIEW" if isinstance(statement, ast.DropView) else "TABLE"
@@ -173,7 +173,7 @@ def _drop_relations(statement: ast.DropTable | ast.DropView | ast.DropSequence, 
     return Script(Step(text, settings="foreign_key_checks = 0"), watched=tuple(names), repeats=True)
 
 
-def _is_there(relation: Relation | None) -> bool:
+def _exists_on_server(relation: Relation | None) -> bool:
     return relation.on_server if isinstance(relation, View) else relation is not None
 
 
@@ -185,7 +185,7 @@ def _rename_tables(statement: ast.RenameTable, change: Change) -> Script:
     for old, new in [(change.resolve(old), change.resolve(new)) for old, new in statement.renames]:
         if old in temporaries:
             temporaries = temporaries - {old} | {new}
-        elif there.get(old, _is_there(change.before.relation(*old))):
+        elif there.get(old, _exists_on_server(change.before.relation(*old))):
             there[old], there[new] = False, True
             pairs.append((old, new))
     prepare: tuple[Step, ...] = ()
@@ -211,7 +211,7 @@ def _create_view(statement: ast.CreateView, change: Change) -> Script:
     if view.native or change.copies_view and programs.may_copy(view):
         change.after = change.after.with_relation(replace(view, on_server=True))
         return Script(programs.create_view(view), watched=(name,))
-    if not _is_there(change.before.relation(*name)):
+    if not _exists_on_server(change.before.relation(*name)):
         return Script()
     return Script(Step(f"DROP VIEW IF EXISTS {quote_name(*name)}"), watched=(name,))
 

@@ -67,7 +67,7 @@ class DdlConnection:
         """Hold the DDL lock; raise error 1205 after `wait_s`."""
         deadline = time.monotonic() + wait_s
         while not self._turn.acquire(timeout=min(_LOOK_S, wait_s)):
-            _must_go_on(deadline, stop)
+            _check_cancelled(deadline, stop)
         try:
             self._lock(deadline, stop)
             try:
@@ -149,10 +149,10 @@ def take_lock(runner: Runner, deadline: float, stop: Stop, lock: str = LOCK) -> 
         wait_s = min(max(deadline - time.monotonic(), 0.0), _LOCK_WAIT_S)
         if runner.run(f"SELECT GET_LOCK({lock}, {wait_s:.3f}) LIMIT 1", stop).rows[0][0] == "1":
             return
-        _must_go_on(deadline, stop)
+        _check_cancelled(deadline, stop)
 
 
-def _must_go_on(deadline: float, stop: Stop) -> None:
+def _check_cancelled(deadline: float, stop: Stop) -> None:
     reason = stop()
     if reason is not None:
         raise reason

@@ -178,7 +178,7 @@ class Branch(LoggedTransaction):
         # The other connection would skip the branch's own rows.
         if layout.table.id in self._has_locks_in or self.isolation is Isolation.SERIALIZABLE or store.holds_table_locks:
             raise CannotPeek
-        self._must_go_on()
+        self._check_cancelled()
         with self.whole.node.shards.aside(self.shard) as server:
             text = self.prefix(layout, innodb_snapshot_isolation=0, lock_wait_timeout=0) + query
             (reply,) = server.run([text], Effect.READS, partial(self._must_be_planned, layout.table))
@@ -204,12 +204,12 @@ class Branch(LoggedTransaction):
         return page
 
     def start_fetch(self, layout: Layout, query: str) -> Callable[[], Page | None]:
-        self._must_go_on()
+        self._check_cancelled()
         pending = self.whole.pinned.start_using(layout.table, partial(self.start, [self.prefix(layout) + query], Effect.READS))
 
         def page() -> Page | None:
             replies = pending()
-            self._must_go_on()
+            self._check_cancelled()
             return self._checked(layout, replies)[0].rows if replies is not None else None
 
         return page
@@ -245,7 +245,7 @@ class Branch(LoggedTransaction):
         stamp = [self.server.stamp().savepoint()] if guard and author is not None else []
         ending = [guard, *stamp, COMMIT] if guard else []
         self._direct_requests = self.server.requests + 1 if self.has_read_nothing else -1
-        self._must_go_on()
+        self._check_cancelled()
         self._locked.pop(layout.table.id, None)
         self._has_locks_in.add(layout.table.id)
         with self._labelled(self.prefix(layout, strict=True)) as prefix:
@@ -253,7 +253,7 @@ class Branch(LoggedTransaction):
             reply, *ended = yield from self.requesting([prefix + write.text, *ending], effect, check)
         self.whole.pinned.pin(layout.table)
         if reply.error is not None:
-            self._must_go_on()
+            self._check_cancelled()
             if reply.error.errno in _NOT_TO_REPEAT or not self.is_open:
                 raise reply.error
             return None

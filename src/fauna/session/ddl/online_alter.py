@@ -122,13 +122,13 @@ class OnlineAlter(OnlineDdl[Shadow]):
             if not behind:
                 break
             for shadow in behind:
-                self._must_go_on()
+                self._check_cancelled()
                 shadow.step()
 
     def _rehearse(self) -> None:
         """Raise the error that the script has on the latest state.  If it has warnings instead, rule out another start."""
         self._session.transactions.rollback()
-        self._must_go_on()
+        self._check_cancelled()
         context = current()
         context.warnings_count = self._warnings
         del context.warnings[self._warnings :]

@@ -115,7 +115,7 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
         try:
             with closing(shard.autocommit_query(statement.sql, params, inline=False, watch=session.watch)) as rows:
                 for batch in _batches(rows):
-                    self._must_go_on()
+                    self._check_cancelled()
                     self._fill(batch)
         except EngineError as problem:
             if isinstance(problem, Overflow) or means_full(problem):

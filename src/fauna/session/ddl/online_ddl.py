@@ -109,7 +109,7 @@ class OnlineDdl(ABC, Generic[_Kind]):
         while True:
             try:
                 if self._starts:
-                    self._must_go_on()
+                    self._check_cancelled()
                 if self._starts and table_access.is_restricted(session):
                     self._check_table_access()
                 return attempt(self)
@@ -151,7 +151,7 @@ class OnlineDdl(ABC, Generic[_Kind]):
         rows = [row for shard in range(shards) for row in transaction.writer(shard).query(sql, (), (), inline=False)]
         return sum([int(count or 0) for (count,) in rows]) >= least
 
-    def _must_go_on(self) -> None:
+    def _check_cancelled(self) -> None:
         reason = self._session.watch.stop_reason()
         if reason is not None:
             raise reason
@@ -162,7 +162,7 @@ class OnlineDdl(ABC, Generic[_Kind]):
     def _give_up(self, reason: str) -> None:
         self._session.transactions.rollback()
         self._close()
-        self._must_go_on()
+        self._check_cancelled()
         action = "starts its copy again" if self._starts < STARTS_MAX else "continues with writers blocked"
         _LOG.info("%s of connection %d %s: %s", self._verb, self._session.client.connection_id, action, reason)
 

@@ -122,7 +122,7 @@ class Instance:
         storage = self.storage
         try:
             if not follows:  # a follower gets them from its source
-                self.secrets.must_be_there(storage.catalog)
+                self.secrets.must_exist(storage.catalog)
             self.xids = Xids(clock, storage.shards, lambda: storage.committer)
         except BaseException:
             storage.close()

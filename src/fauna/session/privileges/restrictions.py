@@ -29,7 +29,7 @@ def must_be_free(session: State) -> None:
         raise error("MUST_CHANGE_PASSWORD")
 
 
-def must_go_on(session: State, text: str, *, again: bool) -> None:
+def check_restrictions(session: State, text: str, *, again: bool) -> None:
     """Check a restricted session before a statement.  `again` marks a retry after a wait or a move to another thread."""
     if session.killed:
         raise error("CONNECTION_KILLED")

@@ -14,14 +14,14 @@ from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, MustWait, Ticket
 
 
-def _may_be_here(session: State) -> None:
+def _move_if_long(session: State) -> None:
     """Raise MustMove if ending the transaction would take too long for the event loop."""
     if session.statement.inline and session.transactions.takes_long:
         raise MustMove
 
 
 def start(session: State, statement: ast.StartTransaction) -> Result:
-    _may_be_here(session)
+    _move_if_long(session)
     remote = session.remote
     if remote is not None and session.statement.inline and (statement.consistent_snapshot or remote.holds_table_locks):
         raise MustMove
@@ -64,7 +64,7 @@ def _complete(session: State, statement: ast.Commit | ast.Rollback, ended: tuple
 
 
 def commit(session: State, statement: ast.Commit) -> Result:
-    _may_be_here(session)
+    _move_if_long(session)
     ended = session.transactions.characteristics()
     ticket = session.transactions.commit()
     result = _complete(session, statement, ended)
@@ -73,7 +73,7 @@ def commit(session: State, statement: ast.Commit) -> Result:
 
 
 def rollback(session: State, statement: ast.Rollback) -> Result:
-    _may_be_here(session)
+    _move_if_long(session)
     if statement.savepoint is not None:
         session.transactions.rollback_to(statement.savepoint)
         return session.done()

@@ -117,7 +117,7 @@ def _of_derived(catalog: Catalog, source: DerivedSource) -> Local | None:
     local = _of_rows(catalog, query)
     if local is None or not local.keys or not local.has_whole_groups(query) or not is_closed(query):
         return None
-    if not _is_computed_there(catalog, query, local):
+    if not _is_computable_on_shard(catalog, query, local):
         return None
     names = {_place(each.expr): each.alias for each in query.outputs if isinstance(each.expr, ColumnRef)}
     keys = [
@@ -153,7 +153,7 @@ def pushed_down(catalog: Catalog, select: BoundSelect) -> Local | None:
     if local is None or not local.keys:
         return None
     if local.has_whole_groups(select):
-        return local if _is_computed_there(catalog, select, local) else None
+        return local if _is_computable_on_shard(catalog, select, local) else None
     if not can_be_merged(select) or not select.group_by and has_bare_columns(select):
         return None
     of_groups = expressions_of(replace(select, where=None))
@@ -162,7 +162,7 @@ def pushed_down(catalog: Catalog, select: BoundSelect) -> Local | None:
     return local if all(can_evaluate(catalog, local, term, is_term=True) for term in conjuncts(select.where)) else None
 
 
-def _is_computed_there(catalog: Catalog, select: BoundSelect, local: Local) -> bool:
+def _is_computable_on_shard(catalog: Catalog, select: BoundSelect, local: Local) -> bool:
     """Return whether the expressions of `select` have the same values on the shard of a row as anywhere else."""
     if not all(can_evaluate(catalog, local, term, is_term=True) for term in conjuncts(select.where)):
         return False
@@ -199,7 +199,7 @@ def _is_beside(catalog: Catalog, local: Local, test: QueryOp, *, is_term: bool) 
             return False
         if not local.meets(there, [*terms, *equalities_of(test)]):
             return False
-    return _is_computed_there(catalog, query, Local(local.keys + there.keys, local.slots))
+    return _is_computable_on_shard(catalog, query, Local(local.keys + there.keys, local.slots))
 
 
 def equalities_of(test: QueryOp) -> list[Op]:

@@ -88,7 +88,7 @@ class _Compiler:
         for each in jumps:
             self._code.instructions[each].to = self._here  # type: ignore[attr-defined]
 
-    def _go_on_here(self, *instructions: int) -> None:
+    def _resume_handlers_here(self, *instructions: int) -> None:
         """Make a CONTINUE handler resume here after an error in one of these instructions."""
         for each in instructions:
             self._code.instructions[each].after_error = self._here
@@ -162,7 +162,7 @@ class _Compiler:
                 if isinstance(row, Row) and len(parts) == 1 and self._has_all_fields(row):
                     first = self._here
                     self._add(to.Unpack(row, self._packed(item.value or _NULL.node, names)))
-                    self._go_on_here(first)
+                    self._resume_handlers_here(first)
                     continue
                 if len(parts) > 1:
                     raise error("UNKNOWN_STRUCTURED_VARIABLE", parts[0])
@@ -212,7 +212,7 @@ class _Compiler:
                 targets.append(names.slot(argument.parts) if isinstance(argument, ast.Name) else None)
         for instruction in (to.CallRoutine(node.name, tuple(arguments), tuple(targets)), *given_back):
             self._add(instruction)
-        self._go_on_here(*range(first, self._here))
+        self._resume_handlers_here(*range(first, self._here))
 
     def _return(self, node: tree.Return, names: Names) -> None:
         if not self._place.returns:
@@ -337,7 +337,7 @@ class _Compiler:
             self._land(tests[-1])
         self._all(node.otherwise, names)
         self._land(*ends)
-        self._go_on_here(*tests)
+        self._resume_handlers_here(*tests)
 
     def _case(self, node: tree.CaseStatement, names: Names) -> None:
         ends: list[int] = []
@@ -359,7 +359,7 @@ class _Compiler:
         else:
             self._all(node.otherwise, names)
         self._land(*ends)
-        self._go_on_here(*tests)
+        self._resume_handlers_here(*tests)
 
     def _loop(self, node: tree.Loop, names: Names) -> None:
         start = self._here
@@ -373,7 +373,7 @@ class _Compiler:
         else:
             self._add(to.Jump(start))
             self._land(*tests)
-        self._go_on_here(*tests)
+        self._resume_handlers_here(*tests)
         self._leave_to_here(names.end_label())
         del label
 
