@@ -559,13 +559,13 @@ class Inserter:
         """Look for a conflicting row, then either update it or insert the new row."""
         plan, run, target = self.plan, self.run, by_row.target
         row = given[: len(plan.columns)]
-        rowid = self._in_the_way(by_row, row, shards[0])
+        rowid = self._lock_conflicting_row(by_row, row, shards[0])
         if rowid is None:
             try:
                 self._insert(row, shards)
                 return
             except UniqueViolation:  # without gap locks, another transaction may have added the row meanwhile
-                rowid = self._in_the_way(by_row, row, shards[0])
+                rowid = self._lock_conflicting_row(by_row, row, shards[0])
                 if rowid is None:
                     raise
         self._check_unwritten(row, shards[0])
@@ -596,7 +596,7 @@ class Inserter:
             with suppress(UniqueViolation):
                 self._write(self.plan.insert, row, (shard,))
 
-    def _in_the_way(self, by_row: UpsertByRow, row: Sequence[Stored], shard: int) -> Stored:
+    def _lock_conflicting_row(self, by_row: UpsertByRow, row: Sequence[Stored], shard: int) -> Stored:
         """Lock the row that conflicts on the first violated unique key, and return its rowid."""
         given = self._named(row)
         writer = self.run.transaction.writer(shard)

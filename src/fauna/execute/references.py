@@ -47,7 +47,7 @@ def _is_held(run: Run, check: ParentCheck, values: Sequence[Stored]) -> bool:
     return False
 
 
-def parents_went(run: Run, children: Sequence[ChildAction], row: Values, depth: int = 0) -> None:
+def apply_on_delete(run: Run, children: Sequence[ChildAction], row: Values, depth: int = 0) -> None:
     """Apply the ON DELETE actions of the children of the deleted `row`."""
     for child in children:
         values = [row[name] for name in child.ref_columns]
@@ -118,7 +118,7 @@ def _delete(run: Run, child: ChildAction, shard: int, rowid: Stored, depth: int)
         return
     for each in range(run.shards) if child.spread == "BROADCAST" else (shard,):
         run.transaction.writer(each).write(child.delete, (rowid,))
-    parents_went(run, child.children(), old, depth + 1)
+    apply_on_delete(run, child.children(), old, depth + 1)
 
 
 def _change(

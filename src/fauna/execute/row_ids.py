@@ -35,7 +35,7 @@ class RowIds:
             self._next[table.id] = first + (most + 1) * len(self._storage.shards)
         return first if most else None
 
-    def go_past(self, table: Table, other: Table) -> None:
+    def advance_past(self, table: Table, other: Table) -> None:
         """Advance the next id past those of `other`, whose rows move to `table` and keep their ids."""
         with self._lock:
             self._next[table.id] = max(self._next.get(table.id, 0), self._highest(table) + 1, self._highest(other) + 1)

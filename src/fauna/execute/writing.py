@@ -11,7 +11,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Index, Table
 from fauna.errors import STOPPED, SqlError, error
 from fauna.execute.engine import COMPILER
-from fauna.execute.references import hold_parents, parents_changed, parents_went
+from fauna.execute.references import apply_on_delete, hold_parents, parents_changed
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
@@ -505,7 +505,7 @@ def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid
     try:
         gone = [transaction.writer(shard).write(target.sql, (rowid,)).changes for shard in shards][0]
         if old and gone:
-            parents_went(run, children, old)
+            apply_on_delete(run, children, old)
         kept = True
     finally:
         if nested:

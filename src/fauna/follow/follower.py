@@ -146,7 +146,7 @@ class Follower:
                 self._stop(FaunaError(f"internal error, {type(problem).__name__}: {problem}"))
                 return
             finally:
-                self._let_go()
+                self._release_resources()
 
     def _connect(self) -> Source:
         source = Source(self._address)
@@ -194,7 +194,7 @@ class Follower:
         if lines:
             self._secrets.follow(lines, destroyed)
 
-    def _let_go(self) -> None:
+    def _release_resources(self) -> None:
         with self._lock:
             source, self._source = self._source, None
         if source is not None:

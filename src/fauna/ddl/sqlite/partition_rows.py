@@ -79,7 +79,7 @@ def exchange(work: DdlWork, table: Table, condition: str, other: Table) -> None:
     _run(work, f"DROP TABLE {kept}")
     work.late_script += tables.raise_auto_increment(other, 1, other)
     if work.context.row_ids is not None and table.rowid_column is None:
-        work.context.row_ids.go_past(other, table)
+        work.context.row_ids.advance_past(other, table)
 
 
 def move_out(work: DdlWork, table: Table, condition: str, made: Table) -> None:

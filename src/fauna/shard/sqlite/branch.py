@@ -106,7 +106,9 @@ class SqliteBranch:
         self.work = PendingWrites(shard.writer, shard.queue, shard.settings, views, pausable=pausable, two_phase=terms.two_phase)
         self.snapshot = Snapshot(shard, self.results, siblings, self.abort, starts, terms, self.work)
         owner = siblings if siblings is not None else self.waiting
-        self.rows = TransactionRowLocks(shard.row_locks, owner, self.work, self.give_way, pausable=pausable, alone=terms.alone)
+        self.rows = TransactionRowLocks(
+            shard.row_locks, owner, self.work, self.undo_and_wait, pausable=pausable, alone=terms.alone
+        )
 
     @property
     def snapshots(self) -> Sequence[Snapshot]:
@@ -377,9 +379,9 @@ class SqliteBranch:
 
     # -- lock conflicts
 
-    def give_way(self, key: Key, *, shared: bool = False) -> NoReturn:
+    def undo_and_wait(self, key: Key, *, shared: bool = False) -> NoReturn:
         """Undo the statement, release the write lock, and wait for a key that another transaction holds."""
-        self._not_in_a_function(partial(self.give_way, key, shared=shared))
+        self._not_in_a_function(partial(self.undo_and_wait, key, shared=shared))
         if not self.is_open:  # the write lock may already belong to another transaction
             raise has_ended()
         work, rows, snapshot = self.work, self.rows, self.snapshot
@@ -500,13 +502,13 @@ class SqliteBranch:
         if (self.pausable and not self.rows.keeps_lock or work.view is not None) and work.can_replay_earlier_writes():
             work.undo_statement()  # earlier statements are replayed
         elif work.savepoints.wrote:
-            _let_go(self)
+            _release_resources(self)
             return
         # Only this statement is lost: begin again under the lock that is still held.
         try:
             work.begin()
         except BaseException:
-            _let_go(self)
+            _release_resources(self)
             raise
 
     # -- commit and rollback
@@ -567,7 +569,7 @@ class SqliteBranch:
             )
         except BaseException:
             writer.rollback()
-            _let_go(self)
+            _release_resources(self)
             raise
         # The prepared branch owns the locks from now on.
         self._is_prepared = True
@@ -608,7 +610,7 @@ class SqliteBranch:
         if self.results.streams:
             self.results.detach()
         if not work.locked:
-            _let_go(self)
+            _release_resources(self)
             return done_ticket()
         try:
             user = self.terms.user
@@ -616,7 +618,7 @@ class SqliteBranch:
             if self.published is not None:
                 self.published()
         finally:
-            _let_go(self)
+            _release_resources(self)
         return ticket
 
     def _commit_rows(self, at_us: int) -> Ticket | None:
@@ -637,7 +639,7 @@ class SqliteBranch:
                 shard.queue.release()
         if ticket is not None:
             work.locked = True
-            _let_go(self)
+            _release_resources(self)
         return ticket
 
     def rollback(self) -> None:
@@ -650,7 +652,7 @@ class SqliteBranch:
             if self.work.locked or self.work.take_back():
                 self._shard.writer.rollback()
         finally:
-            _let_go(self)
+            _release_resources(self)
 
 
 def _closes_circle(ticket: LockTicket) -> bool:
@@ -662,7 +664,7 @@ def _closes_circle(ticket: LockTicket) -> bool:
     return False
 
 
-def _let_go(branch: SqliteBranch) -> None:
+def _release_resources(branch: SqliteBranch) -> None:
     """Release all resources of a branch whose engine transaction has ended."""
     branch.is_open = False
     branch._made = None

@@ -79,7 +79,7 @@ class PacketStream:
             self.close()
             raise translate(raised) if isinstance(raised, apsw.Error) else raised
         if not query.started:
-            self._let_go()
+            self._release_resources()
         return packets
 
     def reads_from(self, handle: Handle) -> bool:
@@ -94,14 +94,14 @@ class PacketStream:
                 self._failed = error("OUT_OF_RESOURCES", f"cannot buffer an unread result of more than {rows_max} rows")
         except FaunaError as failed:
             self._failed = failed
-        self._let_go()
+        self._release_resources()
 
     def close(self) -> None:
         """Discard the remaining rows."""
         self._ahead = []
-        self._let_go()
+        self._release_resources()
 
-    def _let_go(self) -> None:
+    def _release_resources(self) -> None:
         handle, self._handle = self._handle, None
         if handle is not None:
             self._query.close()
@@ -109,7 +109,7 @@ class PacketStream:
 
     def __del__(self) -> None:
         """Return the connection if the result was never closed."""
-        self._let_go()
+        self._release_resources()
 
 
 def packet_stream(

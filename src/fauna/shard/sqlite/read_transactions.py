@@ -62,10 +62,10 @@ class ReadTransactions:
     def none(self) -> Iterator[None]:
         """Keep no read transaction open during the block."""
         self._pool.ends_reading = True
-        self._threads.let_last(False)
+        self._threads.set_keep_transactions(False)
         try:
             self.end()
             yield
         finally:
             self._pool.ends_reading = False
-            self._threads.let_last(True)
+            self._threads.set_keep_transactions(True)

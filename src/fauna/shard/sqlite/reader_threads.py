@@ -60,18 +60,18 @@ class ReaderThreads:
             return
         self._connections.append(connection)
         self._threads.append(thread)
-        thread.let_last(self._may_last)  # once it is listed: `let_last` may be called at any time
+        thread.set_keep_transactions(self._may_last)  # once it is listed: `set_keep_transactions` may be called at any time
 
     @property
     def answered(self) -> OffloadedCounts:
         """Return the total number of statements that the threads have served."""
         return OffloadedCounts(*map(sum, zip(*[thread.answered() for thread in self._threads], strict=True)))
 
-    def let_last(self, may: bool) -> None:
+    def set_keep_transactions(self, may: bool) -> None:
         """Set whether the threads' read transactions may stay open between statements."""
         self._may_last = may
         for thread in self._threads:
-            thread.let_last(may)
+            thread.set_keep_transactions(may)
 
     def end_reading(self) -> None:
         """End the threads' open read transactions."""

@@ -201,7 +201,7 @@ class SqliteStatements:
             self._await_named_rows(reads, shared=shared)
         for each in matches:
             if branch.pausable and snapshot.checks_writes:
-                snapshot.check_meant(each, inline=inline)
+                snapshot.check_snapshot_matches(each, inline=inline)
             self._lock_matching(each, shared=shared, inline=inline)
         return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
 
@@ -211,7 +211,7 @@ class SqliteStatements:
         named: list[Key] = [(each.table, each.low) for each in reads if each.low is not None and each.low == each.high]
         blocked = held.locks.blocked(held.owner, named, shared=shared) if named and held.locks else None
         if blocked is not None:
-            self.branch.give_way(blocked, shared=shared)
+            self.branch.undo_and_wait(blocked, shared=shared)
 
     def lock_tables(self, tables: Set[str]) -> None:
         branch = self.branch
@@ -231,7 +231,7 @@ class SqliteStatements:
                 blocked = locks.blocked(owner, keys, shared=True)
                 if blocked is not None:
                     branch.work.begin_statement()
-                    branch.give_way(blocked, shared=shared)
+                    branch.undo_and_wait(blocked, shared=shared)
 
     def await_matching(self, match: MatchCheck, *, inline: bool) -> None:
         branch = self.branch
@@ -246,7 +246,7 @@ class SqliteStatements:
         blocked = locks.blocked(owner, keys, shared=True)
         if blocked is not None:
             branch.work.begin_statement()
-            branch.give_way(blocked)
+            branch.undo_and_wait(blocked)
 
     def _computed(self, fixed: FixedColumns, params: Params) -> dict[str, Stored]:
         """Evaluate the expressions that columns are equated with.  The statement itself reports their warnings and errors."""
@@ -417,7 +417,7 @@ class SqliteStatements:
                 if not snapshot.mixed.may_write(branch.results, match, inline=inline):
                     branch.deadlock()
             elif branch.pausable and snapshot.checks_writes:
-                snapshot.check_meant(match, inline=inline)
+                snapshot.check_snapshot_matches(match, inline=inline)
         written = self._write(sql, params, branch.terms.watch, inline=inline)
         if match is not None and branch.pausable and not branch.reads_latest:
             snapshot.note_condition(match)
@@ -456,7 +456,7 @@ class SqliteStatements:
             branch.write_failed()
             if isinstance(failed, UniqueViolation) and branch.is_open:
                 if branch.pausable or rows.locks:
-                    rows.lock_who_has(work.writer.standing_in_the_way(sql, params))
+                    rows.lock_duplicates(work.writer.conflicting_rows(sql, params))
                 branch.may_wait_for_rows = branch.pausable or branch.terms.alone
             if isinstance(failed, RaisedByTrigger) and branch.used_tables is not None:
                 branch.keep_lock()  # a foreign key has told the client about a table that the statement does not name
@@ -494,7 +494,7 @@ class SqliteStatements:
         while blocked is not None:
             if branch.work.locked and not branch.keeps_lock:  # the key's holder needs the write lock to commit
                 branch.work.begin_statement()
-                branch.give_way(blocked)
+                branch.undo_and_wait(blocked)
             self._wait_for_row(blocked)
             branch.lock()  # the holder of the write lock has barred the table
             blocked = rows.locks.blocked(rows.owner, keys)
@@ -518,7 +518,7 @@ class SqliteStatements:
         branch.rows.await_table(match.table)
         with closing(branch.results.query(branch.work.writer.handle, match.sql, match.params, inline=inline)) as rows:
             found = rows.fetch(1)
-        branch.rows.lock_who_has([(match.table, row[0]) for row in found])
+        branch.rows.lock_duplicates([(match.table, row[0]) for row in found])
         return bool(found)
 
     def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
@@ -599,7 +599,7 @@ class SqliteStatements:
         else:
             key = locks.held_by_others(owner, tables) if tables else None
         if key is not None:
-            branch.give_way(key)
+            branch.undo_and_wait(key)
 
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
         branch = self.branch

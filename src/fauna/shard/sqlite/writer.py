@@ -109,7 +109,7 @@ class Writer:
         """Begin an engine transaction. `every_row` tracks each changed row, because the transaction may be prepared."""
         self._restart(images=images, every_row=every_row)
         if not self._connection.in_transaction:
-            self._run_often("BEGIN IMMEDIATE")
+            self._run_prepared("BEGIN IMMEDIATE")
 
     def _restart(self, *, images: bool, every_row: bool) -> None:
         """Reset the state for a new engine transaction."""
@@ -128,7 +128,7 @@ class Writer:
         other connection writes the file, so its snapshot stays current.
         """
         if not self._connection.in_transaction:
-            self._run_often("BEGIN IMMEDIATE")
+            self._run_prepared("BEGIN IMMEDIATE")
         self.handle.guard.start(watch, inline=inline)
         self.handle.guard.timed = False
         if self._rows is not None:
@@ -262,7 +262,7 @@ class Writer:
                     change_capture.pretending = True
                     sealer.seal(stamp)
                     change_capture.pretending = False
-                self._run_often("COMMIT")
+                self._run_prepared("COMMIT")
                 if sealer is not None:
                     sealer.committed()  # so that threads waiting for `showing` see the block
         except BaseException as failed:
@@ -297,7 +297,7 @@ class Writer:
         if not self._log_written:  # nothing has changed
             recent_commits.give_up_commit()
             return done_ticket()
-        self.change_capture.go_down_in(recent_commits)
+        self.change_capture.append_to(recent_commits)
         ticket, sealer = self._group.ticket(), self.sealer
         if sealer is not None and sealer.height != height:
             ticket.commit = sealer.latest_name
@@ -499,7 +499,7 @@ class Writer:
     def release(self, name: str) -> None:
         self._run(f"RELEASE {name}")
 
-    def _run_often(self, sql: str) -> None:
+    def _run_prepared(self, sql: str) -> None:
         """Run one of a few fixed statements, which stay prepared."""
         if self._rows is None:
             self._run(sql)
@@ -521,7 +521,7 @@ class Writer:
 
     # -- conflicting rows
 
-    def standing_in_the_way(self, sql: str, params: Params) -> list[tuple[str, int]]:
+    def conflicting_rows(self, sql: str, params: Params) -> list[tuple[str, int]]:
         """Return the rows whose unique keys an INSERT or UPDATE has violated: those that it would replace."""
         verb, _, rest = sql.partition(" ")
         if verb not in ("INSERT", "UPDATE"):

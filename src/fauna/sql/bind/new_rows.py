@@ -107,7 +107,7 @@ def with_row_check(
     if asked is None:
         return row
     value = refusing(asked, outputs[first].expr, table)
-    stays = _in_the_way(context, table, given) if replaces else None
+    stays = _protected_conflict(context, table, given) if replaces else None
     if stays is not None:
         value = refusing(is_test(stays, "FALSE", False), value, table, CHANGE)
     outputs[first] = replace(outputs[first], expr=value)
@@ -148,7 +148,7 @@ def _unless_generated(context: BindContext, table: Table, value: Typed) -> Typed
     return Op(value.type, True, "CASE", (is_given, value, refused), Case())
 
 
-def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | None:
+def _protected_conflict(context: BindContext, table: Table, given: Given) -> Typed | None:
     """Return the test for a row that REPLACE would delete but policies protect."""
     alias, values = context.new_alias(), {column.name.lower(): node for column, node in given}
     columns: list[tuple[str, Typed]] = [

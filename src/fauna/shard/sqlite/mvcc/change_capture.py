@@ -236,7 +236,7 @@ class CapturedChanges:
         if len(self.changes) < len(changes):
             self.whole.add(SOMETHING)
 
-    def go_down_in(self, recent_commits: RecentCommits) -> None:
+    def append_to(self, recent_commits: RecentCommits) -> None:
         """Append the committed changes to `recent_commits`, without their row values."""
         if self._images:
             changes: list[Change] = []

@@ -42,13 +42,13 @@ class TransactionRowLocks:
     __slots__ = ("_alone", "_barred", "_give_way", "_pausable", "_sole", "_work", "keeps_lock", "locks", "owner")
 
     def __init__(
-        self, locks: RowLocks, owner: Owner, work: PendingWrites, give_way: GiveWay, *, pausable: bool, alone: bool
+        self, locks: RowLocks, owner: Owner, work: PendingWrites, undo_and_wait: GiveWay, *, pausable: bool, alone: bool
     ) -> None:
         """Start without locks. `pausable`: others may write between statements. `alone`: it is a single statement."""
         self.locks = locks
         self.owner = owner
         self._work = work
-        self._give_way = give_way
+        self._give_way = undo_and_wait
         self._pausable = pausable
         self._alone = alone
         self.keeps_lock = False
@@ -148,15 +148,15 @@ class TransactionRowLocks:
         if self._must_lock(tables):
             self.lock(self._keys_written(mark, was_used))
         if writer.left_alone:
-            self._lock_met(writer.left_alone, shared=False)
+            self._lock_unchanged(writer.left_alone, shared=False)
         self.lock_relied_on()
 
     def lock_relied_on(self) -> None:
         """Lock what the statement relies on."""
         if self._work.writer.relied_on:
-            self._lock_met(self._work.writer.relied_on, shared=True)
+            self._lock_unchanged(self._work.writer.relied_on, shared=True)
 
-    def lock_who_has(self, keys: Sequence[Key]) -> None:
+    def lock_duplicates(self, keys: Sequence[Key]) -> None:
         """Share-lock the rows that caused a duplicate key, since the client now knows of them.
 
         If another transaction is changing or deleting one, the key may be free when that transaction ends.
@@ -164,7 +164,7 @@ class TransactionRowLocks:
         if keys and self._must_lock({str(key[0]) for key in keys}):
             self.lock(keys, shared=True)
 
-    def _lock_met(self, met: MatchedRows, *, shared: bool) -> None:
+    def _lock_unchanged(self, met: MatchedRows, *, shared: bool) -> None:
         """Lock rows that have not changed."""
         if met.tables:
             self.keep_whole(met.tables)

@@ -434,7 +434,7 @@ class Snapshot:
 
     # -- rows that are written or locked, while the snapshot may move
 
-    def check_meant(self, match: MatchCheck, *, inline: bool) -> None:
+    def check_snapshot_matches(self, match: MatchCheck, *, inline: bool) -> None:
         """Check that others have not changed a row that matches in the snapshot, even if it no longer matches."""
         changed = self.changed_by_others()
         if match.table in changed:

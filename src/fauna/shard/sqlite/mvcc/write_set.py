@@ -95,7 +95,7 @@ class TableMetadata:
         update = "UPDATE SET " + ", ".join([f"{name} = excluded.{name}" for name in names]) if names else "NOTHING"
         return f"{self.insert(table)} ON CONFLICT ({key}) DO {update}"
 
-    def make_way(self, table: str) -> str:
+    def free_unique_keys(self, table: str) -> str:
         """Return a statement that deletes a row unless it already has its final unique keys.
 
         The parameters are the non-generated columns and the rowid.

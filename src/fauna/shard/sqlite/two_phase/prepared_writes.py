@@ -158,19 +158,19 @@ class PreparedWrites:
         """
         tables = {*prepared.tables, *[table for table, _, _, _ in prepared.changes]}  # many rows of some, few of others
         shapes = {table: self._writer.shapes.of(table) for table in tables}
-        make_way = {table: shape.make_way(table) for table, shape in shapes.items() if shape.keys != ()}
+        free_unique_keys = {table: shape.free_unique_keys(table) for table, shape in shapes.items() if shape.keys != ()}
         put = {table: shape.put(table) for table, shape in shapes.items()}
         # A cached statement would keep the last row's values
         many = partial(self._connection.cursor().executemany, can_cache=False)
         silence_triggers(self._connection)
         try:
-            if make_way:  # delete all first: a key may have moved between rows
+            if free_unique_keys:  # delete all first: a key may have moved between rows
                 for table, rows in self._parts(gtrid, prepared.parts):
-                    if table in make_way:
-                        many(make_way[table], [(*values, rowid) for _, rowid, values in rows if values is not None])
+                    if table in free_unique_keys:
+                        many(free_unique_keys[table], [(*values, rowid) for _, rowid, values in rows if values is not None])
                         self._remove(table, rows)
             for table, rows in self._parts(gtrid, prepared.parts):
-                if table not in make_way:
+                if table not in free_unique_keys:
                     self._remove(table, rows)
                 last = shapes[table].rowid < 0
                 many(put[table], [(*values, rowid) if last else values for _, rowid, values in rows if values is not None])
