@@ -73,7 +73,7 @@ class LoginDelays:
                 failures = self._of(who)
                 failures.count, failures.last_s = failures.count + 1, now_s
 
-    def told_after(self, waited_s: float = 0.0) -> float:
+    def refusal_delay_s(self, waited_s: float = 0.0) -> float:
         """Return the delay before a failed login is reported, whatever its cause.  waited_s: the time already waited."""
         now_s = self._now_s()
         free_s = TOLD_AT_ONCE * TOLD_EACH_S

@@ -37,7 +37,7 @@ class TlsFiles:
         self._read = self._seen = self._stamps()
         self.context: ssl.SSLContext = self._load()
         self._told_at = 0.0
-        self._tell_validity()
+        self._log_validity()
 
     def look(self) -> None:
         """Reload changed files once they stop changing, and warn about an expiring certificate.  Called periodically."""
@@ -50,14 +50,14 @@ class TlsFiles:
                     "the new TLS certificate '%s' is refused; the previous one stays in use: %s", self._certificate, problem
                 )
         elif time.monotonic() - self._told_at > _TELL_EVERY_S:
-            self._tell_validity()
+            self._log_validity()
 
     def renew(self) -> None:
         """Reload the files.  On OSError, ssl.SSLError or ValueError the previous context stays in use."""
         self._read = self._stamps()
         self.context = self._load()
         log.info("reloaded the TLS certificate '%s'", self._certificate)
-        self._tell_validity()
+        self._log_validity()
 
     def _load(self) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -79,7 +79,7 @@ class TlsFiles:
             found.append((status.st_mtime_ns, status.st_size, status.st_ino) if status is not None else None)
         return tuple(found)
 
-    def _tell_validity(self) -> None:
+    def _log_validity(self) -> None:
         self._told_at = time.monotonic()
         problem = problem_of(Path(self._certificate))
         if problem:

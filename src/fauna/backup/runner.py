@@ -53,7 +53,7 @@ class Progress:
     problem: str = ""
 
 
-class _Told:
+class _SharedProgress:
     """The thread-safe progress of one kind of backup."""
 
     def __init__(self) -> None:
@@ -89,8 +89,8 @@ class Backups:
         self.source = source
         self._turn = threading.Lock()  # one backup at a time
         self._lock = threading.Lock()
-        self._told = _Told()
-        self._archive_told = _Told()
+        self._told = _SharedProgress()
+        self._archive_told = _SharedProgress()
         self.is_archive_failing = False  # the last scheduled run that has ended did not succeed
         self._stop = threading.Event()
         self._closing = threading.Event()
@@ -148,7 +148,7 @@ class Backups:
             self._take(self._told, target, secret, full=full, stopped=lambda: self._stop.is_set() or self._closing.is_set())
 
     def _take(
-        self, told: _Told, target: Path, secret: Secret | None, *, full: bool, stopped: Callable[[], bool]
+        self, told: _SharedProgress, target: Path, secret: Secret | None, *, full: bool, stopped: Callable[[], bool]
     ) -> None:  # fmt: skip
         try:
             taken = take(self.source, target, secret, full=full, watcher=stopping(told.look, stopped))

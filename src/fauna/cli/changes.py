@@ -46,7 +46,7 @@ def run(args: argparse.Namespace) -> int:
         only = args.database if not tables else None
         while events := stream.fetch():
             _print(events, args.json, only)
-        while args.follow and not _nobody_reads():
+        while args.follow and not _is_output_closed():
             _print(stream.fetch(WAIT_MS), args.json, only)
     finally:
         link.close()
@@ -92,7 +92,7 @@ def _shown(values: dict[str, Any]) -> str:
     return printable_json(json.dumps(values, ensure_ascii=False))
 
 
-def _nobody_reads() -> bool:
+def _is_output_closed() -> bool:
     """Return whether standard output is a closed pipe, which would go unnoticed while there are no events to write."""
     poll = select.poll()
     poll.register(sys.stdout.fileno(), 0)

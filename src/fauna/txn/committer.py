@@ -168,7 +168,7 @@ class Committer:
         state = two_phase.recorded if committed else two_phase.record
         committing = _Committing((state(commit.gtrid, commit.branches), ()), {}, commit.branches, held=commit.held)
         committing.ticket, committing.timed = commit, self._by_record.shows
-        going_on = partial(self._make_visible, committing) if committed else partial(self._happened, committing, outcome)
+        going_on = partial(self._make_visible, committing) if committed else partial(self._handle_event, committing, outcome)
         if self._runner is None:
             self._work.put(going_on)
         else:
@@ -200,7 +200,7 @@ class Committer:
         committing.ticket = ticket = OneShot()
         if isinstance(event, two_phase.CommitAsked):
             ticket.commit = committing.state.gtrid
-        self._work.put(partial(self._happened, committing, event))
+        self._work.put(partial(self._handle_event, committing, event))
         return ticket
 
     # ── recovery ──
@@ -368,7 +368,7 @@ class Committer:
             # The other transactions must continue.
             _LOG.exception("a cross-shard commit stopped half-way; the next start finishes it")
 
-    def _happened(self, committing: _Committing, event: two_phase.Event) -> None:
+    def _handle_event(self, committing: _Committing, event: two_phase.Event) -> None:
         committing.state, actions = two_phase.step(committing.state, event)
         self._carry_out(committing, actions)
 
@@ -406,7 +406,7 @@ class Committer:
         except MustWait as waiting:
             self._when(waiting.ticket, partial(self._prepare, committing, gtrid, shard))
         except SqlError as problem:
-            self._happened(committing, two_phase.Refused(shard, problem))
+            self._handle_event(committing, two_phase.Refused(shard, problem))
         else:
             self._when_durable(ticket, partial(self._voted, committing, shard, ticket))
 
@@ -414,15 +414,15 @@ class Committer:
         try:
             ticket.check()
         except FaunaError as problem:
-            self._happened(committing, two_phase.Refused(shard, _told(problem)))
+            self._handle_event(committing, two_phase.Refused(shard, _told(problem)))
         else:
-            self._happened(committing, two_phase.Prepared(shard))
+            self._handle_event(committing, two_phase.Prepared(shard))
 
     def _record(self, committing: _Committing, gtrid: str, decision: Decision) -> None:
         try:
             ticket = self._coordinator.decide(gtrid, decision)
         except FaunaError as problem:
-            self._happened(committing, two_phase.DecisionUnknown(_told(problem)))
+            self._handle_event(committing, two_phase.DecisionUnknown(_told(problem)))
         else:
             self._when_durable(ticket, partial(self._recorded, committing, ticket))
 
@@ -436,7 +436,7 @@ class Committer:
             event = two_phase.DecisionUnknown(problem)
         except FaunaError as problem:
             event = two_phase.DecisionFailed(_told(problem))
-        self._happened(committing, event)
+        self._handle_event(committing, event)
 
     def _roll_back(self, committing: _Committing, shard: int) -> None:
         try:
@@ -449,7 +449,7 @@ class Committer:
                 self._answer(committing, _told(problem))
         else:
             if committing.state.answered:
-                self._happened(committing, two_phase.RolledBack(shard))
+                self._handle_event(committing, two_phase.RolledBack(shard))
             else:
                 self._when_durable(ticket, partial(self._rolled_back, committing, shard, ticket))
 
@@ -459,7 +459,7 @@ class Committer:
         except FaunaError as problem:
             self._answer(committing, _told(problem))
         else:
-            self._happened(committing, two_phase.RolledBack(shard))
+            self._handle_event(committing, two_phase.RolledBack(shard))
 
     def _make_visible(self, committing: _Committing) -> None:
         """Take all write locks, holding none while waiting for one, and then commit on all shards at once."""
@@ -569,7 +569,7 @@ class Committer:
             if not committing.state.answered:
                 self._answer(committing, _told(problem))
             return  # it is durably prepared and decided, so recovery finishes it
-        self._happened(committing, two_phase.Committed(shard))
+        self._handle_event(committing, two_phase.Committed(shard))
 
     def _answer(self, committing: _Committing, reason: SqlError | None) -> None:
         for branch in committing.held:

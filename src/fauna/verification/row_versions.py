@@ -49,7 +49,7 @@ def check_row_versions(scope: Scope, shard: ShardResults) -> None:
         if not sums.pruned_all and sums.versions != total:
             differ.append(table)
     if differ:
-        _tell_versions(scope, shard, differ)
+        _report_versions(scope, shard, differ)
     _check_pruned(scope, shard)
 
 
@@ -135,10 +135,10 @@ def _rows_by_versions(scope: Scope, shard: ShardResults, table: str, now: int, k
         return  # the chain was sufficient, or the versions lag behind
     shard.by_versions.add(table)
     if (now + sums.alive - known.alive) % P != answer[1]:
-        _tell_rows_by_versions(scope, shard, table)
+        _report_rows_by_versions(scope, shard, table)
 
 
-def _tell_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> None:
+def _report_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> None:
     connection, versions = scope.own.connections(shard.number)
     seen = shard.seen[0].versions
     assert versions is not None and seen is not None
@@ -162,7 +162,7 @@ def _tell_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> Non
         scope.find(shard.number, "the rows do not match their row versions", table=scope.names.table(table))
 
 
-def _tell_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
+def _report_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
     connection, versions = scope.own.connections(shard.number)
     seen = shard.seen[0].versions
     assert versions is not None and seen is not None

@@ -27,7 +27,7 @@ def check_rows(scope: Scope, shard: ShardResults) -> None:
     for name in _missing(scope, shard):
         scope.find(shard.number, "the table is missing, but the chain records rows for it", table=scope.names.table(name))
     if differ:
-        _tell_rows(scope, shard, differ)
+        _report_rows(scope, shard, differ)
 
 
 def _missing(scope: Scope, shard: ShardResults) -> list[str]:
@@ -38,7 +38,7 @@ def _missing(scope: Scope, shard: ShardResults) -> list[str]:
     ]  # fmt: skip
 
 
-def _tell_rows(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
+def _report_rows(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
     connection, _ = scope.own.connections(shard.number)
     height = scope.own.heights[shard.number]
     narrowing = RowLocator(connection, scope.own.hashes, tables, height)

@@ -74,7 +74,7 @@ class Logins:
             delays.ended(user, host, accepted=accepted)
         if not accepted:
             refusal = self._refused(user, host, "YES" if password else "NO")
-            await asyncio.sleep(delays.told_after(wait_s))
+            await asyncio.sleep(delays.refusal_delay_s(wait_s))
             raise refusal
         try:
             cipher, certificate = request.tls_cipher, request.tls_certificate

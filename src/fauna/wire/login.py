@@ -69,7 +69,7 @@ class Login:
             connection.start_tls()
             return
         if self._server.require_secure_transport and not connection.layers.secure:
-            self._tell_late(error("INSECURE_TRANSPORT"), 0.0)
+            self._refuse_after_delay(error("INSECURE_TRANSPORT"), 0.0)
             return
         self._begin(response)
 
@@ -166,12 +166,12 @@ class Login:
         attempt = self._attempt
         refusal = error("ACCESS_DENIED", attempt.user, attempt.host, "YES" if attempt.password_sent else "NO")
         self._server.backend.refused(attempt.user, attempt.host, refusal)
-        self._tell_late(refusal, attempt.waited_s)
+        self._refuse_after_delay(refusal, attempt.waited_s)
 
-    def _tell_late(self, refusal: SqlError, waited_s: float) -> None:
+    def _refuse_after_delay(self, refusal: SqlError, waited_s: float) -> None:
         """Send a refusal: immediately while few logins fail, otherwise after a delay."""
         connection, loop = self._connection, self._server.loop
-        late_s = self._server.authenticator.delays.told_after(waited_s)
+        late_s = self._server.authenticator.delays.refusal_delay_s(waited_s)
         if not late_s:
             connection.fail(refusal)
             return

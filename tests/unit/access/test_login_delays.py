@@ -69,11 +69,11 @@ def test_nobody_is_refused_unheard() -> None:
 
 def test_failures_are_told_one_after_the_other() -> None:
     tries = Tries()
-    assert max(tries.delays.told_after() for _ in range(TOLD_AT_ONCE)) < 0.001
-    assert 0.04 < tries.delays.told_after() < 0.06
-    assert max(tries.delays.told_after() for _ in range(1000)) == TOLD_LATEST_S
-    assert tries.delays.told_after(waited_s=4.0) == TOLD_LATEST_S - 4
+    assert max(tries.delays.refusal_delay_s() for _ in range(TOLD_AT_ONCE)) < 0.001
+    assert 0.04 < tries.delays.refusal_delay_s() < 0.06
+    assert max(tries.delays.refusal_delay_s() for _ in range(1000)) == TOLD_LATEST_S
+    assert tries.delays.refusal_delay_s(waited_s=4.0) == TOLD_LATEST_S - 4
     tries.now_s += TOLD_LATEST_S
-    assert 0.0 < tries.delays.told_after() < 0.1
+    assert 0.0 < tries.delays.refusal_delay_s() < 0.1
     tries.now_s += 10
-    assert tries.delays.told_after() == 0.0
+    assert tries.delays.refusal_delay_s() == 0.0

@@ -423,11 +423,11 @@ def test_who_is_told_late_that_he_failed(start: Callable[..., Running]) -> None:
             pymysql.connect(host="127.0.0.1", port=running.port, user="old", password="wrong", ssl_disabled=True)
         return refused.value.args[0], time.monotonic() - begun
 
-    running.on_loop(lambda: [running.server.authenticator.delays.told_after() for _ in range(65)])
+    running.on_loop(lambda: [running.server.authenticator.delays.refusal_delay_s() for _ in range(65)])
     errno, seconds = log_in()
     assert errno == 1045 and seconds > 3
     with ThreadPoolExecutor(1) as other:
-        running.on_loop(lambda: [running.server.authenticator.delays.told_after() for _ in range(65)])
+        running.on_loop(lambda: [running.server.authenticator.delays.refusal_delay_s() for _ in range(65)])
         waiting = other.submit(log_in)
         while not running.server.connection_count:
             time.sleep(0.01)

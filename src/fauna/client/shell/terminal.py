@@ -141,7 +141,7 @@ def _bindings(shell: Shell, completer: Any) -> Any:
 def _history() -> Any:
     from prompt_toolkit.history import FileHistory, InMemoryHistory
 
-    class _Discreet(FileHistory):
+    class _FilteredHistory(FileHistory):
         def store_string(self, string: str) -> None:
             if not _SECRET.search(string):
                 super().store_string(string)
@@ -152,4 +152,4 @@ def _history() -> Any:
         path.touch(mode=0o600)
     except OSError:
         return InMemoryHistory()  # a read-only home is no reason not to work
-    return _Discreet(str(path))
+    return _FilteredHistory(str(path))

@@ -62,12 +62,12 @@ class Supervisor:
         woken = _signals()
         stop_leftovers(self._directory)
         try:
-            self._keep_until_told(woken)
+            self._supervise_until_stopped(woken)
         finally:
             self._stop(list(self._kept))
         write_processes(self._directory, {})
 
-    def _keep_until_told(self, woken: socket.socket) -> None:
+    def _supervise_until_stopped(self, woken: socket.socket) -> None:
         while True:
             self._keep()
             due = [at_s for at_s, _ in self._late.values()]

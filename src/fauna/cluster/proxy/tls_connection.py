@@ -82,12 +82,12 @@ class TlsConnection(asyncio.Protocol):
         socket.set_write_buffer_limits(high=_UNSENT_BYTES_MAX)
         self._too_late = asyncio.get_running_loop().call_later(_HANDSHAKE_S_MAX, socket.abort)
         if self._ready is not None:
-            self._shake_hands()
+            self._advance_handshake()
 
     def data_received(self, data: bytes) -> None:
         incoming = self._in
         incoming.write(data)
-        if not self._begun and not self._shake_hands():
+        if not self._begun and not self._advance_handshake():
             return
         tls = self._tls
         plain = b""
@@ -113,7 +113,7 @@ class TlsConnection(asyncio.Protocol):
                 pieces.append(self._tls.read(_RECORD_BYTES_MAX))
         return b"".join(pieces)
 
-    def _shake_hands(self) -> bool:
+    def _advance_handshake(self) -> bool:
         """Advance the handshake and return whether it is complete."""
         try:
             self._tls.do_handshake()

@@ -84,7 +84,7 @@ class BackendConnection(asyncio.Protocol):
         self.database: str | None = None
         self.used = False
         self.keeps_chain = False
-        self.on_lost: Callable[[BackendConnection], None] = _nobody
+        self.on_lost: Callable[[BackendConnection], None] = _ignore_close
         self.end = ResponseParser(True)
         self.reader: Reader | None = None
         self.owner: Reader | None = None
@@ -312,7 +312,7 @@ def _pieces(payload: bytes) -> Iterator[bytes]:
         sequence += 1
 
 
-def _nobody(backend: BackendConnection) -> None:
+def _ignore_close(backend: BackendConnection) -> None:
     """Ignore the closing of a connection."""
 
 

@@ -43,19 +43,19 @@ class Rules:
 
     def asks_of_rows(self, user: str) -> bool:
         """Return whether this user's reads or writes may have to be recorded."""
-        return self._is_meant(user) and not self.events.isdisjoint({"QUERY", "TABLE", DML, "QUERY_DML_NO_SELECT"})
+        return self._applies_to_user(user) and not self.events.isdisjoint({"QUERY", "TABLE", DML, "QUERY_DML_NO_SELECT"})
 
     def wants(self, user: str, event: str, *, writes: bool = False, tables: Collection[str] = ()) -> bool:
         """Return whether a statement is recorded.  `event` is DCL, DDL, DML or OTHER; `tables` are 'database.table' names."""
         events = self.events
-        if not self._is_meant(user):
+        if not self._applies_to_user(user):
             return False
         if event == DML:
             meant = not events.isdisjoint({"QUERY", "TABLE", DML}) or writes and "QUERY_DML_NO_SELECT" in events
             return meant and (not self.tables or any(self._names(table) for table in tables))
         return "QUERY" in events or event in events
 
-    def _is_meant(self, user: str) -> bool:
+    def _applies_to_user(self, user: str) -> bool:
         return user in self.only if self.only else user not in self.but
 
     def _names(self, table: str) -> bool:

@@ -42,7 +42,7 @@ def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]
     else:
         assert handled is not None
         caught = handled
-    caught = _said(session, caught, values)
+    caught = _with_signal_items(session, caught, values)
     if caught.level != "Error":
         context = session.diagnostics.context if it.again else session.new_context(storing=False)
         context.add(Warning_(caught.level, caught.errno, caught.message, caught.sqlstate, items=caught.items))
@@ -56,7 +56,7 @@ def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]
     raise problem
 
 
-def _said(session: State, caught: Caught, values: Mapping[str, Value]) -> Caught:
+def _with_signal_items(session: State, caught: Caught, values: Mapping[str, Value]) -> Caught:
     items = dict(caught.items)
     for name, (sql_type, value) in values.items():
         if value is None:

@@ -183,7 +183,7 @@ class InsertBinder:
                 self.target.written.require("INSERT", *shown)
             return shown
         for parts in self.statement.qualified:
-            if not self.target.is_meant_by(parts):
+            if not self.target.matches_qualifier(parts):
                 raise error("BAD_FIELD", ".".join(parts), "INSERT INTO")
         named: list[Column] = []
         for name in self.statement.columns:
@@ -272,7 +272,7 @@ class InsertBinder:
 
     def _default_of(self, name: ast.Name, row: Given, privilege: str) -> Typed:
         """Bind DEFAULT(name), which needs `privilege` on the column."""
-        if self.statement.query is not None and not self.target.is_meant_by(name.parts):
+        if self.statement.query is not None and not self.target.matches_qualifier(name.parts):
             raise unsupported("DEFAULT() of a source's column in ON DUPLICATE KEY UPDATE; select it in a derived table")
         column = self.target.column(name.parts[-1])
         if column is None:
@@ -497,7 +497,7 @@ class InsertBinder:
         shared = AssignedValues(self.context)
         for assignment in self.statement.on_duplicate:
             column = self.target.column(assignment.column.parts[-1])
-            if column is None or not self.target.is_meant_by(assignment.column.parts):
+            if column is None or not self.target.matches_qualifier(assignment.column.parts):
                 raise error("BAD_FIELD", ".".join(assignment.column.parts), "field list")
             for privilege in ("SELECT", "UPDATE"):
                 self.target.written.require(privilege, column)

@@ -51,7 +51,7 @@ class InsertTarget:
     def column(self, name: str) -> Column | None:
         return self._by_name.get(name.lower())
 
-    def is_meant_by(self, parts: tuple[str, ...]) -> bool:
+    def matches_qualifier(self, parts: tuple[str, ...]) -> bool:
         """Tell whether a column's name, given in parts, has no qualifier or that of this target."""
         return parts[:-1] in ((), (self.name,), (self.schema, self.name))
 

@@ -70,7 +70,7 @@ def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type], names: Set
     return False
 
 
-class _Doing(NamedTuple):
+class _BodySummary(NamedTuple):
     """A summary of one body: the `kinds` of its nodes, and the functions that it `calls`, by database and name."""
 
     kinds: frozenset[type]
@@ -78,7 +78,7 @@ class _Doing(NamedTuple):
 
 
 @lru_cache(maxsize=512)
-def _doing(body: str, sql_mode: str) -> _Doing:
+def _doing(body: str, sql_mode: str) -> _BodySummary:
     nodes = list(walk(parse_body(body, parse_flags_of(sql_mode))))
     calls = frozenset([(node.schema, node.name) for node in nodes if isinstance(node, ast.Call)])
-    return _Doing(frozenset(map(type, nodes)), calls)
+    return _BodySummary(frozenset(map(type, nodes)), calls)

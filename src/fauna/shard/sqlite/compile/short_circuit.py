@@ -23,15 +23,15 @@ def as_value(node: Typed) -> Typed:
     if not isinstance(node, (Op, AggregateOp)):
         return node
     args = tuple([as_value(each) for each in node.args])
-    if node.operation in (AND, OR) and len(args) <= _OPERANDS_MAX and any(map(_may_tell, args[1:])):
+    if node.operation in (AND, OR) and len(args) <= _OPERANDS_MAX and any(map(_may_have_effects, args[1:])):
         return replace(node, args=args, operation=ShortCircuit("AND" if node.operation == AND else "OR"))
     return node if all(new is old for new, old in zip(args, node.args, strict=True)) else replace(node, args=args)
 
 
-def _may_tell(node: Typed) -> bool:
+def _may_have_effects(node: Typed) -> bool:
     """Return whether evaluating the node may warn, fail or have a side effect."""
     if isinstance(node, Op):
-        return not isinstance(node.operation, _LEAKPROOF) or any(map(_may_tell, node.args))
+        return not isinstance(node.operation, _LEAKPROOF) or any(map(_may_have_effects, node.args))
     return isinstance(node, QueryOp)
 
 
