@@ -121,7 +121,7 @@ class AutocommitWriter:
                 counts.duplicates, counts.affected = 1, upsert_affected(run.context.changed, found_rows=run.found_rows)
         if written is None:
             return None
-        counts.rows += written.rows
+        counts.rows += [plan.echo(row)] if plan.echoed else written.rows
         return self._commit(shard, counts, counter)
 
     def _write(self, shard: AutocommitWrites, sql: str, params: Params) -> Written | None:

@@ -32,6 +32,7 @@ from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, Ta
 from fauna.shard.engine_errors import (
     CheckViolation,
     EngineError,
+    RaisedByTrigger,
     UniqueViolation,
 )
 from fauna.shard.shard import Into, MatchCheck, Rows, Statements, TableAccess, Written
@@ -40,6 +41,7 @@ from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored, from_unsigned
 
 BATCH_ROWS: Final = 256
 _NEW_ROWS_MIN: Final = 8  # consecutive rows without a duplicate, after which the next ones are expected to have none
+_OF_LOCKS: Final = frozenset({1205, 1213})
 _FIRST: Final = (SINGLE_SHARD,)
 
 
@@ -120,7 +122,8 @@ class Inserter:
         plan, numbering = self.plan, self.numbering
         home = self.run.transaction.writer(SINGLE_SHARD) if plan.place is None else None
         changing = plan.replacement is not None or plan.upsert is not None
-        each = self.parents or self.children or plan.late_keys or plan.returning is not None or plan.view_check is not None
+        follows_write = changing and self.children or plan.late_keys or plan.reads_back or plan.view_check is not None
+        each = self.parents or follows_write
         # A CHECK would repeat its warnings for a row that is tried twice.
         if self.is_bulk and (changing or plan.ignore) and not (each or plan.triggered or plan.table.checks):
             into = plan.into
@@ -129,7 +132,10 @@ class Inserter:
                 return
         each = each or changing
         placed = plan.place is not None and not plan.place.everywhere
-        if placed and not (each or plan.ignore or plan.spread_keys or self.in_turn):
+        sees_earlier_rows = (
+            plan.spread_keys or self.in_turn or any(check.physical == plan.table.physical for check in self.parents)
+        )
+        if placed and not (follows_write or changing or plan.ignore or sees_earlier_rows):
             self._by_shard(rows)
             return
         # LOAD DATA does not count a row that breaks a CHECK: whether it does is known before the next one is read.
@@ -143,7 +149,7 @@ class Inserter:
             self._by_batches(home, rows)
             return
         try:
-            written = home.write_many(plan.insert, map(numbering.numbered, rows), plan.into)
+            written = home.write_many(plan.insert, map(self._numbered, rows), plan.into)
         except EngineError as problem:
             if problem.row == 1:
                 numbering.refused(problem)
@@ -278,14 +284,19 @@ class Inserter:
         numbers_rows, context = self.plan.numbers_rows, self.run.context
         while True:
             refused: SqlError | None = None
+            held: set[tuple[Stored, ...]] = set()
             try:
                 for row in islice(rows, BATCH_ROWS):
-                    numbered = self.numbering.numbered(row)
+                    numbered = self._numbered(row)
                     (shard,) = self._shards(numbered)
                     written = [*numbered, self.row_id] if numbers_rows else numbered
                     parts.setdefault(shard, []).append((len(batch), context.row, written))
                     batch.append(numbered)
+                    if self.parents:
+                        self._hold_new_parents(numbered, held)
             except SqlError as problem:
+                if problem.errno in _OF_LOCKS or not self.run.transaction.is_open:
+                    raise
                 refused = problem  # a row before it may be refused for another reason
             number = context.row
             if batch:
@@ -297,6 +308,18 @@ class Inserter:
                 return
             batch.clear()
             parts.clear()
+
+    def _hold_new_parents(self, row: Sequence[Stored], held: set[tuple[Stored, ...]]) -> None:
+        """Lock those parents of a row that are not in `held` yet, and add them to it."""
+        values = self._referring(row, self.parents)
+        for number, check in enumerate(self.parents):
+            key = (number, *[values[name] for name in check.columns])
+            if key not in held:
+                try:
+                    hold_parents(self.run, (check,), values)
+                except RaisedByTrigger as problem:
+                    raise self.run.explain(problem, self.plan.table, row, self.plan.columns) from None
+                held.add(key)
 
     def _write_parts(self, batch: Sequence[Sequence[Stored]], parts: Mapping[int, Sequence[_Placed]]) -> None:
         plan, counts = self.plan, self.counts
@@ -363,10 +386,17 @@ class Inserter:
         context.warnings += said[begin:]
         del context.warnings[context.warnings_max :]
 
+    def _numbered(self, row: Sequence[Stored]) -> Sequence[Stored]:
+        """Return the row with its AUTO_INCREMENT value, and keep the values that RETURNING echoes."""
+        numbered = self.numbering.numbered(row)
+        if self.plan.echoed:
+            self.counts.rows.append(self.plan.echo(numbered))
+        return numbered
+
     def _numbered_or_skipped(self, row: Sequence[Stored]) -> Sequence[Stored] | None:
         """Return the row with its AUTO_INCREMENT value, or None if no value is left and IGNORE skips the row."""
         try:
-            return self.numbering.numbered(row)
+            return self._numbered(row)
         except CounterExhausted as problem:
             if not self.plan.ignore:
                 raise

@@ -204,13 +204,23 @@ class InsertPlan:
     generated: RowQuery | None = None  # the generated columns of a new row, where its keys are needed before it is written
     policy_check: RowQuery | None = None  # fails for a row that policies refuse as BEFORE triggers have left it
     has_unbounded_cost: bool = False  # writing a row computes a CHECK, a generated column or full-text entries
+    echoed: tuple[int, ...] = ()  # RETURNING only repeats the values at these positions; `insert` then returns nothing
+
+    @property
+    def reads_back(self) -> bool:
+        """Return whether RETURNING needs each row from the engine, so that rows cannot be written in batches."""
+        return self.returning is not None and not self.echoed
+
+    def echo(self, row: Sequence[Stored]) -> tuple[Stored, ...]:
+        """Return the RETURNING values of a numbered row, for a plan that has `echoed`."""
+        return tuple([row[position] for position in self.echoed])
 
     @property
     def into(self) -> Into | None:
         """Return the target of `insert` if it only writes a row and nothing else is written between rows, as a stored
         function might while the next row is computed.
         """
-        if self.returning is not None or self.requirements.calls or any(column.secret for column in self.columns):
+        if self.reads_back or self.requirements.calls or any(column.secret for column in self.columns):
             return None
         names = [column.physical for column in self.columns]
         return Into(self.table.physical, (*names, ROWID) if self.numbers_rows else tuple(names))

@@ -67,7 +67,7 @@ from fauna.sql.bind.operators import compare
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.quotients import as_quotient, item_quotient
-from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
+from fauna.sql.bind.returning import echoed_positions, needs_query, returned_columns, unqualified
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, with_row_defaults
 from fauna.sql.bind.row_queries import generated_query, row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
@@ -127,12 +127,16 @@ class InsertBinder:
         returning: tuple[ResultColumn, ...] | None = None
         returned: tuple[Typed, ...] = ()
         returned_by_query = None
+        echoed: tuple[int, ...] = ()
         if statement.returning:
             source = TableSource(table, self.context.new_alias(), table.name)
             returning, returned = returned_columns(self.context, self.queries, self.target.row(source.alias), statement.returning)
             returned = tuple([self.target.of_row(value, source.alias) for value in returned])
+            echoed = echoed_positions(returned, written) if self._writes_rows_as_given() else ()
+            if echoed:
+                returned = ()
             # A subquery may read other shards, and a function cannot write while the engine's INSERT is running.
-            if self.context.remote or needs_query(returned) or calls_have_effects(self.context):
+            elif self.context.remote or needs_query(returned) or calls_have_effects(self.context):
                 returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
             returned = unqualified(returned)
         row = Insert(table, tuple(written), numbers_rows, returned)
@@ -174,7 +178,15 @@ class InsertBinder:
             view_check=self.target.written.check(),
             generated=generated_query(self.context, table, written) if looks else None,
             has_unbounded_cost=_computes_on_write(table),
+            echoed=echoed,
         )
+
+    def _writes_rows_as_given(self) -> bool:
+        """Tell whether each row is inserted with the values that the plan computes, or else the statement fails."""
+        statement, table = self.statement, self.table
+        if statement.ignore or statement.replace or statement.on_duplicate or self.target.is_view:
+            return False
+        return not table.triggers and table.partitioning is None  # a data node may number a row that fits no partition again
 
     def _named_columns(self) -> list[Column]:
         if self.statement.columns is None:

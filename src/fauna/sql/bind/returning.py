@@ -15,7 +15,7 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder, pin_all
 from fauna.sql.bind.scope import Scope, ScopeSource
-from fauna.sqltypes import ResultColumn, SqlType
+from fauna.sqltypes import INTEGERS, ResultColumn, SqlType
 
 
 def needs_query(values: tuple[Typed, ...]) -> bool:
@@ -27,6 +27,16 @@ def needs_query(values: tuple[Typed, ...]) -> bool:
         return isinstance(part, (Slot, SessionValue)) or is_stored_call(part)
 
     return any(has_query(value) or contains(value, needs_own_query) for value in values)
+
+
+def echoed_positions(values: tuple[Typed, ...], written: list[Column]) -> tuple[int, ...]:
+    """Return the positions of the values among the written ones, or () unless all are integers that are stored as given."""
+    positions = {
+        column.physical: at for at, column in enumerate(written) if column.sql_type.kind in INTEGERS and not column.secret
+    }
+    columns = [value.column if type(value) is ColumnRef else None for value in values]
+    found = tuple([positions[column.physical] for column in columns if column is not None and column.physical in positions])
+    return found if len(found) == len(values) else ()
 
 
 def unqualified(values: tuple[Typed, ...]) -> tuple[Typed, ...]:

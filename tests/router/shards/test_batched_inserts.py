@@ -1,0 +1,73 @@
+"""Multi-row INSERTs with foreign keys and RETURNING are written in batches, and answer as MariaDB does."""
+
+from __future__ import annotations
+
+from random import Random
+
+import pymysql
+import pytest
+
+from tests.extent import extent
+from tests.harness import faunadb
+from tests.router.shards.support import on_each, run
+
+SCHEMA = (
+    "CREATE TABLE parent (id INT PRIMARY KEY)",
+    "INSERT INTO parent SELECT seq FROM seq_1_to_20",
+    "CREATE TABLE child (id BIGINT UNSIGNED PRIMARY KEY, a INT, b INT, n TINYINT DEFAULT 7 CHECK (n <> 13), "
+    "FOREIGN KEY (a) REFERENCES parent (id), FOREIGN KEY (b) REFERENCES parent (id))",
+    "CREATE TABLE tree (id BIGINT UNSIGNED PRIMARY KEY, a BIGINT UNSIGNED, b INT, n INT, FOREIGN KEY (a) REFERENCES tree (id))",
+)
+
+
+def statements(dice):
+    for _ in range(extent(40, 600)):
+        table, first = dice.choice(["child", "child", "tree"]), dice.choice([1, 2**63])
+        rows = [
+            [first + at, (first + at - 1 if at else "NULL") if table == "tree" else dice.randint(1, 20), "NULL",
+             dice.choice(["DEFAULT", "NULL", "'3'", 2.5, "TRUE", "1e1", -128])]
+            for at in range(dice.randint(1, 9))
+        ]  # fmt: skip
+        for position, value in dice.sample([(0, first), (1, 99), (2, 99), (3, 13), (3, 999)], dice.choice([0, 0, 1, 2])):
+            dice.choice(rows)[position] = value
+        values = ", ".join(f"({', '.join(map(str, row))})" for row in rows)
+        yield f"INSERT INTO {table} VALUES {values} RETURNING {dice.choice(['id', '*', 'n, id, n', 'id, n + 1'])}"
+        yield f"SELECT * FROM {table} ORDER BY id"
+        yield f"DELETE FROM {table} ORDER BY id DESC"
+
+
+def answer(connection, sql):
+    try:
+        return run(connection, sql)
+    except pymysql.MySQLError as problem:
+        return problem.args[0]
+
+
+@pytest.fixture(params=["cluster", "1", "4"])
+def ours(request):
+    if request.param == "cluster":
+        yield request.getfixturevalue("client")
+        return
+    with faunadb.start("--shards", request.param) as server, server.database("d"), server.connect(database="d") as connection:
+        yield connection
+
+
+def test_rows_and_errors_equal_mariadbs(ours, mariadb_server):
+    with mariadb_server.database("batched"), mariadb_server.connect(database="batched") as oracle:
+        for sql in (*SCHEMA, *statements(Random(1))):
+            assert answer(ours, sql) == answer(oracle, sql), sql
+
+
+def test_generated_ids_return_in_order_after_few_requests(shards, client):
+    def requests():
+        return sum(int(count) for rows in on_each(shards, "SHOW GLOBAL STATUS LIKE 'Com_insert'") for _, count in rows)
+
+    run(
+        client,
+        *SCHEMA[:2],
+        "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT, a INT, FOREIGN KEY (a) REFERENCES parent (id))",
+    )
+    before = requests()
+    returned = run(client, f"INSERT INTO t (n, a) VALUES {', '.join(f'({n}, {n % 3 + 1})' for n in range(600))} RETURNING id, n")
+    assert requests() - before < 60
+    assert len(returned) == 600 and returned == run(client, "SELECT id, n FROM t ORDER BY n")
