@@ -21,7 +21,7 @@ from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, find_row, replaced, upsert_affected, whole_row
 from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
-from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard
+from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard, probe_batch
 from fauna.execute.writing import delete_row, depends_on_row, is_ignorable, rowid_after, update_row
 from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
@@ -132,9 +132,8 @@ class Inserter:
                 return
         each = each or changing
         placed = plan.place is not None and not plan.place.everywhere
-        sees_earlier_rows = (
-            plan.spread_keys or self.in_turn or any(check.physical == plan.table.physical for check in self.parents)
-        )
+        claims = plan.spread_keys and self.run.unique_probes is None
+        sees_earlier_rows = claims or self.in_turn or any(check.physical == plan.table.physical for check in self.parents)
         if placed and not (follows_write or changing or plan.ignore or sees_earlier_rows):
             self._by_shard(rows)
             return
@@ -299,7 +298,9 @@ class Inserter:
                     raise
                 refused = problem  # a row before it may be refused for another reason
             number = context.row
-            if batch:
+            if batch and self.plan.spread_keys:
+                self._write_unique(batch, parts)
+            elif batch:
                 self._write_parts(batch, parts)
             context.row = number
             if refused is not None:
@@ -320,6 +321,21 @@ class Inserter:
                 except RaisedByTrigger as problem:
                     raise self.run.explain(problem, self.plan.table, row, self.plan.columns) from None
                 held.add(key)
+
+    def _write_unique(self, batch: Sequence[Sequence[Stored]], parts: Mapping[int, Sequence[_Placed]]) -> None:
+        """Write a batch whose unique keys span the shards.  If a value may be taken, write row by row to find the first error."""
+        run, plan = self.run, self.plan
+        assert run.unique_probes is not None
+        placed = sorted([(at, number, shard) for shard, part in parts.items() for at, number, _ in part])
+        probes = probe_batch(run, plan.table, plan.spread_keys, [(shard, self._named(batch[at])) for at, _, shard in placed])
+        if probes is None:
+            for at, number, _ in placed:
+                run.context.row = number
+                self._one(batch[at])
+            return
+        self._write_parts(batch, parts)
+        for shard, sql, params in probes:
+            run.unique_probes.check_again(shard, sql, params)
 
     def _write_parts(self, batch: Sequence[Sequence[Stored]], parts: Mapping[int, Sequence[_Placed]]) -> None:
         plan, counts = self.plan, self.counts

@@ -18,7 +18,7 @@ from fauna.plan.context import StatementContext
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ConstantRefused, Parameters, ShardStatement, Supply
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import MatchCheck, Rows, Statements, TableAccess, Transaction, Written
+from fauna.shard.shard import MatchCheck, Params, Rows, Statements, TableAccess, Transaction, Written
 from fauna.sqltypes import Row, Stored, Ticket
 
 Args = Sequence[Stored]
@@ -64,6 +64,22 @@ class Read(Protocol):
     ) -> Rows: ...  # fmt: skip
 
 
+Probe = tuple[int, str, Params]
+"""A lookup of a unique value: the shard, the query and its parameters."""
+
+
+class UniqueProbes(Protocol):
+    """Batched lookups of unique values, for shards on which each request costs a round trip."""
+
+    def are_free(self, probes: Sequence[Probe]) -> bool:
+        """Return True if no lookup finds a row or a lock. This neither waits nor reserves the values."""
+        ...
+
+    def check_again(self, shard: int, sql: str, params: Params) -> None:
+        """Repeat a lookup before the statement ends, which finds a concurrent writer of the same value."""
+        ...
+
+
 @dataclass(slots=True)
 class Run:
     """The context of one execution of a write plan.
@@ -78,6 +94,7 @@ class Run:
     fire             runs triggers, for plans whose rows have any
     reserve_ids      on a cluster, reserves AUTO_INCREMENT values; `autos` then serves only temporary tables
     next_row_id      on a cluster, replaces `row_ids`
+    unique_probes    on a cluster with several shards, looks up many unique values at once
     check_found      raises error 1213 for target rows that others have changed; see `session.missed_conflicts`
     """
 
@@ -103,6 +120,7 @@ class Run:
     reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int, int], int] | None = None
     next_row_id: Callable[[Table], int] | None = None
     check_found: Callable[[Sequence[tuple[str, int]], Iterable[Row], Search | None], None] | None = None
+    unique_probes: UniqueProbes | None = None
 
     def counts_ids(self, table: Table) -> bool:
         """Tell whether `autos` has the table's counter."""

@@ -5,12 +5,12 @@ The first shard's lock is taken first, so transactions that write the same key q
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fauna.catalog.schema import Table
 from fauna.execute.engine import equal_key
-from fauna.execute.run import Run
+from fauna.execute.run import Probe, Run
 from fauna.plan.placement import CrossShardKey
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.row_locks import key_prefix
@@ -57,6 +57,26 @@ def claim(
         if taken is None and other != shard:
             taken = _taken_on(run, table, wanted, other, inline=inline)
     return taken
+
+
+def probe_batch(
+    run: Run, table: Table, keys: Sequence[CrossShardKey], rows: Iterable[tuple[int, Mapping[str, Stored]]]
+) -> list[Probe] | None:
+    """Look up the keys of new rows, each given with its shard, on the other shards.  Return None if there may be a conflict.
+
+    Otherwise return the lookups, which must go to `UniqueProbes.check_again` once the rows are written."""
+    assert run.unique_probes is not None
+    wanted = [(shard, *each) for shard, row in rows for each in _values(run, table, keys, row)]
+    if len({lock for *_, lock in wanted}) < len(wanted):
+        return None
+    elsewhere = [(other, key, values) for shard, key, values, _ in wanted for other in range(run.shards) if other != shard]
+    probes: list[Probe] = [(shard, key.find, values) for shard, key, values in elsewhere]
+    if not run.unique_probes.are_free(probes):
+        return None
+    for shard, key, values in elsewhere:
+        if key.identifies:
+            run.transaction.writer(shard).check_vacated(MatchCheck(key.find, values, table.physical), inline=False)
+    return probes
 
 
 def _taken_on(run: Run, table: Table, wanted: Sequence[_Wanted], shard: int, *, inline: bool) -> Taken | None:

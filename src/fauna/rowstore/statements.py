@@ -17,6 +17,7 @@ from fauna.catalog.schema import Catalog, Column, Table, is_reserved
 from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.row_buffer import RowBuffer
+from fauna.execute.run import UniqueProbes
 from fauna.ir.expressions import BoundSelect, Typed
 from fauna.plan.context import current
 from fauna.plan.parameters import Grouping
@@ -102,6 +103,11 @@ class Transaction(RemoteTransaction):
     @property
     def snapshot(self) -> Transaction:
         return self
+
+    @property
+    def unique_probes(self) -> UniqueProbes | None:
+        """Return None, because a single server enforces every unique key itself."""
+        return None
 
     @property
     def locks_sources(self) -> bool:

@@ -14,6 +14,7 @@ from fauna.catalog.mariadb import FROZEN
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.sqlite.store import SYSTEM_TABLES
 from fauna.errors import SqlError, error
+from fauna.execute.run import UniqueProbes
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
 from fauna.rowstore.server import COMMIT, TABLE_LOCKS, Effect, RawRow, Reply, Server
@@ -41,6 +42,9 @@ class StoreTransaction(Protocol):
     """A row store's transaction, as far as it goes beyond `shard.Transaction`."""
 
     batches_inserts: bool
+
+    @property
+    def unique_probes(self) -> UniqueProbes | None: ...
 
     @property
     def is_open(self) -> bool: ...

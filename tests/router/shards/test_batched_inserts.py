@@ -1,8 +1,11 @@
-"""Multi-row INSERTs with foreign keys and RETURNING are written in batches, and answer as MariaDB does."""
+"""Multi-row INSERTs with foreign keys, unique keys and RETURNING are written in batches, and answer as MariaDB does."""
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from random import Random
+from string import ascii_letters
+from threading import Barrier
 
 import pymysql
 import pytest
@@ -16,18 +19,23 @@ SCHEMA = (
     "INSERT INTO parent SELECT seq FROM seq_1_to_20",
     "CREATE TABLE child (id BIGINT UNSIGNED PRIMARY KEY, a INT, b INT, n TINYINT DEFAULT 7 CHECK (n <> 13), "
     "FOREIGN KEY (a) REFERENCES parent (id), FOREIGN KEY (b) REFERENCES parent (id))",
+    "CREATE TABLE coded (id BIGINT UNSIGNED PRIMARY KEY, a INT, b VARCHAR(9) UNIQUE, n TINYINT CHECK (n <> 13))",
     "CREATE TABLE tree (id BIGINT UNSIGNED PRIMARY KEY, a BIGINT UNSIGNED, b INT, n INT, FOREIGN KEY (a) REFERENCES tree (id))",
 )
 
 
 def statements(dice):
     for _ in range(extent(40, 600)):
-        table, first = dice.choice(["child", "child", "tree"]), dice.choice([1, 2**63])
+        table, first = dice.choice(["child", "coded", "tree"]), dice.choice([1, 2**63])
         rows = [
             [first + at, (first + at - 1 if at else "NULL") if table == "tree" else dice.randint(1, 20), "NULL",
              dice.choice(["DEFAULT", "NULL", "'3'", 2.5, "TRUE", "1e1", -128])]
             for at in range(dice.randint(1, 9))
         ]  # fmt: skip
+        if table == "coded":
+            yield "INSERT INTO coded (id, b) VALUES (100, 'a'), (101, 'b'), (102, NULL)"
+            for row in rows:
+                row[2] = repr(dice.choice(ascii_letters) + dice.choice(["", " ", "x"]))
         for position, value in dice.sample([(0, first), (1, 99), (2, 99), (3, 13), (3, 999)], dice.choice([0, 0, 1, 2])):
             dice.choice(rows)[position] = value
         values = ", ".join(f"({', '.join(map(str, row))})" for row in rows)
@@ -65,9 +73,28 @@ def test_generated_ids_return_in_order_after_few_requests(shards, client):
     run(
         client,
         *SCHEMA[:2],
-        "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT, a INT, FOREIGN KEY (a) REFERENCES parent (id))",
+        "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT UNIQUE, a INT, FOREIGN KEY (a) REFERENCES parent (id))",
     )
     before = requests()
     returned = run(client, f"INSERT INTO t (n, a) VALUES {', '.join(f'({n}, {n % 3 + 1})' for n in range(600))} RETURNING id, n")
     assert requests() - before < 60
     assert len(returned) == 600 and returned == run(client, "SELECT id, n FROM t ORDER BY n")
+
+
+def test_concurrent_batches_never_share_a_unique_value(shards, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, code INT UNIQUE)")
+    rounds, together = extent(10, 300), Barrier(3, timeout=120)
+
+    def insert(number):
+        with shards.node.connect(database="relay") as connection:
+            for turn in range(rounds):
+                ids = [turn * 100 + number * 10 + at for at in range(1, 7)]
+                rows = [(each, each) for each in ids[1:]] + [(ids[0], -turn)]
+                together.wait()
+                yield answer(connection, f"INSERT INTO t VALUES {', '.join(map(str, rows))}")
+
+    with ThreadPoolExecutor(3) as pool:
+        outcomes = [each for found in pool.map(list, map(insert, range(3))) for each in found]
+    codes = [code for rows in on_each(shards, "SELECT code FROM relay.t") for (code,) in rows]
+    assert all(each in ([], 1062, 1213) for each in outcomes)
+    assert 0 < len(codes) == len(set(codes)) == 6 * outcomes.count([])

@@ -32,13 +32,10 @@ from fauna.shard.shard import Isolation, MatchCheck, Params
 
 _SET: Final = "SET STATEMENT "
 _LOCKS_BY_KEY: Final = tuple([f" LIMIT {UNPAGED}{lock}" for lock in (SHARED_LOCK, EXCLUSIVE)])
+_PROBE_CHARACTERS: Final = 1 << 18  # in one request
 _LOCKED_BYTES_MAX: Final = 1 << 20
 _NOT_TO_REPEAT: Final = (1205, 1317)  # a lock wait has timed out, or the statement was killed on the server
 _requests: Final = itertools.count(1)
-
-
-class _Contended(Exception):
-    """The signal that a probe has met a lock, or has failed for a reason that the branch's own read will report."""
 
 
 class Whole(Protocol):
@@ -108,7 +105,7 @@ class Branch(LoggedTransaction):
     """A transaction on one shard's primary. The branch of shard 0 also has the savepoints of the temporary tables.
 
     redo     its writes
-    probing  scans run on another connection, and neither wait nor keep locks
+    probes   if not None, scans find nothing, and their queries are collected here for `finds_nothing`
     has_committed  it has committed in the request of a guard
     """
 
@@ -120,7 +117,8 @@ class Branch(LoggedTransaction):
         self.server = host.server
         self.numbers = whole.numbers[shard]
         self.redo = RedoLog()
-        self.probing = self.has_committed = False
+        self.has_committed = False
+        self.probes: list[str] | None = None
         self._locked: dict[int, dict[str, Page]] = {}  # by table and query
         self._locked_bytes = 0
         self._has_locks_in: set[int] = set()  # the tables in which it may have locked rows
@@ -150,7 +148,7 @@ class Branch(LoggedTransaction):
         return super().prefix(layout, statements, strict=strict, **{"innodb_snapshot_isolation": int(checks), **overrides})
 
     def before_scan(self, lock: str) -> str:
-        if self.probing:
+        if self.probes is not None:
             return SHARED_LOCK
         if self.isolation is Isolation.SERIALIZABLE:
             lock = lock or SHARED_LOCK
@@ -161,17 +159,20 @@ class Branch(LoggedTransaction):
         return lock
 
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
-        if not self.probing:
+        if self.probes is None:
             if layout.key and not layout.long and query.endswith(_LOCKS_BY_KEY):
                 return self._locked_row(layout, query)
             page = self.whole.parallel.page(self, layout, query)
             return page if page is not None else super().fetch(layout, query)
-        self.whole.use(self.shard)
-        with self.whole.node.shards.aside(self.shard) as server:
-            (reply,) = server.run([f"{self.prefix(layout, innodb_snapshot_isolation=0)}{query} NOWAIT"], Effect.READS)
-        if reply.error is not None or reply.rows:
-            raise _Contended
+        self.probes.append(f"{self.prefix(layout, innodb_snapshot_isolation=0)}{query} NOWAIT")
         return ()
+
+    def finds_nothing(self, probes: Sequence[str]) -> bool:
+        """Tell whether these queries meet no row and no lock. They run on another connection, so they keep no locks."""
+        self.whole.use(self.shard)
+        self._check_cancelled()
+        with self.whole.node.shards.aside(self.shard) as server:
+            return not any(reply.error is not None or reply.rows for reply in server.run(probes, Effect.READS))
 
     def peek(self, layout: Layout, query: str) -> Sequence[RawRow]:
         store = self.whole.store
@@ -357,15 +358,25 @@ class BranchStatements(RemoteStatements):
 
         The branch's own locking read would lock the gap of a missing value, and so deadlock with every writer that inserts on
         this shard and looks on the branch's. It is used only after a probe has met a row or a lock."""
-        self.branch.probing = True
+        return not self.are_free([(sql, params)]) and bool(self.lock_query(sql, params, (), inline=False, shared=True).fetch(1))
+
+    def are_free(self, lookups: Sequence[tuple[str, Params]]) -> bool:
+        """Probe for several values, in as few requests as their size allows."""
+        branch, characters = self.branch, 0
+        probes = branch.probes = list[str]()
         try:
-            self.query(sql, params, (), inline=False)
-            return False
-        except _Contended:
-            pass
+            for sql, params in lookups:
+                known = len(probes)
+                self.query(sql, params, (), inline=False)
+                characters += sum(map(len, probes[known:]))
+                if characters > _PROBE_CHARACTERS:
+                    if not branch.finds_nothing(probes):
+                        return False
+                    probes.clear()
+                    characters = 0
+            return not probes or branch.finds_nothing(probes)
         finally:
-            self.branch.probing = False
-        return bool(self.lock_query(sql, params, (), inline=False, shared=True).fetch(1))
+            branch.probes = None
 
     @contextmanager
     def _atomic(self, execution: Any) -> Iterator[None]:

@@ -11,7 +11,7 @@ from typing import Final
 
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, error
-from fauna.execute.run import Counts
+from fauna.execute.run import Counts, Probe, UniqueProbes
 from fauna.rowstore.direct_writes import DirectWrite
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.shards import barrier
@@ -242,6 +242,16 @@ class ShardedTransaction:
         is_plain = self.pinned.may_commit() and not self.store.holds_table_locks
         return intact_or_error(self._used[branch.shard], version) if is_plain else ""
 
+    @property
+    def unique_probes(self) -> UniqueProbes | None:
+        return self
+
+    def are_free(self, probes: Sequence[Probe]) -> bool:
+        by_shard: dict[int, list[tuple[str, Params]]] = {}
+        for shard, sql, params in probes:
+            by_shard.setdefault(shard, []).append((sql, params))
+        return all(self.writer(shard).are_free(lookups) for shard, lookups in by_shard.items())
+
     def check_again(self, shard: int, sql: str, params: Params) -> None:
         """Have the statement look a unique value up again once it has written it.
 
@@ -252,8 +262,11 @@ class ShardedTransaction:
 
     def _check_unique_values(self, count: int) -> None:
         everywhere = range(self.node.shards.count)
-        for sql, params in list(itertools.islice(self._unchecked, count)):
-            if any(self.writer(shard).has_value(sql, params) for shard in self._unchecked.pop((sql, params))):
+        due = dict(itertools.islice(self._unchecked.items(), count))
+        are_free = self.are_free([(shard, *lookup) for lookup, shards in due.items() for shard in shards])
+        for sql, params in due:
+            shards = self._unchecked.pop((sql, params))
+            if not are_free and any(self.writer(shard).has_value(sql, params) for shard in shards):
                 if sum([self.writer(shard).has_value(sql, params) for shard in everywhere]) > 1:
                     raise self.abort(error("ROLLED_BACK_ON_SHARDS", "another one has written the same unique value"))
 

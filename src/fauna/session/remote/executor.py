@@ -136,6 +136,7 @@ class RemoteRows:
         transaction = cast(StoreTransaction, run.transaction)
         self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
+        run.unique_probes = transaction.unique_probes
 
         def write_all() -> Counts:
             with transaction.writing_to([table.physical for table in tables]):
