@@ -195,7 +195,7 @@ static PyObject *ReaderThread_end_reading(PyObject *object, PyObject *nothing) {
   Py_RETURN_NONE;
 }
 
-static PyObject *ReaderThread_let_last(PyObject *object, PyObject *may) {
+static PyObject *ReaderThread_set_keep_transactions(PyObject *object, PyObject *may) {
   ((ReaderThread *)object)->may_last = may == Py_True;
   Py_RETURN_NONE;
 }
@@ -260,7 +260,7 @@ static PyMethodDef ReaderThread_methods[] = {
     {"offloads", Worker_offloads, METH_NOARGS, "Return the number of offloads that are not taken back."},
     {"answered", ReaderThread_answered, METH_NOARGS, "Return the total number of statements, and how many were prepared."},
     {"end_reading", ReaderThread_end_reading, METH_NOARGS, "End the open transaction, waiting for a running statement."},
-    {"set_keep_transactions", ReaderThread_let_last, METH_O, "Set whether a transaction may stay open after a statement."},
+    {"set_keep_transactions", ReaderThread_set_keep_transactions, METH_O, "Set whether a transaction may stay open after a statement."},
     {"close", ReaderThread_close, METH_NOARGS, "Stop the thread, so that its connection can be closed."},
     {NULL, NULL, 0, NULL},
 };

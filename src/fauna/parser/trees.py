@@ -4,6 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import fields, is_dataclass, replace
+from typing import Final
+
+
+class _FieldNames(dict[type, tuple[str, ...]]):
+    """The field names of each class, which are none unless it is a dataclass. `fields` is too slow to call for every node."""
+
+    def __missing__(self, kind: type) -> tuple[str, ...]:
+        names = self[kind] = tuple([each.name for each in fields(kind)]) if is_dataclass(kind) else ()
+        return names
+
+
+_FIELDS: Final = _FieldNames()
 
 
 def walk(node: object, *, without: tuple[type, ...] = ()) -> Iterator[object]:
@@ -16,8 +28,8 @@ def walk(node: object, *, without: tuple[type, ...] = ()) -> Iterator[object]:
         yield part
         if isinstance(part, tuple):
             stack += reversed(part)
-        elif is_dataclass(part) and not isinstance(part, type):
-            stack += [getattr(part, each.name) for each in reversed(fields(part))]
+        elif names := _FIELDS[type(part)]:
+            stack += [getattr(part, name) for name in reversed(names)]
 
 
 def replaced(node: object, change: Callable[[object], object | None]) -> object:
@@ -27,7 +39,7 @@ def replaced(node: object, change: Callable[[object], object | None]) -> object:
         return found
     if isinstance(node, tuple):
         return tuple([replaced(item, change) for item in node])
-    if is_dataclass(node) and not isinstance(node, type):
+    if _FIELDS[type(node)]:
         return _with_parts(node, lambda part: replaced(part, change))
     return node
 
@@ -38,17 +50,17 @@ def rebuilt(node: object, change: Callable[[object], object], *, without: tuple[
         return node
     if isinstance(node, tuple):
         return tuple([rebuilt(item, change, without=without) for item in node])
-    if is_dataclass(node) and not isinstance(node, type):
+    if _FIELDS[type(node)]:
         node = _with_parts(node, lambda part: rebuilt(part, change, without=without))
     return change(node)
 
 
 def _with_parts(node: object, change: Callable[[object], object]) -> object:
     changes = {}
-    for each in fields(node):  # type: ignore[arg-type]
-        before = getattr(node, each.name)
-        if isinstance(before, tuple) or is_dataclass(before):
+    for name in _FIELDS[type(node)]:
+        before = getattr(node, name)
+        if before is not None and (isinstance(before, tuple) or is_dataclass(before)):
             after = change(before)
             if after is not before and after != before:
-                changes[each.name] = after
+                changes[name] = after
     return replace(node, **changes) if changes else node  # type: ignore[type-var]
