@@ -37,7 +37,7 @@ class Route:
     asks           the functions by which it asks about earlier statements
     reads_local_time  a function in it turns a local time into an instant
     lists_text_rows   an IN list in it has several rows that may hold strings
-    searches       it has a full-text search
+    searches       the lower-case columns of each full-text search
     hazards        what in it could crash or stall MariaDB
     digest         its key in the plan cache, if it has one
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
@@ -65,7 +65,7 @@ class Route:
     reads_local_time: bool = False
     hazards: Hazard = Hazard.NONE
     lists_text_rows: bool = False
-    searches: bool = False
+    searches: frozenset[frozenset[str]] = frozenset()
 
 
 LOCAL: Final = Route()
@@ -111,7 +111,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         reads_local_time=used.reads_local_time,
         hazards=used.hazards,
         lists_text_rows=used.lists_text_rows,
-        searches=used.searches,
+        searches=frozenset(used.searches),
     )
     if not route.passes:
         return route

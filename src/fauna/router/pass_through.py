@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 from functools import reduce
 from operator import or_
 from typing import NamedTuple
@@ -82,7 +82,7 @@ class PassThrough:
                 return False
             if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
                 return False
-        if route.searches and not _server_can_search(self._tables(session, route)):
+        if route.searches and not _server_can_search(route.searches, self._tables(session, route)):
             return False
         if hazards and hazards.endangers_server and session.security.granted_privileges is not None:
             return False
@@ -135,7 +135,7 @@ class PassThrough:
             reads = reads and not any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
             return _Verdict(reads, reads and all(each.writes for each in verdicts), below=below)
         reads = reads and not (used.uses_session or used.functions)
-        reads = reads and (not used.searches or _server_can_search(_tables_among(catalog, below)))
+        reads = reads and (not used.searches or _server_can_search(used.searches, _tables_among(catalog, below)))
         charsets = frozenset([name for each in verdicts for name in each.charsets])
         reads = reads and not (used.lists_text_rows and _mixes_charsets(charsets, "utf8mb4_bin"))
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
@@ -166,11 +166,15 @@ def _tables_among(catalog: Catalog, keys: Iterable[Key]) -> list[Table]:
     return [found for key in keys if isinstance(found := catalog.relation(*key), Table)]
 
 
-def _server_can_search(tables: list[Table]) -> bool:
+def _server_can_search(searches: Set[frozenset[str]], tables: list[Table]) -> bool:
     """Tell whether MATCH is left to the data nodes, which need a FULLTEXT index and know only the default stop words."""
     if not tables or any(table.native for table in tables):
         return True
-    rules = [Rules.load(index.words) for table in tables for index in table.indexes if index.kind == "FULLTEXT"]
+    indexes = [index for table in tables for index in table.indexes if index.kind == "FULLTEXT"]
+    indexed = {frozenset([part.column.lower() for part in index.parts]) for index in indexes}
+    if not searches <= indexed and any(table.engine != "InnoDB" for table in tables):  # other engines may search without one
+        return False
+    rules = [Rules.load(index.words) for index in indexes]
     return bool(rules) and all(each.stops and not each.own_stops for each in rules)
 
 

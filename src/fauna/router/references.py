@@ -38,7 +38,7 @@ class StatementReferences:
     locks       it has a locking read
     reads_local_time  a function turns a local time into an instant
     lists_text_rows   an IN list has several rows that may hold strings
-    searches    it has a full-text search
+    searches    the lower-case columns of each full-text search
     refused     what it uses that a cluster does not have, or ""
     """
 
@@ -51,7 +51,8 @@ class StatementReferences:
         self.functions: dict[Name, None] = {}
         self.refused = ""
         self.hazards = Hazard.NONE
-        self.locks = self.searches = self.reads_local_time = self.lists_text_rows = self._has_state = self._differs = False
+        self.searches: set[frozenset[str]] = set()
+        self.locks = self.reads_local_time = self.lists_text_rows = self._has_state = self._differs = False
         for node in walk(tree):
             self._use(node)
             if hazard := hazard_of(node):
@@ -83,7 +84,7 @@ class StatementReferences:
         elif isinstance(node, ast.Locking):
             self.locks = True
         elif isinstance(node, ast.Match):
-            self.searches = True
+            self.searches.add(frozenset([column.parts[-1].lower() for column in node.columns]))
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
             self._has_state = True
         elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
