@@ -110,3 +110,26 @@ def test_a_query_that_keeps_losing_its_server_is_given_up(group: Cluster, client
         query = pool.submit(errno, client, "SELECT COUNT(*) FROM t FOR UPDATE")
         until(kill_next)
     assert (query.result(), len(killed)) == (1317, 3)
+
+
+@pytest.mark.parametrize("lock", ["DO GET_LOCK('job', 0)", "LOCK TABLES t WRITE"])
+@pytest.mark.parametrize("following", ["TRUNCATE t", "ALTER TABLE t ADD b INT", "CREATE USER too_late", "UNLOCK TABLES"])
+def test_nothing_is_changed_before_lost_locks_are_reported(group, client, lock, following):
+    run(client, "CREATE TABLE t (a INT)", "INSERT INTO t VALUES (7)", lock)
+    with failover(group):
+        assert errno(client, following) == 1927
+    assert run(client, "SELECT * FROM t") == ((7,),)
+
+
+def test_unlock_tables_does_not_acknowledge_a_lost_transaction(group, client):
+    run(client, "CREATE TABLE t (a INT)", "SET autocommit = 0", "LOCK TABLES t WRITE", "INSERT INTO t VALUES (7)")
+    with failover(group):
+        assert [errno(client, "UNLOCK TABLES") for _ in range(2)] == [1213, 1927]
+    assert run(client, "UNLOCK TABLES", "SELECT COUNT(*) FROM t") == ((0,),)
+
+
+def test_a_lost_insert_id_is_reported_for_the_variable_too(group, client):
+    run(client, "CREATE TABLE t (a INT AUTO_INCREMENT PRIMARY KEY)", "INSERT INTO t VALUES (NULL)")
+    with failover(group):
+        assert errno(client, "SELECT @@identity") == 1927
+    assert run(client, "INSERT INTO t VALUES (NULL)", "SHOW VARIABLES LIKE 'last_insert_id'")[0][1] == "2"

@@ -216,6 +216,10 @@ class Link:
         held = self.backend.remembered.lost
         self.backend.remembered.lost = {**held, state: None} if taken else {each: None for each in held if each != state}
 
+    @property
+    def has_lost_locks(self) -> bool:
+        return self.backend.has_lost_locks
+
     def holds(self, state: str) -> bool:
         return state in self.backend.remembered.lost
 

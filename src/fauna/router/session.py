@@ -426,7 +426,7 @@ class RouterSession:
         if not route.is_repeatable or route.locks or self.session.variables.values["read_from"] != "replica":
             return False
         is_free = self.server.status & IN_TRANSACTION == 0 and self.session.transactions.autocommit
-        return is_free and not (self.session.transactions.explicit or self.server.remembered.lost)
+        return is_free and not (self.session.transactions.explicit or self.server.remembered.lost or self.server.has_lost_locks)
 
     async def at_replica(self) -> BackendSession | None:
         """Return a replica session that has all writes of this node's clients, or None."""

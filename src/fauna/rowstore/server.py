@@ -96,6 +96,11 @@ class Server(Protocol):
         ...
 
     @property
+    def has_lost_locks(self) -> bool:
+        """Tell whether such state was lost with a connection. The next request then fails, and so reports that."""
+        ...
+
+    @property
     def aborts(self) -> int:
         """Return the number of transactions that a deadlock or a failover has rolled back in this session."""
         ...

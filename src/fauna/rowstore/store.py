@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
@@ -227,6 +227,19 @@ class RowStore:
         return (0,)
 
     # ── LOCK TABLES ──
+
+    def _all_servers(self) -> Iterable[Server]:
+        return (self.server,)
+
+    @property
+    def has_lost_locks(self) -> bool:
+        return any(server.has_lost_locks for server in self._all_servers())
+
+    def report_lost_locks(self) -> None:
+        """Raise the pending error about lost locks, before work that may use other connections than the one that held them."""
+        for server in self._all_servers():
+            if server.has_lost_locks:
+                server.run(["DO 0"], Effect.READS)
 
     @property
     def holds_table_locks(self) -> bool:

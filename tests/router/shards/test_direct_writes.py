@@ -12,6 +12,7 @@ from fauna.session.status.session_counters import DIRECT_WRITES
 from tests.generators import direct_writes
 from tests.router.cluster import sharded_cluster
 from tests.router.shards.support import ON, errno, is_settled, on_each, run, until, waits_for_lock
+from tests.router.test_failover import failover
 
 A, B, C = [keys[0] for keys in ON]
 ADD = "UPDATE t SET n = n + 1 WHERE id = {}".format
@@ -231,3 +232,12 @@ def test_a_literal_with_invalid_bytes_is_left_to_the_session(client):
     assert is_direct(client, *["UPDATE s SET b = 'é' WHERE id = 1"] * 2)
     assert not is_direct(client, "DO 0", b"UPDATE s SET b = '\xff' WHERE id = 1")
     assert run(client, "SELECT b FROM s") == [(b"\xff",)]
+
+
+@pytest.mark.parametrize("value", ["1", "LENGTH(UUID())"], ids=["direct", "planned"])
+def test_a_write_on_another_shard_reports_a_lost_named_lock(shards, client, value):
+    run(client, "CREATE TABLE guarded (id INT PRIMARY KEY, n INT)", f"INSERT INTO guarded VALUES ({ON[1][0]}, {value})")
+    run(client, "DO GET_LOCK('job', 0)")
+    with failover(shards):
+        assert errno(client, f"INSERT INTO guarded VALUES ({ON[1][1]}, {value})") == 1927
+    assert run(client, "SELECT COUNT(*) FROM guarded") == [(1,)]

@@ -188,6 +188,11 @@ class BackendSession:
         return self.in_transaction or self._transaction_lost
 
     @property
+    def has_lost_locks(self) -> bool:
+        """Return whether locks were lost with a connection, and the client has yet to learn of it."""
+        return bool(self._state_lost)
+
+    @property
     def writes(self) -> bool:
         """Return whether the current command may change rows."""
         return self._command.writes

@@ -103,7 +103,7 @@ class DirectWrites:
             return False
         values = session.variables.values
         is_unusual = values["plan_all_statements"] or values["max_statement_time"] or self._store.holds_table_locks
-        return not (is_unusual or table_access.is_restricted(session) or session.storage.read_only)
+        return not (is_unusual or self._store.has_lost_locks or table_access.is_restricted(session) or session.storage.read_only)
 
     # ── the statement ──
 

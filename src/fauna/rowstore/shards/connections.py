@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.engines import Engines
-from fauna.rowstore.server import TABLE_LOCKS, Effect, RawRow, ShardServer, ask
+from fauna.rowstore.server import TABLE_LOCKS, Effect, RawRow, Server, ShardServer, ask
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.rowstore.shards.counters import Counters
 from fauna.rowstore.shards.deadlocks import WaitGraph
@@ -98,6 +98,9 @@ class ShardConnections(RowStore):
             self.server = self._servers[0]
 
     # ── LOCK TABLES ──
+
+    def _all_servers(self) -> Iterable[Server]:
+        return [*self._servers.values(), *self._ordinary.values()]
 
     def lock_tables(self, locks: Sequence[str], timeout_s: float) -> None:
         """Lock the tables on all shards. A shard that is busy releases the others, because its transaction may need them."""

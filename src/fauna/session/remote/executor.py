@@ -134,6 +134,7 @@ class RemoteRows:
         if run.inline:
             raise MustMove
         transaction = cast(StoreTransaction, run.transaction)
+        self._store.report_lost_locks()
         self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
         run.unique_probes = transaction.unique_probes

@@ -106,6 +106,8 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
         read_scope.must_allow_in_session(statement)
     if session.remote is not None:
         must_run_on_cluster(statement)
+        if kind.writes or isinstance(statement, ast.UnlockTables):
+            session.remote.report_lost_locks()
     if kind.long and running.inline:
         raise MustMove
     if session.instance.audit.rules.on:

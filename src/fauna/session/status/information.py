@@ -238,5 +238,6 @@ def _next_auto_increment(session: State, facts: TableFacts | None, table: Table)
 
 
 def _variables(session: State, scope: str | None) -> list[tuple[str, str]]:
-    last_commit = str(session.system_variable("last_commit", None) or "")
-    return [(name, last_commit if name == "last_commit" else value) for name, value in session.variables.rows(scope)]
+    computed = {name: str(session.system_variable(name, None)) for name in ("last_insert_id", "identity", "in_transaction")}
+    computed["last_commit"] = str(session.system_variable("last_commit", None) or "")
+    return [(name, computed.get(name, value)) for name, value in session.variables.rows(scope)]
