@@ -225,8 +225,9 @@ def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> No
 def _add_key(alteration: Alteration, action: ast.AddKey) -> None:
     key = keys.define_key(action.key, alteration.work.notes)
     taken = [*[each.name for each in alteration.old.indexes], *[each.name for each in alteration.draft.keys]]
-    if action.key.if_not_exists and key.name and key.name.lower() in map(str.lower, taken):
-        alteration.work.notes.add("DUP_KEYNAME", key.name)
+    name = key.name or key.parts[0].column
+    if action.key.if_not_exists and name and name.lower() in map(str.lower, taken):
+        alteration.work.notes.add("DUP_KEYNAME", name)
         return
     alteration.draft.keys.append(key)
 

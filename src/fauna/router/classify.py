@@ -38,6 +38,7 @@ class Route:
     reads_local_time  a function in it turns a local time into an instant
     lists_text_rows   an IN list in it has several rows that may hold strings
     searches       the lower-case columns of each full-text search
+    reads_defaults it has DEFAULT(column)
     hazards        what in it could crash or stall MariaDB
     digest         its key in the plan cache, if it has one
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
@@ -65,6 +66,7 @@ class Route:
     reads_local_time: bool = False
     hazards: Hazard = Hazard.NONE
     lists_text_rows: bool = False
+    reads_defaults: bool = False
     searches: frozenset[frozenset[str]] = frozenset()
 
 
@@ -111,6 +113,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         reads_local_time=used.reads_local_time,
         hazards=used.hazards,
         lists_text_rows=used.lists_text_rows,
+        reads_defaults=used.reads_defaults,
         searches=frozenset(used.searches),
     )
     if not route.passes:

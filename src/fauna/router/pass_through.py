@@ -10,6 +10,7 @@ from typing import NamedTuple
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
 from fauna.catalog.schema import Catalog, Column, Sequence, Table, View, is_reserved
+from fauna.ddl.mariadb.definitions import has_long_float_default
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression
 from fauna.router.classify import Route
@@ -82,6 +83,8 @@ class PassThrough:
                 return False
             if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
                 return False
+        if route.reads_defaults and not _have_same_defaults(self._tables(session, route)):
+            return False
         if route.searches and not _server_can_search(route.searches, self._tables(session, route)):
             return False
         if hazards and hazards.endangers_server and session.security.granted_privileges is not None:
@@ -136,6 +139,7 @@ class PassThrough:
             return _Verdict(reads, reads and all(each.writes for each in verdicts), below=below)
         reads = reads and not (used.uses_session or used.functions)
         reads = reads and (not used.searches or _server_can_search(used.searches, _tables_among(catalog, below)))
+        reads = reads and (not used.reads_defaults or _have_same_defaults(_tables_among(catalog, below)))
         charsets = frozenset([name for each in verdicts for name in each.charsets])
         reads = reads and not (used.lists_text_rows and _mixes_charsets(charsets, "utf8mb4_bin"))
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
@@ -146,7 +150,7 @@ class PassThrough:
 def _of_table(table: Table) -> _Verdict:
     reads = not any(column.secret for column in table.columns)
     writes = reads and all(trigger.native for trigger in table.triggers)
-    writes = writes and (bool(table.native) or all(map(_has_same_default, table.columns)))
+    writes = writes and _have_same_defaults([table])
     needs_server = bool(table.native) or any(trigger.native for trigger in table.triggers)
     zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
     secured = table if table.row_security.enabled else None
@@ -155,11 +159,15 @@ def _of_table(table: Table) -> _Verdict:
     return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, charsets=charsets)
 
 
+def _have_same_defaults(tables: list[Table]) -> bool:
+    return all(_has_same_default(column) for table in tables if not table.native for column in table.columns)
+
+
 def _has_same_default(column: Column) -> bool:
     """Tell whether MariaDB treats an omitted column as the local session does. There, ON UPDATE implies a default."""
     if column.on_update_now and not (column.nullable or column.has_default or column.default_expr):
         return False
-    return not _uses_session(column.default_expr)
+    return not (_uses_session(column.default_expr) or has_long_float_default(column))
 
 
 def _tables_among(catalog: Catalog, keys: Iterable[Key]) -> list[Table]:

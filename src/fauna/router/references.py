@@ -39,6 +39,7 @@ class StatementReferences:
     reads_local_time  a function turns a local time into an instant
     lists_text_rows   an IN list has several rows that may hold strings
     searches    the lower-case columns of each full-text search
+    reads_defaults    it has DEFAULT(column)
     refused     what it uses that a cluster does not have, or ""
     """
 
@@ -52,7 +53,7 @@ class StatementReferences:
         self.refused = ""
         self.hazards = Hazard.NONE
         self.searches: set[frozenset[str]] = set()
-        self.locks = self.reads_local_time = self.lists_text_rows = self._has_state = self._differs = False
+        self.locks = self.reads_defaults = self.reads_local_time = self.lists_text_rows = self._has_state = self._differs = False
         for node in walk(tree):
             self._use(node)
             if hazard := hazard_of(node):
@@ -83,10 +84,14 @@ class StatementReferences:
             self.lists_text_rows |= not all(map(_has_only_integers, node.items))
         elif isinstance(node, ast.Locking):
             self.locks = True
+        elif isinstance(node, ast.DefaultValue):
+            self.reads_defaults |= node.column is not None
         elif isinstance(node, ast.Match):
             self.searches.add(frozenset([column.parts[-1].lower() for column in node.columns]))
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
             self._has_state = True
+            if isinstance(node, ast.SystemVariable) and node.name.lower() in ("last_insert_id", "identity"):
+                self.asks.add("LAST_INSERT_ID")
         elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
             self._differs |= bool(node.order_by) or any(isinstance(each, ast.WindowCall) for each in walk(node.items))
 

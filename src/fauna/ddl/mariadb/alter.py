@@ -158,9 +158,19 @@ class _Change:
         assert isinstance(timeless, ast.Expr)
         if find_nondeterministic(timeless) is None:
             return ""
-        if any(name.lower() not in self._old_names for name in names_in(expr)):
-            raise unsupported("a nondeterministic default that refers to a column added by the same ALTER TABLE, on a cluster")
+        if not all(map(self._keeps_values, names_in(expr))):
+            raise unsupported("a nondeterministic default on a column that the same ALTER TABLE adds or converts, on a cluster")
         return definitions.expression(_with_names(column.default_expr, self._old_names))
+
+    def _keeps_values(self, name: str) -> bool:
+        """Tell whether a column of the new table has its final values before the main statement runs."""
+        column = self._new.by_name[name.lower()]
+        old = self._before.get(column.number)
+        if old is None or old.sql_type != column.sql_type or self._renamed(old.generated) != column.generated:
+            return False
+        if old.nullable and not column.nullable or column.auto_increment and not old.auto_increment:
+            return False
+        return not column.generated or all(map(self._keeps_values, names_in(parse_expression(column.generated))))
 
     def _row_key(self, place: str) -> list[str]:
         if self._old.row_key == self._new.row_key:

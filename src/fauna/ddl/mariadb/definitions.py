@@ -148,10 +148,16 @@ def _default(table: Table, column: Column, zone: str) -> list[str]:
         return [f"DEFAULT {in_time_zone(column, zone).default_text}"]
     if isinstance(column.default, bytes) and column.sql_type.kind in BYTES:
         return [f"DEFAULT x'{column.default.hex()}'"]
-    if column.sql_type.kind is Kind.FLOAT and isinstance(column.default, float):  # its text has only six digits
-        if single(column.default) != single(float(column.default_text)):
-            return [f"DEFAULT {column.default:.16e}"]
+    if isinstance(column.default, float) and has_long_float_default(column):
+        return [f"DEFAULT {column.default:.16e}"]
     return [f"DEFAULT {column.default_text}"]
+
+
+def has_long_float_default(column: Column) -> bool:
+    """Tell whether a FLOAT's default needs more than the six digits of its text, to which MariaDB's ALTER TABLE rounds it."""
+    if column.sql_type.kind is not Kind.FLOAT or not isinstance(column.default, float):
+        return False
+    return single(column.default) != single(float(column.default_text))
 
 
 def _must_not_ask_session(column: Column) -> None:

@@ -13,6 +13,7 @@ from fauna.catalog.literals import quote_text
 from fauna.catalog.mariadb import server_zone
 from fauna.catalog.schema import View
 from fauna.catalog.sqlite import store
+from fauna.ddl.mariadb import server_expressions
 from fauna.ddl.mariadb.alter import converts_timestamps
 from fauna.ddl.mariadb.plan import Change, server_plan
 from fauna.ddl.mariadb.script import Script
@@ -34,6 +35,7 @@ from fauna.router.metadata.native_ddl import Planner
 from fauna.session.ddl import cross_shard_keys
 from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
+from fauna.session.variable_definitions import VARIABLES
 from fauna.sql.convert import timestamp
 
 # The modes that decide what happens to values.  The others change how text is parsed, and the text is not the client's.
@@ -138,6 +140,8 @@ class ClusterDdl:
             return self._native(session, statement, plan, change, problem)._replace(seen=seen)
         change.after = planned.catalog
         native_ddl.must_be_readable(change)
+        if planned.commits:
+            _check_expressions(session, statement, change)
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
             must_keep_secrets(*tables, self._intents.has_rows)
             if zone != named and not timestamp.is_utc(named) and converts_timestamps(*tables):
@@ -231,6 +235,14 @@ def _has_limited_definer(session: State, statement: ast.Statement) -> bool:
     if not isinstance(clauses, CreateTrigger) and clauses.security == "INVOKER":
         return False
     return session.instance.accounts.acl.definer_privileges("@".join(definer_of(session, statement.definer))) is not None
+
+
+def _check_expressions(session: State, statement: ast.Statement, change: Change) -> None:
+    catalogs = change.before, change.after
+    server_expressions.check_zones(difference.lost_tables(*catalogs), difference.made_tables(*catalogs))
+    if isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
+        changed = [name for name in server_expressions.SETTINGS if session.variables.values[name] != VARIABLES[name].default]
+        server_expressions.check_added_defaults(*tables, changed)
 
 
 def _settings(session: State, zone: str) -> dict[str, str]:

@@ -209,7 +209,7 @@ def run_step(runner: Runner, step: Step, settings: dict[str, str], stop: Stop | 
     runner.run(f"SET {', '.join([*assignments, f'{OWN_TRIGGERS} = 1', *filter(None, [step.settings])])}")
     if step.database:
         runner.run(f"USE {quote_name(step.database)}")
-    is_timed = "timestamp" in settings and step.text.startswith("ALTER")
+    is_timed = "timestamp" in settings and step.text.startswith(("ALTER", "UPDATE", "BEGIN NOT ATOMIC"))
     prefix = f"SET STATEMENT timestamp = {settings['timestamp']} FOR " if is_timed else ""
     return runner.run(prefix + step.text, stop).affected
 

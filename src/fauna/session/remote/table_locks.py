@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from itertools import pairwise
+from typing import Final
 
 from fauna.catalog.mariadb import is_on_server
 from fauna.catalog.schema import Catalog, Table, View
@@ -11,6 +13,8 @@ from fauna.parser import ast
 from fauna.parser.deparse import quote_name
 from fauna.parser.lexer import QUOTED, WORD, tokenize
 from fauna.session.instance.table_locks import Accesses, TableKey
+
+_USES_SEQUENCE: Final = re.compile(r"\b(?:next|last|set)val\(")
 
 
 def lock_clauses(catalog: Catalog, wanted: Accesses, statement: ast.LockTables, database: str | None) -> list[str]:
@@ -30,7 +34,7 @@ def lock_clauses(catalog: Catalog, wanted: Accesses, statement: ast.LockTables, 
 
 
 def _with_indirect_tables(catalog: Catalog, wanted: Accesses) -> dict[TableKey, bool]:
-    """Add write locks on the tables that triggers may use, and read locks on those of the functions in views and policies."""
+    """Add write locks on what triggers and defaults may use, and read locks for the functions in views and policies."""
     read = _reached(catalog, [function for key in wanted for function in _functions_of(catalog, key)])
     written = _reached(catalog, [key for key, writes in wanted.items() if writes])
     return {**dict.fromkeys(read, False), **wanted, **dict.fromkeys(written, True)}
@@ -62,6 +66,7 @@ def _bodies(catalog: Catalog, key: TableKey) -> Iterator[str]:
     relation = catalog.relation(*key)
     if isinstance(relation, Table):
         yield from [trigger.body for trigger in relation.triggers]
+        yield from [column.default_expr for column in relation.columns if _USES_SEQUENCE.search(column.default_expr)]
     elif isinstance(relation, View):
         yield relation.text
     yield from [routine.body for routine in (catalog.procedure(*key), catalog.routine("FUNCTION", *key)) if routine is not None]
