@@ -9,7 +9,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
-from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, StaleCatalog
+from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, EVICTED, StaleCatalog
 from fauna.router.backend.collector import Collector
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
@@ -17,7 +17,7 @@ from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, BackendSes
 from fauna.router.backend.settings import SharedSettings
 from fauna.router.loop_bridge import Call, LoopBridge, raise_
 from fauna.router.metadata.kills import Kills
-from fauna.rowstore.server import Effect, Pending, Reply
+from fauna.rowstore.server import Effect, Evicted, Pending, Reply
 from fauna.rowstore.steps import Steps
 from fauna.session.state import State
 from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, CLIENT_MULTI_STATEMENTS
@@ -98,8 +98,22 @@ class _Exchange(Call[list[Reply]], Collector):
         if backend.killed:  # the statement may have committed without a replica's acknowledgement
             backend.killed = False
             self.after(self._target.kills.acknowledged(), partial(self._end_after, replies))
+        elif backend.was_evicted:
+            self._end_evicted(lambda: replies()[:-1])
         else:
             self.end(replies)
+
+    def _end_evicted(self, earlier: Callable[[], list[Reply]]) -> None:
+        """Load the new catalog, and have the session plan its statement again."""
+
+        def replies(awaited: Callable[[], object]) -> list[Reply]:
+            try:
+                awaited()
+            except SqlError as problem:
+                return [*earlier(), Reply(error=problem)]
+            return [*earlier(), Reply(error=Evicted())]
+
+        self.after(self._backend.catalog.catch_up(EVICTED), lambda awaited: self.end(partial(replies, awaited)))
 
     def _end_after(self, replies: Callable[[], list[Reply]], awaited: Callable[[], object]) -> None:
         try:
@@ -119,7 +133,9 @@ class _Exchange(Call[list[Reply]], Collector):
         raise AssertionError("a collector's reply is discarded instead")
 
     def fail(self, problem: Exception) -> None:
-        if isinstance(problem, StaleCatalog):
+        if isinstance(problem, StaleCatalog) and problem.version == EVICTED:
+            self._end_evicted(list)
+        elif isinstance(problem, StaleCatalog):
             self._attempt += 1
             self.after(self._backend.catalog.catch_up(problem.version), self.send)
         else:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, TypeVar
 
-from fauna.errors import SqlError
+from fauna.errors import SqlError, error
 
 if TYPE_CHECKING:  # a standalone server imports this module, but never needs these
     from fauna.cluster.chain.stamp import CommitStamp
@@ -33,6 +33,14 @@ class Effect(Enum):
 
 class CannotPeek(Exception):
     """The signal that another connection cannot tell which rows are free for a transaction."""
+
+
+class Evicted(SqlError):
+    """The error of a statement that has not run, because a definition changed while it was waiting for a table lock."""
+
+    def __init__(self) -> None:
+        changed = error("TABLE_DEF_CHANGED")
+        super().__init__(changed.errno, changed.sqlstate, changed.message)
 
 
 class Reply(NamedTuple):

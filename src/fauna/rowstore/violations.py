@@ -7,6 +7,7 @@ from typing import Final
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import FaunaError, SqlError, unsupported, without_names
+from fauna.rowstore.server import Evicted
 from fauna.rowstore.values import AMBIGUOUS_TIME
 from fauna.shard.engine_errors import CheckViolation, NoSuchObject, RaisedByTrigger, UniqueViolation
 
@@ -65,7 +66,7 @@ def engine_error(problem: SqlError, table: Table, catalog: Catalog) -> FaunaErro
         return SqlError(problem.errno, problem.sqlstate, "A foreign key action would lead to a duplicate entry in a child table")
     if problem.errno == _CHECK:
         return ServerCheck(problem)
-    if problem.errno in _CHANGED_DEFINITIONS:
+    if problem.errno in _CHANGED_DEFINITIONS or isinstance(problem, Evicted):
         return NoSuchObject(problem.message)
     if AMBIGUOUS_TIME in problem.message and problem.errno == OVERFLOW:
         return unsupported(

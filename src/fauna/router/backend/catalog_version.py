@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from time import monotonic
 from typing import Final
 
 from fauna.cluster.proxy.protocol import UNCHECKED
@@ -18,6 +19,9 @@ from fauna.router.backend.connection import BackendClosed, BackendConnection, Ba
 CHECKED_ATTEMPTS: Final = 3
 """The number of attempts at a statement that are checked. Each reload covers all changes from before the statement began, so the
 next attempt is correct without a check, and continuous DDL cannot starve the statement."""
+EVICTED: Final = -1
+"""The version in the StaleCatalog of a command that another session has interrupted; see `metadata.waiting_statements`."""
+_EVICTION_S_MAX: Final = 10.0  # an interruption that comes later after a catalog change is an administrator's
 _AGAIN_S: Final = 0.1
 # Access denied, and an unknown database, column, table or routine.
 _OF_THE_CATALOG: Final = frozenset({1044, 1142, 1143, 1227, 1370, 1049, 1054, 1146, 1305})
@@ -44,11 +48,12 @@ class CatalogVersion:
     """The catalog version of a query node. Only the event loop uses it.
 
     loaded  the version whose catalog and accounts are installed; None: commands are not checked
-    reload  reads the stored catalog, installs it, and then sets `loaded`
+    reload  reads the stored catalog, installs it, and then calls `set_loaded`
     """
 
     def __init__(self, connect: Callable[[], Awaitable[BackendConnection]], wait_s: float) -> None:
         self.loaded: int | None = None
+        self._loaded_at_s = float("-inf")
         self.reload: Callable[[], Awaitable[None]] = _nothing
         self._connect = connect
         self._wait_s = wait_s
@@ -58,12 +63,21 @@ class CatalogVersion:
         self._begun = 0  # the number of requests to the proxy
         self._answer: tuple[int, int | None] = 0, None  # the last answered request, and the proxy's version
 
+    def set_loaded(self, version: int) -> None:
+        if version != self.loaded:
+            self.loaded, self._loaded_at_s = version, monotonic()
+
     def for_attempt(self, attempt: int) -> int:
         """Return the version to which a statement is tied. Call this before routing it; attempts count from 0."""
         return UNCHECKED if self.loaded is None or attempt >= CHECKED_ATTEMPTS else self.loaded
 
     async def catch_up(self, version: int) -> None:
         """Reload unless this version or a later one is loaded. Raise SqlError if it cannot be loaded."""
+        if version == EVICTED:
+            await self.confirm()
+            if monotonic() > self._loaded_at_s + _EVICTION_S_MAX:
+                raise error("QUERY_INTERRUPTED")
+            return
         async with self._reloading:
             if self._is_behind(version):
                 try:

@@ -13,7 +13,7 @@ from fauna.cluster.failover.fence import NOT_DONE
 from fauna.cluster.proxy.protocol import UNCHECKED
 from fauna.errors import SqlError, error
 from fauna.result.offload import OffloadedSocket
-from fauna.router.backend.catalog_version import CatalogVersion, StaleCatalog
+from fauna.router.backend.catalog_version import EVICTED, CatalogVersion, StaleCatalog
 from fauna.router.backend.collector import Collector
 from fauna.router.backend.connection import NOT_FORWARDED, BackendConnection
 from fauna.router.backend.key_errors import OF_KEYS, with_last
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 IN_TRANSACTION: Final = 1
 AUTOCOMMIT: Final = 2
+_INTERRUPTED: Final = 1317
 _RECORD_HAS_CHANGED: Final = 1020
 _ROLLED_BACK: Final = frozenset({_RECORD_HAS_CHANGED, 1206, 1213})
 _TRANS_CACHE_FULL: Final = 1197
@@ -430,14 +431,19 @@ class BackendSession:
             raise StaleCatalog(current)
         self._catalog_version = UNCHECKED
 
+    @property
+    def was_evicted(self) -> bool:
+        """Return whether another session has interrupted the command, as DDL under LOCK TABLES does to those that wait for it."""
+        is_interrupted = self.backend is not None and self.backend.end.error == _INTERRUPTED
+        return is_interrupted and not (self.killed or self._cancelled or self._command.commits or self._command.undoes)
+
     def _discards(self, backend: BackendConnection, verdict: int) -> bool:
         """Handle a part of a reply after the proxy has reported a newer catalog; return whether it is discarded."""
         if self._stale is None:
             if verdict != NOT_FORWARDED and (self._begun or self.killed or not self._repeatable):
                 return False
-            self._stale = StaleCatalog(backend.proxy_version) if self._may_route_again else error("TABLE_DEF_CHANGED")
+            self._mark_stale(backend.proxy_version)
             if self._payload[0] in _OF_PREPARED:
-                self._prepared.told = self._prepared.executed = False
                 if verdict == NOT_FORWARDED and self._prepared.long_data:  # the server has it, and will get it again
                     backend.reader = None
                     backend.send(_COM_STMT_RESET + self._prepared.there.to_bytes(4, "little"), self, FIRST)
@@ -446,6 +452,11 @@ class BackendSession:
             backend.reader = None
             self._fail_as_stale()
         return True
+
+    def _mark_stale(self, version: int) -> None:
+        self._stale = StaleCatalog(version) if self._may_route_again else error("TABLE_DEF_CHANGED")
+        if self._payload[0] in _OF_PREPARED:
+            self._prepared.told = self._prepared.executed = False
 
     def _fail_as_stale(self) -> None:
         assert self._stale is not None
@@ -527,6 +538,10 @@ class BackendSession:
             backend.reader = None
             if backend.end.error == NOT_DONE:
                 self._run_elsewhere(backend)
+                return
+            if self.was_evicted and self._may_route_again and not self._begun and data[4:5] == b"\xff":  # nothing has run
+                self._mark_stale(EVICTED)
+                self._fail_as_stale()
                 return
             self.running = False
             self._catalog_version = UNCHECKED  # the statement's further commands must not be refused

@@ -77,7 +77,7 @@ class CatalogCache:
                     await self.follower.connect(catalog.slots.shards)
                 await self.follower.before_load()
                 self._install(header, catalog)
-                self._at_proxy.loaded = header.version
+                self._at_proxy.set_loaded(header.version)
                 await self.follower.on_load(header.version)
             if header.version > self._announced:
                 await self._at_proxy.raise_to(header.version)

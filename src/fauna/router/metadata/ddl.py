@@ -32,6 +32,7 @@ from fauna.router.metadata.ddl_connection import DdlConnection, Runner, locked_b
 from fauna.router.metadata.importing import server_functions
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.native_ddl import Planner
+from fauna.router.metadata.waiting_statements import evict_waiting
 from fauna.session.ddl import cross_shard_keys
 from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
@@ -200,6 +201,8 @@ class ClusterDdl:
                 raise
             finally:
                 self._cache.refresh()
+        if session.remote is not None and session.remote.holds_table_locks:
+            evict_waiting(self._ask, work.seen.catalog, self._cache.loaded.catalog)
         main = intent.script.main.text if intent.script.main is not None else ""
         if main.startswith("ALTER") and (intent.entries or "PARTITION" in main):
             self._intents.publisher.await_copies()

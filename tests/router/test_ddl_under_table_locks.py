@@ -1,0 +1,43 @@
+"""A statement that waits behind LOCK TABLES obeys the definitions that the lock's holder creates."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+
+import pytest
+
+from tests.router.shards.support import run, until
+
+WAITING = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
+CHANGES = (
+    "CREATE TRIGGER inserted AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.v)",
+    "CREATE TRIGGER updated AFTER UPDATE ON t FOR EACH ROW INSERT INTO log VALUES (NEW.v)",
+    "ALTER TABLE t MODIFY v DECIMAL(5, 2)",
+)
+
+
+@pytest.mark.parametrize("start", ["DO 0", "BEGIN"])
+@pytest.mark.parametrize("planned", [False, True], ids=["routed", "planned"])
+@pytest.mark.parametrize(
+    ("sql", "rows", "logged"),
+    [
+        ("INSERT INTO t (v) VALUES (2.25)", [], [(Decimal("2.25"),)]),
+        ("UPDATE all_rows SET v = v + 0.5", [], [(Decimal("1.5"),)]),
+        ("SELECT CONCAT(v) FROM t FOR UPDATE", [("1.00",)], []),
+    ],
+    ids=["insert", "update", "select"],
+)
+def test_a_waiting_statement_starts_again(group, client, start, planned, sql, rows, logged):
+    run(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v INT)", "CREATE TABLE log (v DECIMAL(5, 2))")
+    run(client, "CREATE VIEW all_rows AS SELECT v FROM t", "INSERT INTO t VALUES (1, 1)", "LOCK TABLES t WRITE")
+    with group.node.connect(database="relay") as other, ThreadPoolExecutor() as pool:
+        waiting = pool.submit(run, other, f"SET plan_all_statements = {planned}", start, sql)
+        try:
+            for change in CHANGES:
+                until(lambda: waiting.done() or group.server.query(WAITING))
+                run(client, change)
+        finally:
+            run(client, "UNLOCK TABLES")
+        assert waiting.result() == rows
+        assert run(other, "COMMIT", "SELECT v FROM log") == logged
