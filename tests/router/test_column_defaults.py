@@ -39,6 +39,11 @@ def test_a_random_default_sees_the_time_of_its_statement(client):
     assert run(client, "SELECT x FROM t") == [("2023",)]
 
 
+def test_a_random_default_is_not_cut_silently(client):
+    run(client, "SET sql_mode = ''")
+    assert errno(client, "ALTER TABLE t ADD x CHAR(3) DEFAULT UUID()") == 1406
+
+
 def test_the_default_function_sees_the_session(client):
     run(client, "ALTER TABLE t ALTER n SET DEFAULT (@v)", "SET @v = 3")
     assert run(client, "SELECT DEFAULT(n) FROM t") == [(3,)]

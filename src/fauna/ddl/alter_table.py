@@ -17,7 +17,7 @@ from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table, View
 from fauna.catalog.type_changes import with_type_changes
 from fauna.ddl import alter_partitions, encrypted_columns, foreign_keys, hashed_columns, keys, partitions, policies, triggers
-from fauna.ddl.column_definition import check_column_name, define_column, with_default
+from fauna.ddl.column_definition import check_column_name, define_column, moved_columns, with_default
 from fauna.ddl.column_revisions import in_revision_of_column
 from fauna.ddl.create_table import add_attributes, add_column, add_foreign_key, with_options
 from fauna.ddl.ddl_work import DdlWork
@@ -608,6 +608,7 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
         policies.check_move(relation, work.catalog, work.context)
     own_policies = policies.with_renamed_table(relation, new.name, work.catalog, work.context)
     renamed = replace(triggers.with_renamed_table(relation, schema, new.name), schema=schema, name=new.name, foreign_keys=own)
+    renamed = replace(renamed, columns=moved_columns(relation, schema, work.context))
     work.put(policies.with_policies(renamed, own_policies))
     if not relation.temporary:
         work.catalog = foreign_keys.rename_in_references(work.catalog, (relation.schema, relation.name), (schema, new.name))

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.catalog.expressions import expression_default_text
+from fauna.catalog.expressions import expression_default_text, with_sequences_in
 from fauna.catalog.literals import NAME_MAX, constant_text
-from fauna.catalog.schema import Column
+from fauna.catalog.schema import Column, Table
 from fauna.ddl import hashed_columns
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import SqlError, error
-from fauna.parser import ast
+from fauna.parser import ast, parse_expression
 from fauna.plan.context import current, using
 from fauna.sql.column_types import column_type
 from fauna.sql.convert import StoreLabel
@@ -77,6 +77,20 @@ def define_column(definition: ast.ColumnDef, number: int, table_collation: str, 
             zero = "0000-00-00 00:00:00" + ("." + "0" * sql_type.scale if sql_type.scale else "")
             return replace(column, has_default=True, default=zero, default_text=f"'{zero}'")
     return with_default(column, definition.default, context)
+
+
+def moved_columns(table: Table, schema: str, context: DdlContext) -> tuple[Column, ...]:
+    """Return the columns for a table in `schema`, with defaults that still name the same sequences."""
+
+    def moved(column: Column) -> Column:
+        expr = parse_expression(column.default_expr)
+        qualified = with_sequences_in(expr, table.schema)
+        if qualified == expr:
+            return column
+        text = context.deparse(qualified)
+        return replace(column, default_expr=text, default_text=expression_default_text(qualified, text))
+
+    return tuple([moved(each) if each.default_expr and schema != table.schema else each for each in table.columns])
 
 
 def with_default(column: Column, default: ast.Expr | None, context: DdlContext) -> Column:

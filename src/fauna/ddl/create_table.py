@@ -13,7 +13,7 @@ from fauna.catalog.schema import Check, Column, Table, View
 from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.catalog.values import implicit_default
 from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies
-from fauna.ddl.column_definition import define_column
+from fauna.ddl.column_definition import define_column, moved_columns
 from fauna.ddl.column_revisions import in_revision_of_database
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
@@ -106,6 +106,7 @@ def like(work: DdlWork, model: Table, schema: str, name: str, *, temporary: bool
         schema=schema,
         name=name,
         id=number,
+        columns=moved_columns(model, schema, work.context),
         indexes=indexes,
         foreign_keys=(),
         temporary=temporary,

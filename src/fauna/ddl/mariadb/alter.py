@@ -27,6 +27,7 @@ from fauna.parser.trees import rebuilt
 from fauna.sqltypes import Kind
 
 _FILLED_AT_ONCE: Final = 10_000
+_STRICT: Final = "sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"  # a fill could not report its warnings
 _IGNORED: Final = " IGNORED"
 # The binary log has the statement's time, so replicas compute the same values for these.
 _OF_THE_CLOCK: Final = frozenset({
@@ -187,7 +188,7 @@ class _Change:
         self.prepare += [
             Step(f"ALTER TABLE {table} ADD COLUMN {name} {column_type} NULL INVISIBLE", undo),
             Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({value})"),
-            Step(_fill(self._old, name, value)),
+            Step(_fill(self._old, name, value), settings=_STRICT),
         ]
 
     # ── keys and constraints ──

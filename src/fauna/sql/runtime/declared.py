@@ -33,7 +33,7 @@ DECLARED: Final[dict[str, SqlType]] = {
     **{word: SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB]) for word in GEOMETRIES},
 }  # fmt: skip
 IN_VARIABLES: Final = {word: replace(sql_type) for word, sql_type in DECLARED.items()}
-"""A variable has no word beside its type: that it has this very object says what it was declared as."""
+"""The types of such variables. A variable has no declared name, so the identity of its type object stands for one."""
 _OF_VARIABLES: Final = {id(sql_type): word.lower() for word, sql_type in IN_VARIABLES.items()}
 
 
@@ -82,7 +82,15 @@ def _geometry(value: Stored, word: str, label: StoreLabel) -> Stored:
 
 
 def bytes_of(value: Stored, word: str) -> Stored:
-    """Return a value of such a column as its bytes."""
+    """Return a value of such a column as its bytes.  An invalid one, which only an earlier release can have stored, warns."""
+    try:
+        return _packed(value, word)
+    except ValueError:
+        report("WRONG_VALUE", word, value)
+        return None
+
+
+def _packed(value: Stored, word: str) -> bytes | None:
     if value is None:
         return None
     return uuid.UUID(hex=str(value)).bytes if word == "uuid" else ipaddress.ip_address(str(value)).packed
@@ -91,7 +99,7 @@ def bytes_of(value: Stored, word: str) -> Stored:
 def order_key(value: Stored, word: str) -> bytes | None:
     """Return bytes that order as MariaDB orders the values; None for what is no such value."""
     try:
-        data = bytes_of(value, word)
+        data = _packed(value, word)
     except ValueError:
         return None
     if not isinstance(data, bytes):
