@@ -120,11 +120,11 @@ def _grouped(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[list[He
     group: list[Header] = []
     for header, _ in heapq.merge(*streams, key=lambda each: (each[0].time_us, each[0].shard)):
         if group and group[0].time_us != header.time_us:
-            yield from by_transaction(group)
+            yield from by_transaction(group, chains.source.has_one_clock)
             group = []
         group.append(header)
     if group:
-        yield from by_transaction(group)
+        yield from by_transaction(group, chains.source.has_one_clock)
 
 
 def _transactions(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:

@@ -53,7 +53,7 @@ def newest_first(source: ChangeSource, since_us: int, until_us: int) -> Generato
     try:
         floors = [chain.height_at(since_us - 1) for chain in chains]
         heights = [chain.height_at(until_us) for chain in chains]
-        while batch := _latest(chains, floors, heights):
+        while batch := _latest(chains, floors, heights, source.has_one_clock):
             for headers in batch:
                 for header in headers:
                     heights[header.shard] = min(heights[header.shard], header.height - 1)
@@ -63,13 +63,13 @@ def newest_first(source: ChangeSource, since_us: int, until_us: int) -> Generato
             chain.close()
 
 
-def _latest(chains: Sequence[Blocks], floors: Sequence[int], heights: Sequence[int]) -> list[list[Header]]:
+def _latest(chains: Sequence[Blocks], floors: Sequence[int], heights: Sequence[int], has_one_clock: bool) -> list[list[Header]]:
     """Return the headers of the last transactions above `floors` and up to `heights`, oldest first."""
     by_time: dict[int, list[Header]] = {}
     for chain, floor, height in zip(chains, floors, heights, strict=True):
         for header in map(decode_header, chain.headers(max(floor, height - _BATCH) + 1, height)):
             by_time.setdefault(header.time_us, []).append(header)
-    return [group for time_us in sorted(by_time)[-_BATCH:] for group in by_transaction(by_time[time_us])]
+    return [group for time_us in sorted(by_time)[-_BATCH:] for group in by_transaction(by_time[time_us], has_one_clock)]
 
 
 def _summaries(source: ChangeSource, chains: Sequence[Blocks], heights: list[int], batch: list[list[Header]]) -> list[Summary]:

@@ -78,8 +78,11 @@ class ChangeSource:
         catalog: Callable[[], Catalog],
         columns: StoredColumns,
         name: str,
+        *,
+        has_one_clock: bool = True,
     ) -> None:
-        """Set up the source. `name` is the database name that events carry."""
+        """Set up the source. `name` is the database name that events carry. With one clock, no two commits have the same time."""
+        self.has_one_clock = has_one_clock
         self.shards = shards
         self.past = past
         self.clock = clock
@@ -338,7 +341,7 @@ class ChangeReader:
                     resets = transaction_events.resets_of(changes)
         self._definitions = after
         self._telling_us = earliest
-        self._telling = TransactionEvents(parts, before, after, resets).told()
+        self._telling = TransactionEvents(parts, before, after, resets).told(self._source.has_one_clock)
         return True
 
     def _earliest(self) -> int | None:

@@ -109,10 +109,10 @@ class TransactionEvents:
         self._shapes: dict[tuple[int, str], RowShape | None] = {}
         self._rebuilt: set[str] = set()  # tables whose rows this transaction rewrote
 
-    def told(self) -> Iterator[Told]:
+    def told(self, has_one_clock: bool) -> Iterator[Told]:
         """Yield the transaction's events in order."""
         of_table: dict[str, int] = {}
-        groups = by_transaction([part.header for part in self._parts])
+        groups = by_transaction([part.header for part in self._parts], has_one_clock)
         names = {header.shard: group[0].transaction for group in groups for header in group}
         number = 0
         for each in self._unnumbered():
@@ -226,9 +226,9 @@ class TransactionEvents:
             yield Told(op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b"")
 
 
-def by_transaction(headers: list[Header]) -> list[list[Header]]:
+def by_transaction(headers: list[Header], has_one_clock: bool) -> list[list[Header]]:
     """Group the blocks of one time. On a cluster, unrelated commits on different shards may have the same microsecond."""
-    if len(headers) == 1 or any(header.schema == header.height for header in headers):
+    if has_one_clock or len(headers) == 1 or any(header.schema == header.height for header in headers):
         return [headers]
     groups: dict[str, list[Header]] = {}
     for header in headers:

@@ -14,6 +14,7 @@ import pytest
 from fauna import database
 from fauna.changes.reader import ChangeReader
 from fauna.client.database import Database
+from fauna.link.exceptions import Error
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from tests.server.mirror import Mirror, selected
@@ -144,6 +145,20 @@ def test_a_table_is_emptied_and_tables_exchange_their_names(db: Database) -> Non
     assert [e["op"] for e in events if e["source"]["table"] == "b"][-2:] == ["t", "c"]
     db.execute("DROP DATABASE e")
     check(db, "d.b")
+
+
+def test_emptying_a_partition_is_one_transaction(db: Database) -> None:
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (99))")
+    db.execute("INSERT INTO t SELECT seq FROM seq_1_to_20")
+    db.execute("ALTER TABLE t TRUNCATE PARTITION a")
+    sources = [event["source"] for event in read(db) if event.get("op") == "d"]
+    assert len(sources) == 20 and len({each["txId"] for each in sources}) == 1
+    try:
+        db.execute("FLASHBACK TRANSACTION '{shard}:{block}'".format_map(sources[-1]))
+    except Error as problem:
+        assert (problem.errno, db.query("SELECT COUNT(*) FROM t").scalar()) == (1235, 0)
+    else:
+        assert db.query("SELECT COUNT(*) FROM t").scalar() == 20
 
 
 def test_keys_that_change_hands_are_changes_of_rows(db: Database) -> None:

@@ -58,8 +58,9 @@ class ClusterChain(ChainServices):
             if replaced is not None:
                 replaced.close()
         self.changes = ChangeSource(
-            self.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(), group.cluster
-        )
+            self.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(), group.cluster,
+            has_one_clock=False,
+        )  # fmt: skip
         instance.chain = self
         instance.verifier.run = partial(verify, self.past)
         instance.checkpoints = Checkpoints(storage.directory.path, group.cluster, self._for_proofs, key=self._signing_key)

@@ -164,7 +164,7 @@ def _undone(session: State, name: str) -> list[Undo]:
     past = history_of(session)
     past.catch_up(past.now_us())  # learn the current layouts
     undone: list[Undo] = []
-    for header in _blocks(chained_shards(session), name):
+    for header in _blocks(chained_shards(session), name, has_one_clock=session.remote is None):
         if session.remote is not None and header.user == RESHARDING:
             raise unsupported(f"FLASHBACK TRANSACTION '{name}', which moved rows between shards")
         layouts: dict[int, Sequence[Layout]] = {}
@@ -178,12 +178,23 @@ def _undone(session: State, name: str) -> list[Undo]:
     return undone[::-1]
 
 
-def _blocks(shards: Sequence[ChainedShard], name: str) -> list[Header]:
+def _blocks(shards: Sequence[ChainedShard], name: str, *, has_one_clock: bool = False) -> list[Header]:
     """Return all blocks of the transaction that has this gtrid or this block."""
     named = [header for shard in shards for height in shard.chain.blocks_of(name) if (header := shard.chain.header(height))]
     if not named:
         raise error("NO_SUCH_TRANSACTION", name)
+    if has_one_clock and not named[0].gtrid:  # the blocks of DDL have no gtrid, but share their time
+        return list(_blocks_at(shards, named[0].time_us))
     return named if named[0].gtrid in (name, "") or not named[0].shards else _blocks(shards, named[0].gtrid)
+
+
+def _blocks_at(shards: Sequence[ChainedShard], time_us: int) -> Iterator[Header]:
+    for shard in shards:
+        with shard.chain.reading() as blocks:
+            height = blocks.height_at(time_us)
+        header = shard.chain.header(height)
+        if header is not None and header.time_us == time_us:
+            yield header
 
 
 def _undo(session: State, shard: int, change: Change, time_us: int, name: str, known: dict[int, Sequence[Layout]]) -> Undo | None:
