@@ -94,7 +94,8 @@ def window(operation: Window, operands: Sequence[str], over: str, order: str) ->
         known = f"typeof({place}) = 'integer'"
         # SQLite refuses a position below 1; MariaDB returns NULL.
         return f"iif({known} AND {place} > 0, nth_value({value}, iif({known}, max({place}, 1), 1)){over}, NULL)"
-    if operation.name == "LAG" and len(operands) > 1:  # SQLite's lag() does not see the rows that a negative offset names
+    if operation.name in ("LAG", "LEAD") and len(operands) > 1:  # SQLite's lag() does not see the rows of a negative offset
         value, offset, *default = operands
-        return f"lead({', '.join([value, f'-({offset})', *default])}){over}"
+        distance = f"{'-' * (operation.name == 'LAG')}min({offset}, {1 << 62})"  # from 2^63 on, an offset is stored as bytes
+        return f"lead({', '.join([value, distance, *default])}){over}"
     return f"{operation.name.lower()}({', '.join(operands)}){over}"
