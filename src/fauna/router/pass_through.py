@@ -207,6 +207,8 @@ def _are_only_on_server(session: State, route: Route) -> bool:
     catalog, database = session.storage.catalog, session.database or ""
     if session.security.granted_privileges is not None:
         return False
+    if any(catalog.relation(*key) for key in session.temporaries.by_name):  # MariaDB would use the hidden permanent table
+        return False
     if route.procedure is not None:
         procedure = catalog.procedure(route.procedure[0] or database, route.procedure[1])
         if procedure is None or not procedure.native:

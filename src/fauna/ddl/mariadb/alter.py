@@ -183,6 +183,8 @@ class _Change:
 
     def _add_filled(self, name: str, column_type: str, value: str) -> None:
         """Add an invisible column.  Its default serves the rows that clients insert while the others are filled."""
+        if any(trigger.native and trigger.event == "UPDATE" for trigger in self._old.triggers):
+            raise unsupported("filling a new column while the table has an UPDATE trigger that only MariaDB understands")
         table = name_of(self._old)
         undo = f"ALTER TABLE {table} DROP COLUMN IF EXISTS {name}"
         self.prepare += [

@@ -23,6 +23,8 @@ def must_keep_secrets(old: Table, new: Table, has_rows: Callable[[str, str], boo
 
 def must_not_need_plaintext(table: Table) -> None:
     """Raise error 1235 for a constraint that MariaDB could enforce only with the keys of ENCRYPTED columns."""
+    if any(trigger.native for trigger in table.triggers) and any(column.is_encrypted for column in table.columns):
+        raise unsupported("an ENCRYPTED column in a table with a trigger that only MariaDB understands")
     for check in table.checks:
         is_json = check.column and check.text == json_check(check.column)  # the query node validates it before encrypting
         if check.enforced and not is_json and reads_ciphertext(table, check.text):

@@ -22,6 +22,7 @@ from fauna.parser.ast.partitions import ExchangePartition, PartitionToTable, Tab
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.parser.deparse import deparse_query, quote_string
 from fauna.parser.trees import walk
+from fauna.router.backend.settings import SHARED
 from fauna.sql.bind.functions import is_native
 from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import CHARS
@@ -32,6 +33,7 @@ Planner = Callable[[ast.Statement, Catalog], DdlPlan]
 _OF_OTHER_TABLES: Final = (ast.RenameTableTo, ExchangePartition, PartitionToTable, TableToPartition)
 _OF_THE_CLIENT: Final = frozenset({"CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE"})
 _USER_VARIABLES: Final = (ast.UserVariable, ast.AssignVariable, ast.SetUserVariable)
+_WITH_OWN_SYNTAX: Final = ("COLUMN_ADD", "COLUMN_CREATE", "COLUMN_DELETE")  # MariaDB does not list these as functions
 _ANY_TYPE: Final = ast.TypeName("LONGBLOB")
 _NO_OPTIONS: Final = ast.TableOptions()
 
@@ -44,7 +46,7 @@ class NativeTable(NamedTuple):
 def needs_server(statement: ast.Statement, server_functions: Collection[str]) -> bool:
     """Tell whether a routine or trigger uses a built-in function or a collation that only MariaDB has."""
     windowed = {node.function.name for node in walk(statement) if isinstance(node, ast.WindowCall)}
-    functions = set(server_functions) - windowed
+    functions = {*server_functions, *_WITH_OWN_SYNTAX} - windowed
     return any(
         isinstance(node, ast.Call) and node.schema is None and not is_native(node.name) and node.name in functions
         or isinstance(node, ast.Collate) and _is_only_on_server(node.collation)
@@ -85,8 +87,14 @@ def needs_client_session(statement: ast.Statement) -> bool:
     return any(
         isinstance(node, ast.Call) and node.schema is None and node.name in _OF_THE_CLIENT
         or isinstance(node, _USER_VARIABLES) and not is_procedure
+        or isinstance(node, ast.SetStatement) and any(map(_sets_system_variable, node.items))
         for node in walk(statement)
     )  # fmt: skip
+
+
+def _sets_system_variable(item: object) -> bool:
+    """Tell whether an assignment would outlast the routine on the backend connection, unknown to the query node."""
+    return isinstance(item, ast.SetSystemVariable) and item.name.lower() in SHARED - {"sql_mode"}
 
 
 def would_see_secrets(statement: ast.Statement, change: Change) -> bool:
