@@ -16,7 +16,7 @@ BYTES_MAX: Final = 1 << 20  # text and bytes after which a statement is sent; fa
 
 # INSERT … VALUES (one group with placeholders) [ON DUPLICATE KEY UPDATE without placeholders]
 _VALUES: Final = re.compile(r"^(\s*(?:INSERT|REPLACE)\b.+?\bVALUES?\s*)(\(.*\))(\s*(?:ON\s+DUPLICATE\b.*)?;?\s*)$", re.I | re.S)
-_SEES_EARLIER_ROWS: Final = re.compile(r"\b(?:SELECT|LAST_INSERT_ID|ROW_COUNT)\b", re.I)
+_SEES_EARLIER_ROWS: Final = re.compile(r"\b(?:SELECT|LAST_INSERT_ID|ROW_COUNT)\b|@", re.I)
 _PLACEHOLDER: Final = re.compile(r"%\((?:[^)]*)\)s|%s|\?")
 
 
@@ -35,24 +35,24 @@ def run_many(link: Runner, sql: str, rows: Iterable[Any]) -> Answer:
     size = max(1, min(ROWS_MAX, PARAMS_MAX // width))
     start = statement_of(head).text
     while (batch := _batch(rows, statement, size))[0]:
-        count, values = batch
-        groups = ", ".join([statement.text] * count)
-        _add(total, link.run(start + groups + tail, values if values else None))
+        groups, values = batch
+        _add(total, link.run(start + ", ".join(groups) + tail, values if values else None))
     return total
 
 
-def _batch(rows: Iterator[Any], statement: Statement, size: int) -> tuple[int, list[Any]]:
-    """Return the row count and the flattened values for the next statement; the count is 0 at the end."""
-    count = data_bytes = 0
+def _batch(rows: Iterator[Any], statement: Statement, size: int) -> tuple[list[str], list[Any]]:
+    """Return the value groups and the flattened values for the next statement; there is no group at the end."""
+    data_bytes = 0
+    groups: list[str] = []
     values: list[Any] = []
     for row in islice(rows, size):
-        ordered = arrange(statement, row)[1]
+        text, ordered = arrange(statement, row)
         values.extend(ordered)
-        count += 1
+        groups.append(text)
         data_bytes += sum(len(value) for value in ordered if isinstance(value, (str, bytes)))
-        if data_bytes > BYTES_MAX:
+        if data_bytes > BYTES_MAX or len(values) >= PARAMS_MAX:
             break
-    return count, values
+    return groups, values
 
 
 def _add(total: Answer, answer: Answer) -> None:

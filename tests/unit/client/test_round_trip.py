@@ -105,6 +105,13 @@ def test_a_repeated_statement_follows_an_anonymous_block(db: database.Database) 
     db.execute("SET NAMES utf8mb4")
 
 
+def test_execute_many_stores_what_a_loop_would(db: database.Database) -> None:
+    db.execute("CREATE TABLE looped (id INT AUTO_INCREMENT PRIMARY KEY, v INT)")
+    db.execute_many("INSERT INTO looped (v) VALUES (? IN ?)", [(1, [1, 2]), (3, [1])])
+    db.execute_many("INSERT INTO looped (v) VALUES (? * @@identity)", [(0,), (1,)])
+    assert [row[0] for row in db.query("SELECT v FROM looped ORDER BY id")] == [1, 0, 0, 3]
+
+
 def test_a_syntax_error_with_parameters_is_listed(db: database.Database) -> None:
     with pytest.raises(Error):
         db.query("SELEC ?", (1,))
