@@ -29,3 +29,8 @@ def test_a_procedure_cannot_change_the_backend_session(client):
 def test_a_fill_that_would_fire_a_trigger_is_refused(client):
     run(client, f"CREATE TRIGGER changing BEFORE UPDATE ON t FOR EACH ROW SET NEW.b = {VALUE}")
     assert errno(client, "ALTER TABLE t ADD x TEXT DEFAULT UUID()") == 1235
+
+
+def test_returning_follows_a_key_that_a_trigger_changes(client):
+    run(client, f"CREATE TRIGGER moving BEFORE INSERT ON t FOR EACH ROW SET NEW.id = NEW.id + 100, NEW.b = {VALUE}", "SET @n = 1")
+    assert run(client, "INSERT INTO t (id) VALUES (@n), (@n + 100) RETURNING id") == [(101,), (201,)]

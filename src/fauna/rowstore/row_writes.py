@@ -75,7 +75,8 @@ class RowWriter:
             self._add(layout, row)
             return 0
         key = tuple([values[at] if at < len(values) else None for at in layout.identity])
-        asked = layout.key if None in key else ()  # MariaDB computes the hidden row key and generated columns
+        # MariaDB computes the hidden row key and generated columns, and its own triggers may change the key.
+        asked = layout.key if None in key or any(trigger.native for trigger in layout.table.triggers) else ()
         (reply,) = self._send(layout, [layout.insert([row], asked)], self._has_enum_error)
         _warn(layout, reply, [current().row])
         if asked:
