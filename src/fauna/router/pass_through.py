@@ -9,10 +9,11 @@ from typing import NamedTuple
 
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
-from fauna.catalog.schema import Catalog, Column, Sequence, Table, View, is_reserved
+from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
 from fauna.ddl.mariadb.definitions import has_long_float_default
 from fauna.errors import SqlError
-from fauna.parser import parse, parse_expression
+from fauna.parser import parse, parse_expression, parse_flags_of
+from fauna.parser.lexer import QUOTED, WORD, tokenize
 from fauna.router.classify import Route
 from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.references import StatementReferences
@@ -211,10 +212,19 @@ def _are_only_on_server(session: State, route: Route) -> bool:
         return False
     if route.procedure is not None:
         procedure = catalog.procedure(route.procedure[0] or database, route.procedure[1])
-        if procedure is None or not procedure.native:
+        if procedure is None or not _runs_on_server(catalog, procedure):
             return False
     for schema, name in route.functions:
         function = catalog.routine("FUNCTION", schema or database, name)
-        if schema is not None if function is None else not function.native:
+        if schema is not None if function is None else not _runs_on_server(catalog, function):
             return False
     return True
+
+
+def _runs_on_server(catalog: Catalog, routine: Procedure) -> bool:
+    """Tell whether MariaDB may run a routine. One of its tables may have got an ENCRYPTED column since it was created."""
+    if not routine.native:
+        return False
+    encrypted = {table.name for table in catalog.tables() if any(column.is_encrypted for column in table.columns)}
+    tokens = tokenize(routine.body, parse_flags_of(routine.sql_mode)) if encrypted else ()
+    return not any(token.kind in (WORD, QUOTED) and token.value in encrypted for token in tokens)
