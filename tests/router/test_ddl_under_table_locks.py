@@ -41,3 +41,19 @@ def test_a_waiting_statement_starts_again(group, client, start, planned, sql, ro
             run(client, "UNLOCK TABLES")
         assert waiting.result() == rows
         assert run(other, "COMMIT", "SELECT v FROM log") == logged
+
+
+@pytest.mark.parametrize("planned", [False, True], ids=["routed", "planned"])
+def test_a_write_that_a_rename_overtakes_fires_the_new_trigger(group, client, planned):
+    run(client, "CREATE TABLE t (v INT)", "CREATE TABLE next (v INT)")
+    run(client, "CREATE TRIGGER doubling BEFORE INSERT ON next FOR EACH ROW SET NEW.v = NEW.v * 2", "LOCK TABLES t WRITE")
+    with group.node.connect(database="relay") as other, ThreadPoolExecutor() as pool:
+        try:
+            writing = pool.submit(run, other, f"SET plan_all_statements = {planned}", "INSERT INTO t VALUES (4)")
+            until(lambda: group.server.query(WAITING))
+            renaming = pool.submit(group.node.query, "RENAME TABLE relay.t TO relay.u, relay.next TO relay.t")
+            until(lambda: group.server.query(f"{WAITING} AND INFO LIKE 'RENAME%'"))
+        finally:
+            run(client, "UNLOCK TABLES")
+        assert not (writing.result() or renaming.result())
+    assert run(client, "SELECT v FROM t") == [(8,)]

@@ -246,7 +246,14 @@ class Transaction(RemoteTransaction):
         if table.id not in self._pinned and self.host.is_changing(table):
             raise _DdlIsRunning
         latest = self.host.catalog.table_by_id(table.id)
-        if latest is not table and (latest is None or shape_of(latest) != shape_of(table)):
+        if latest is table:
+            return
+        if (
+            latest is None
+            or shape_of(latest) != shape_of(table)
+            or table.id not in self._pinned
+            and _has_new_rules(table, latest)
+        ):
             raise NoSuchObject(f"the definition of {table.name} has changed")
 
     def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int:
@@ -303,6 +310,10 @@ def _zone_value(zone: str, table: Table) -> str:
 def shape_of(table: Table) -> object:
     """Return the parts of a definition on which the text of scans and writes depends."""
     return table.schema, table.name, table.columns, table.primary_key, table.row_key
+
+
+def _has_new_rules(planned: Table, latest: Table) -> bool:
+    return (planned.triggers, planned.row_security) != (latest.triggers, latest.row_security)
 
 
 def _placeholder(column: Column) -> Stored:

@@ -202,7 +202,8 @@ class ClusterDdl:
             finally:
                 self._cache.refresh()
         if session.remote is not None and session.remote.holds_table_locks:
-            evict_waiting(self._ask, work.seen.catalog, self._cache.loaded.catalog)
+            before = work.seen.catalog
+            evict_waiting(self._ask, before, [each.name for each in difference.lost(before, self._cache.loaded.catalog)])
         main = intent.script.main.text if intent.script.main is not None else ""
         if main.startswith("ALTER") and (intent.entries or "PARTITION" in main):
             self._intents.publisher.await_copies()

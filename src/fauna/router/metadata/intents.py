@@ -29,6 +29,7 @@ from fauna.router.chain.publisher import Publisher
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.ddl_connection import Runner, Stop
+from fauna.router.metadata.waiting_statements import evict_waiting
 
 log = logging.getLogger("fauna")
 MISSING: Final = frozenset({1049, 1146})
@@ -110,6 +111,7 @@ class Intents:
         try:
             if changing:
                 self._cache.refresh()
+                evict_waiting(self._ask, seen.catalog, [name for _, name in changing])  # MariaDB lets DDL overtake them
             self._await_xa(seen.catalog, intent, settings, stop)
             for step in script.prepare:
                 run_step(runner, step, settings, stop)

@@ -1,4 +1,4 @@
-"""Interruption of the statements that wait behind a client's LOCK TABLES, after that client has changed a definition.
+"""Interruption of the statements that wait for a table, for example behind LOCK TABLES, while its definition changes.
 
 They were routed or planned under the old definition, and so would skip a new trigger or misread a converted column. A statement
 that waits for a metadata lock has done nothing yet, so its query node starts it again; see `BackendSession.was_evicted`.
@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import re
+from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
-from fauna.catalog import difference
 from fauna.catalog.schema import Catalog, View
 from fauna.errors import SqlError
-from fauna.router.metadata.intents import Ask
+from fauna.router.backend.text_rows import Row
 
 _WAITING: Final = "SELECT QUERY_ID, INFO FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 _ON_ROWS: Final = re.compile(
@@ -22,14 +22,14 @@ _ON_ROWS: Final = re.compile(
 _WORD: Final = re.compile(r"\w+", re.ASCII)
 
 
-def evict_waiting(ask: Ask, before: Catalog, after: Catalog) -> None:
-    """Interrupt the waiting statements that may use a changed relation, directly or through a view."""
-    changed = difference.lost(before, after)
-    if not changed:
+def evict_waiting(ask: Callable[[str], Sequence[Row]], catalog: Catalog, changed: Collection[str]) -> None:
+    """Interrupt the waiting statements that may use a relation with one of these names, directly or through a view."""
+    waiting = ask(_WAITING) if changed else ()
+    if not waiting:
         return
-    views = [each for database in before.databases.values() for each in database.relations.values() if isinstance(each, View)]
-    names = [_words(each.name) for each in (*changed, *views)]
-    for query_id, text in ask(_WAITING):
+    views = [name for each in catalog.databases.values() for name, found in each.relations.items() if isinstance(found, View)]
+    names = [_words(name) for name in (*changed, *views)]
+    for query_id, text in waiting:
         if text and _ON_ROWS.match(text) and any(map(_words(text).issuperset, names)):
             with contextlib.suppress(SqlError):  # it has timed out meanwhile
                 ask(f"KILL QUERY ID {query_id}")
