@@ -10,6 +10,7 @@ import pymysql
 import pytest
 
 from tests.router.cluster import Cluster
+from tests.router.shards.support import errno, run
 from tests.unit.wire.raw_client import RawClient
 
 _VALUES = {
@@ -275,3 +276,12 @@ def test_a_list_of_rows_finds_text_in_another_character_set(client: pymysql.Conn
     rows(client, f"CREATE VIEW part AS SELECT * FROM t {listed}", f"SET character_set_connection = {literals}")
     for source in [f"t {listed}", f"whole {listed}", "part"] * 3:
         assert [value for (value,) in rows(client, f"SELECT id FROM {source}")] == [1], source
+
+
+def test_copied_rows_stay_locked_until_the_transaction_ends(group, client):
+    run(client, "CREATE TABLE due (id INT PRIMARY KEY, code INT UNIQUE)", "CREATE TABLE paid (id INT, who TEXT)")
+    run(client, "INSERT INTO due VALUES (1, 1), (2, 2)", "BEGIN", "INSERT INTO paid SELECT id, USER() FROM due WHERE code = 1")
+    with group.node.connect(database="relay") as other:
+        run(other, "SET innodb_lock_wait_timeout = 0")
+        assert errno(other, "DELETE FROM due WHERE code = 1") == 1205
+    run(client, "COMMIT")

@@ -88,7 +88,8 @@ def read_for_write(
     transactions = session.transactions
     if not lock and transactions.opened.isolation is REPEATABLE_READ:
         # The values of a new row must not open the snapshot.  Without conflict checks, copied rows must be current and stay so.
-        lock = transactions.overwrites() if reads else LATEST
+        # A cluster has no conflict check for copied rows, and takes InnoDB's shared locks instead.
+        lock = transactions.overwrites() if reads and session.remote is None else LATEST
     elif not lock and reads and not transactions.explicit and transactions.guards_reads:
         lock = not session.variables.values["innodb_snapshot_isolation"]
     elif not lock and not reads and transactions.opened.isolation is SERIALIZABLE and session.remote is None:
