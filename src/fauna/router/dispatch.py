@@ -51,7 +51,7 @@ async def _before_forward(statements: RouterSession, route: Route, text: str, wa
         await _before_local(statements, route)
         return None
     if wants_replica:
-        await statements.server.confirm_catalog()  # only the primary's proxy knows the catalog version
+        await statements.server.confirm_catalog(repeatable=True)  # only the primary's proxy knows the catalog version
         if not statements.server.is_unconfirmed:
             return Forward(route, text, await statements.at_replica())
     return Forward(route, text)

@@ -105,7 +105,6 @@ class RouterSession:
         self._reading: asyncio.Task[None] | None = None
         self._refused: dict[str, str] = {}  # settings that the server does not accept
         self._lost: set[str] = set()  # functions whose values were lost with a connection
-        self._lost_id = 0
         self._forwarded = False
         self.is_synced = False
         server.capabilities = capabilities
@@ -514,7 +513,7 @@ class RouterSession:
         self._lost |= {"ROW_COUNT", "FOUND_ROWS"} if flags & FINDS else {"ROW_COUNT"}
         if flags & INSERTS and last_id and flags & MAY_GIVE_IDS:
             self._lost.add("LAST_INSERT_ID")
-            self._lost_id = diagnostics.last_insert_id
+            diagnostics.last_insert_id = 0  # an earlier id would name the wrong row
         elif flags & INSERTS and last_id:
             diagnostics.last_insert_id = last_id
 
@@ -545,7 +544,7 @@ class RouterSession:
             cast(Transaction, transactions.for_reading()).begun = True
 
     def _must_not_ask_for_lost(self, route: Route) -> None:
-        if self.session.diagnostics.last_insert_id != self._lost_id:
+        if self.session.diagnostics.last_insert_id:
             self._lost.discard("LAST_INSERT_ID")
         asked = self._lost & route.asks
         self._lost &= {"LAST_INSERT_ID"} - asked

@@ -415,13 +415,14 @@ class BackendSession:
         """Return whether the current statement may have been routed with an outdated catalog."""
         return self._catalog_version != UNCHECKED
 
-    async def confirm_catalog(self) -> None:
-        """Check the statement's catalog version without a command, before work that cannot be repeated; raise StaleCatalog.
+    async def confirm_catalog(self, *, repeatable: bool = False) -> None:
+        """Check the statement's catalog version without a command; raise StaleCatalog.
 
+        Unless the following work is `repeatable`, the statement is not routed again afterwards.
         Without a primary the statement stays unconfirmed, so that the node still answers what needs none."""
         if not self.is_unconfirmed:
             return
-        self._may_route_again = False
+        self._may_route_again = repeatable
         try:
             async with asyncio.timeout(_CONFIRM_S_MAX if self._backends.is_connected else 0):
                 current = await self.catalog.at_proxy()
