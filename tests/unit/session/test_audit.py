@@ -262,3 +262,38 @@ def test_a_large_write_is_undone_if_it_is_stopped_at_its_record(session: Session
         run_on(session, "SET STATEMENT max_statement_time = 2 FOR UPDATE t SET b = 'new'")
     assert stopped.value.errno == 1969
     assert rows(session, "SELECT COUNT(*) FROM t WHERE b = 'old'") == [(8000,)]
+
+
+def call_to_the_end(session: Session, text: str) -> None:
+    result = run_on(session, text)
+    while result.then is not None:
+        list(result.rows)
+        result = result.then(inline=False)
+
+
+@pytest.mark.parametrize(
+    "body",
+    ["SELECT 1; SELECT * FROM t", "SELECT 1; SELECT 2; SET @n = (SELECT MAX(a) FROM t)", "DO (SELECT a FROM t); CREATE ROLE r"],
+)
+def test_every_read_of_a_procedure_is_recorded(session: Session, body: str) -> None:
+    run_on(session, f"CREATE PROCEDURE p() BEGIN {body}; END")
+    run_on(session, "SET GLOBAL server_audit_events = 'QUERY_DML,QUERY_DCL'")
+    call_to_the_end(session, "CALL p()")
+    session.instance.audit._journal.flush()
+    assert rows(session, "SELECT COUNT(*) FROM fauna.audit WHERE statement = 'CALL p()' AND object LIKE 'd.t%'") == [(1,)]
+
+
+def test_a_late_failure_of_a_procedure_is_recorded_once(session: Session) -> None:
+    run_on(session, "CREATE PROCEDURE p() BEGIN SELECT 1; SELECT * FROM missing; END")
+    with pytest.raises(SqlError):
+        call_to_the_end(session, "CALL p()")
+    assert sorted(outcome for _, outcome in told(session, "CALL p%")) == ["ERROR 1146", "OK"]
+
+
+@pytest.mark.parametrize("first", ["SELECT * FROM t", "INSERT INTO t VALUES (1, 'a')", "CREATE ROLE r"])
+def test_an_argument_is_masked_before_the_procedure_reaches_the_secret_column(session: Session, first: str) -> None:
+    run_on(session, "CREATE TABLE login (password VARCHAR(200) HASHED)")
+    run_on(session, f"CREATE PROCEDURE p(x TEXT) BEGIN {first}; DELETE FROM login WHERE password = x; END")
+    run_on(session, "SET GLOBAL server_audit_events = 'QUERY_DML,QUERY_DCL'")
+    call_to_the_end(session, "CALL p('hunter2')")
+    assert {text for text, _ in told(session, "CALL p%")} == {"CALL p('<secret>')"}

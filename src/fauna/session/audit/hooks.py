@@ -121,6 +121,8 @@ def read(session: State, database: str, table: str) -> None:
 
 def _note_rows(session: State, tables: list[str], plan: Plan | None, *, secret: bool) -> None:
     before = session.statement.note
+    if session.statement.outermost is not None and not secret:  # the text is the whole CALL, whose other parts are not known yet
+        secret = secrets_in(session.statement.text, _secret_names(session)) == "values"
     if isinstance(before, Note) and before.row is None:  # part of a statement that is already audited
         before.objects |= dict.fromkeys(tables)
         before.hidden = "values" if secret else before.hidden
@@ -142,11 +144,17 @@ def stated(session: State, statement: ast.Statement) -> None:
         return
     hidden: Hidden = "passwords"
     if event != DCL and (_secret_names(session) or _defines_secrets(session.statement.text)):
-        hidden = "strings" if event == DDL else "values"
+        hidden = "strings" if event == DDL and session.statement.outermost is None else "values"
     elif isinstance(statement, ast.CallProcedure) and _shreds_by_secret(session, statement):
         hidden = "values"
     elif isinstance(statement, (policy_ast.CreatePolicy, policy_ast.AlterPolicy)):
         hidden = secrets_in(session.statement.text, _secret_names(session)) or hidden
+    elif session.statement.outermost is not None:
+        hidden = secrets_in(session.statement.text, _secret_names(session)) or hidden
+    before = session.statement.note
+    if isinstance(before, Note) and before.row is None and session.statement.outermost is not None:
+        objects = [*before.objects, *objects]  # the earlier statements of a routine have no record yet
+        hidden = "values" if before.hidden == "values" else hidden
     session.statement.note = Note(event, objects, hidden)
 
 
@@ -273,7 +281,10 @@ def failed(session: State, problem: BaseException) -> None:
     wanted = session.security.audited and audit.rules.wants(session.client.user, event, writes=True, tables=("*.*",))
     if wanted or errno in _DENIED:
         note = Note(event, (), "values" if _secret_names(session) else "passwords")
-        audit.add(_record(session, note, failed_with(errno)), counted=not wanted)
+        if wanted and session.statement.outermost is not None:  # the CALL may fail with it, and is recorded once
+            note.errno, session.statement.note = errno, note
+        else:
+            audit.add(_record(session, note, failed_with(errno)), counted=not wanted)
 
 
 def ended(session: State) -> None:
@@ -285,6 +296,12 @@ def ended(session: State) -> None:
         session.instance.audit.add(_record(session, note, failed_with(note.errno)))
     elif note.row is None:
         session.instance.audit.add(_record(session, note, DONE))
+
+
+def paused(session: State) -> None:
+    """Record what a CALL has done so far. Its later results follow the epilogue, and a wait does not repeat its statements."""
+    if session.statement.note is not None:
+        ended(session)
 
 
 def replaced(session: State) -> None:

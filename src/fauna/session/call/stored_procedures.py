@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.parser import ast
 from fauna.parser.ast.routines import Compound
 from fauna.result import OUT_PARAMETERS, Result
+from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
 from fauna.session.function_calls import atomically
@@ -127,6 +128,7 @@ class ProcedureCall:
             result = running.run()
         except MustWait as waiting:
             self._waiting, session.calls.procedure = waiting.ticket, self
+            hooks.paused(session)
             raise
         if result is not None:
             result.then = self.go_on
@@ -169,3 +171,5 @@ class ProcedureCall:
             raise
         except Exception as problem:  # noqa: BLE001 (told to the client)
             raise failed(self._session, problem) from None
+        finally:
+            hooks.paused(self._session)
