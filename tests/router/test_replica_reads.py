@@ -90,6 +90,17 @@ def with_replica(group: Cluster) -> Iterator[Callable[[Check], None]]:
     group.publish(State.OPEN)
 
 
+def test_a_read_after_ddl_asks_for_the_new_position(group: Cluster, cursor) -> None:
+    group.server.query("TRUNCATE mysql.general_log")
+    group.server.query("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1")
+    try:
+        for text in ("SELECT * FROM t", "TRUNCATE t", "SELECT * FROM t", "CREATE VIEW v AS SELECT * FROM t", "SELECT * FROM v"):
+            cursor.execute(text)
+    finally:
+        group.server.query("SET GLOBAL general_log = 0, GLOBAL log_output = DEFAULT")
+    assert group.server.query("SELECT COUNT(*) FROM mysql.general_log WHERE argument = 'SELECT @@gtid_binlog_pos'") == ((2,),)
+
+
 def test_a_replica_that_lacks_the_last_write_never_serves(with_replica) -> None:
     async def check(replicas: Replicas, on_primary: BackendSession) -> None:
         reader = replicas.session(on_primary)

@@ -140,7 +140,7 @@ class Replicas:
             backend.abandon()  # the KILL may still arrive
 
     async def _wanted(self) -> str:
-        written = self._pool.written + self._pool.threads.written
+        written = self._pool.written + self._pool.threads.written + (self._pool.catalog.loaded or 0)  # DDL counts too
         if written != self._written:
             self._position = (await self._control.ask("SELECT @@gtid_binlog_pos"))[0][0] or ""
             self._written = written
