@@ -23,7 +23,7 @@ How = Literal["named", "equal", "like"]
 COLUMNS: Final[Mapping[str, What]] = {
     "SCHEMA_NAME": "schema", "TABLE_SCHEMA": "schema", "CONSTRAINT_SCHEMA": "schema", "INDEX_SCHEMA": "schema",
     "ROUTINE_SCHEMA": "schema", "SPECIFIC_SCHEMA": "schema", "TABLE_NAME": "table", "CONSTRAINT_NAME": "constraint",
-    "REFERENCED_TABLE_NAME": "parent",
+    "REFERENCED_TABLE_NAME": "parent", "EVENT_OBJECT_SCHEMA": "schema", "EVENT_OBJECT_TABLE": "table",
 }  # fmt: skip
 
 
@@ -39,6 +39,7 @@ _CONSTRAINT: Final = frozenset({"CONSTRAINT_SCHEMA", "TABLE_NAME"})
 NAMED: Final[Mapping[str, frozenset[str]]] = {
     **dict.fromkeys(("tables", "columns", "statistics", "views", "partitions", "key_column_usage", "table_constraints"), _TABLE),
     **dict.fromkeys(("referential_constraints", "check_constraints"), _CONSTRAINT),
+    "triggers": frozenset({"EVENT_OBJECT_SCHEMA", "EVENT_OBJECT_TABLE"}),
     "schemata": frozenset({"SCHEMA_NAME"}),
     "routines": frozenset({"ROUTINE_SCHEMA"}),
     "parameters": frozenset({"SPECIFIC_SCHEMA"}),
