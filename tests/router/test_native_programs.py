@@ -34,3 +34,9 @@ def test_a_fill_that_would_fire_a_trigger_is_refused(client):
 def test_returning_follows_a_key_that_a_trigger_changes(client):
     run(client, f"CREATE TRIGGER moving BEFORE INSERT ON t FOR EACH ROW SET NEW.id = NEW.id + 100, NEW.b = {VALUE}", "SET @n = 1")
     assert run(client, "INSERT INTO t (id) VALUES (@n), (@n + 100) RETURNING id") == [(101,), (201,)]
+
+
+def test_a_trigger_has_the_time_zone_of_a_planned_write(client):
+    body = f"SET NEW.b = CONCAT(FROM_UNIXTIME(0), LEFT({VALUE}, 0))"
+    run(client, f"CREATE TRIGGER dating BEFORE INSERT ON t FOR EACH ROW {body}", "SET time_zone = '+03:00', @n = 1")
+    assert run(client, "INSERT INTO t (id) VALUES (@n) RETURNING b") == [(b"1970-01-01 03:00:00",)]

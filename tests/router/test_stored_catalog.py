@@ -360,6 +360,7 @@ def test_migrated_functions_keep_their_meaning() -> None:
         "CREATE TABLE bytes (e ENUM('a', 0xFF) CHARSET binary)", "INSERT INTO bytes VALUES (2)",
         "ALTER DATABASE d COLLATE utf8mb4_czech_ci", "CREATE FUNCTION after_h(a TEXT) RETURNS INT RETURN a > 'h'",
         "CREATE PROCEDURE sorting(a TEXT) SELECT a > 'h' FROM t", "ALTER DATABASE d COLLATE utf8mb4_general_ci",
+        "CREATE TABLE constants (misprinted INT DEFAULT (LENGTH(_binary'é')), literal TEXT DEFAULT 'é')",
         "CREATE PROCEDURE ranked() SELECT RANK() OVER (ORDER BY id), MEDIAN(id) OVER () FROM t",
         "CREATE FUNCTION unloadable() RETURNS ENUM('😀', '😁') COLLATE utf8mb4_bin RETURN '😁'",
         "SET sql_mode = NO_BACKSLASH_ESCAPES", r"CREATE PROCEDURE noted() COMMENT 'a\b' DO 0",
@@ -380,6 +381,7 @@ def test_migrated_functions_keep_their_meaning() -> None:
             run(root, "DROP FUNCTION unloadable")
         log = "".join(found.node.output)
         assert "`czech`" in log and "`sorting`" in log and "`unloadable`" in log and "`ranked`" not in log
+        assert "`misprinted`" in log and "`literal`" not in log
 
 
 KEYLESS_WRITES = (

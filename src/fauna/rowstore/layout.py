@@ -70,7 +70,7 @@ class Layout:
     rowid  the position of the column that is the engine's rowid, or -1 if the row store numbers the rows
     auto   the position of the AUTO_INCREMENT column, or -1
     stores_rowid  the hidden row key holds the rowid, as it does with several shards
-    zoned  a generated column or a CHECK may depend on the time zone
+    zoned  a generated column, a CHECK or a trigger on MariaDB may depend on the time zone
     long   the positions of columns whose values may take megabytes
     prefixes  by position, the length of each part of the primary key that holds only a prefix
     padded    the positions of CHAR columns with a NO PAD collation, which an index orders with their trailing spaces
@@ -83,7 +83,7 @@ class Layout:
         self.width = len(table.columns)
         self.has_generated = any(column.generated for column in table.columns)
         self.has_expressions = bool(table.checks) or self.has_generated
-        self.zoned = _depends_on_zone(table)
+        self.zoned = _depends_on_zone(table) or any(trigger.native for trigger in table.triggers)
         self.codecs = [Codec(column, zoned=self.zoned) for column in (*table.columns, *[_ROW_KEY] * table.row_key)]
         self._positions = {column.name.lower(): position for position, column in enumerate(table.columns)}
         indexes = [each for each in table.indexes if each.kind in ("PRIMARY", "UNIQUE", "INDEX") and not each.ignored]

@@ -302,7 +302,7 @@ def _zone_value(zone: str, table: Table) -> str:
         return checked_system_zone()
     if not _OFFSET.fullmatch(zone):
         raise unsupported(
-            f"a named time zone on a cluster for {table.name}, whose generated columns or checks depend on the zone"
+            f"a named time zone on a cluster for {table.name}, whose generated columns, checks or triggers need the zone"
         )
     return f"'{zone}'"
 

@@ -19,6 +19,7 @@ from typing import Any, Final
 
 from fauna.access.acl import ROOT
 from fauna.catalog.events import Event
+from fauna.catalog.expressions import find_nondeterministic, names_in
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.mariadb import MIGRATED_MARK, SHARED
 from fauna.catalog.outdated_policies import policy_advice
@@ -28,7 +29,7 @@ from fauna.ddl.mariadb import programs
 from fauna.ddl.mariadb.script import Name, Step
 from fauna.errors import SqlError
 from fauna.link.exact_definition import decoded
-from fauna.parser import ast, parse, parse_flags_of
+from fauna.parser import ast, parse, parse_expression, parse_flags_of
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.importing import Importer
@@ -100,6 +101,7 @@ class Import:
         for advice in policy_advice(self._catalog.tables()):
             log.warning("%s", advice)
         self._check_passwords()
+        self._check_defaults()
         for table, trigger, following in self._triggers():
             run_step(runner, programs.create_trigger(table, trigger, precedes=following), _WAITING)
         for name in _only_for_mariadb(self._catalog):
@@ -180,6 +182,17 @@ class Import:
                 if column.is_hashed and column.default is not None:
                     log.warning(
                         "New rows with the default of %s accept the empty password; use DEFAULT NULL to prevent that.",
+                        quote_name(table.schema, table.name, column.name),
+                    )  # fmt: skip
+
+    def _check_defaults(self) -> None:
+        """Warn of constant defaults with strings. MariaDB inserts the value from their creation, which no query can read."""
+        for table in self._catalog.tables():
+            for column in [each for each in table.columns if "'" in each.default_expr]:
+                expr = parse_expression(column.default_expr)
+                if not (isinstance(expr, ast.Literal) or any(names_in(expr)) or find_nondeterministic(expr)):
+                    log.warning(
+                        "Planned writes may compute another default for %s than MariaDB did; set it again as a literal.",
                         quote_name(table.schema, table.name, column.name),
                     )  # fmt: skip
 
