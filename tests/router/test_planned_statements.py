@@ -278,9 +278,17 @@ def test_a_list_of_rows_finds_text_in_another_character_set(client: pymysql.Conn
         assert [value for (value,) in rows(client, f"SELECT id FROM {source}")] == [1], source
 
 
-def test_copied_rows_stay_locked_until_the_transaction_ends(group, client):
+@pytest.mark.parametrize(
+    "read",
+    [
+        "INSERT INTO paid SELECT id, USER() FROM due WHERE code = 1",
+        "SET @id = (SELECT id FROM due WHERE code = 1)",
+        "IF EXISTS (SELECT 1 FROM due WHERE code = 1) THEN DO 0; END IF",
+    ],
+)
+def test_copied_rows_stay_locked_until_the_transaction_ends(group, client, read):
     run(client, "CREATE TABLE due (id INT PRIMARY KEY, code INT UNIQUE)", "CREATE TABLE paid (id INT, who TEXT)")
-    run(client, "INSERT INTO due VALUES (1, 1), (2, 2)", "BEGIN", "INSERT INTO paid SELECT id, USER() FROM due WHERE code = 1")
+    run(client, "INSERT INTO due VALUES (1, 1), (2, 2)", "BEGIN", read)
     with group.node.connect(database="relay") as other:
         run(other, "SET innodb_lock_wait_timeout = 0")
         assert errno(other, "DELETE FROM due WHERE code = 1") == 1205

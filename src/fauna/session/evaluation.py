@@ -128,7 +128,7 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
         transaction = session.transactions.for_reading() if plan.tables else None
         reads, inline = plan.reads(args, session.supply), session.statement.inline
         with reading.leaving_snapshot_provisional(session, transaction):
-            rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads, inline))
+            rows = list(reading.read_for_value(session, transaction, plan.statement, plan.distribution, args, reads, inline))
     end_query(session, plan)
     return [column.sql_type for column in plan.columns], rows
 

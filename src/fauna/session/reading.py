@@ -30,13 +30,16 @@ def read(
     return session.executor.read(transaction, step, statement, args, reads, inline=inline)
 
 
+def _is_provisional(session: State) -> bool:
+    transactions = session.transactions
+    is_in_select = session.statement.selects and not session.statement.writes  # a function is part of that plain read
+    return transactions.explicit and transactions.opened.isolation is REPEATABLE_READ and not is_in_select
+
+
 @contextmanager
 def leaving_snapshot_provisional(session: State, transaction: Transaction | None) -> Iterator[None]:
     """Keep the reads of the block from fixing the snapshot.  InnoDB locks the latest rows for them, and opens no snapshot."""
-    transactions = session.transactions
-    is_in_select = session.statement.selects and not session.statement.writes  # a function is part of that plain read
-    applies = transactions.explicit and transactions.opened.isolation is REPEATABLE_READ and not is_in_select
-    if transaction is None or not applies or any(each.is_fixed for each in transaction.snapshots):
+    if transaction is None or not _is_provisional(session) or any(each.is_fixed for each in transaction.snapshots):
         yield
         return
     saved = {snapshot: snapshot.save_reads() for snapshot in transaction.snapshots}
@@ -66,6 +69,16 @@ def lock_and_read(
     return session.executor.lock_and_read(transaction, step, statement, args, reads, locking)
 
 
+def read_for_value(
+    session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args,
+    reads: Sequence[TableAccess], inline: bool = False,
+) -> Rows:  # fmt: skip
+    """Read the subqueries of SET or IF.  A cluster has no provisional snapshots, so it takes InnoDB's shared locks instead."""
+    if transaction is not None and session.remote is not None and reads and _is_provisional(session):
+        return lock_and_read(session, transaction, statement, distribution, args, reads, Locking(LATEST, inline=inline))
+    return read(session, transaction, statement, distribution, args, reads, inline)
+
+
 def read_in_body(
     session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args,
     reads: Sequence[TableAccess], *, of_target: bool,
@@ -75,7 +88,7 @@ def read_in_body(
     of_target  they read a table of that write, as `MAX(n) + 1` does: nobody else may add rows until the transaction ends"""
     in_write = session.statement.writes
     if transaction is None or not in_write or not session.transactions.guards_reads:
-        return read(session, transaction, statement, distribution, args, reads)
+        return read_for_value(session, transaction, statement, distribution, args, reads)
     locks = of_target and not all(access.is_one_row for access in reads)
     return lock_and_read(session, transaction, statement, distribution, args, reads, LOCKED if locks else Locking(LATEST))
 
