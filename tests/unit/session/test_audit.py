@@ -297,3 +297,13 @@ def test_an_argument_is_masked_before_the_procedure_reaches_the_secret_column(se
     run_on(session, "SET GLOBAL server_audit_events = 'QUERY_DML,QUERY_DCL'")
     call_to_the_end(session, "CALL p('hunter2')")
     assert {text for text, _ in told(session, "CALL p%")} == {"CALL p('<secret>')"}
+
+
+@pytest.mark.parametrize("following", ["DO 0", "SELECT * FROM t", "SELECT * FROM missing"])
+def test_a_handled_denial_keeps_its_record(session: Session, following: str) -> None:
+    denial = "SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1142"
+    run_on(
+        session, f"CREATE PROCEDURE p() BEGIN DECLARE CONTINUE HANDLER FOR 1142, 1146 DO 1; SELECT 1; {denial}; {following}; END"
+    )
+    call_to_the_end(session, "CALL p()")
+    assert [outcome for _, outcome in told(session, "CALL p%")].count("ERROR 1142") == 1

@@ -119,8 +119,16 @@ def read(session: State, database: str, table: str) -> None:
         _note_rows(session, tables, None, secret=bool(_secret_names(session)))
 
 
+def _open_note(session: State, errno: int = 0) -> object:
+    """Return the note that the statement continues. A denial that a routine has handled gets its own record first."""
+    note = session.statement.note
+    if isinstance(note, Note) and note.errno in _DENIED and note.errno != errno:
+        ended(session)
+    return session.statement.note
+
+
 def _note_rows(session: State, tables: list[str], plan: Plan | None, *, secret: bool) -> None:
-    before = session.statement.note
+    before = _open_note(session)
     if session.statement.outermost is not None and not secret:  # the text is the whole CALL, whose other parts are not known yet
         secret = secrets_in(session.statement.text, _secret_names(session)) == "values"
     if isinstance(before, Note) and before.row is None:  # part of a statement that is already audited
@@ -151,7 +159,7 @@ def stated(session: State, statement: ast.Statement) -> None:
         hidden = secrets_in(session.statement.text, _secret_names(session)) or hidden
     elif session.statement.outermost is not None:
         hidden = secrets_in(session.statement.text, _secret_names(session)) or hidden
-    before = session.statement.note
+    before = _open_note(session)
     if isinstance(before, Note) and before.row is None and session.statement.outermost is not None:
         objects = [*before.objects, *objects]  # the earlier statements of a routine have no record yet
         hidden = "values" if before.hidden == "values" else hidden
@@ -270,7 +278,7 @@ def committed_on_cluster(session: State) -> None:
 def failed(session: State, problem: BaseException) -> None:
     """Note a failure, even of a statement that failed before it had a `Note`."""
     errno = problem.errno if isinstance(problem, SqlError) else 1105
-    note = session.statement.note
+    note = _open_note(session, errno)
     if isinstance(note, Note):
         note.errno = errno
         return

@@ -91,6 +91,8 @@ class Running:
         exchange(session, outside if frame.linked.name else after_block(session, outside, frame.used))
         if frame.used is not None:
             session.adopt_database_collation()
+            if frame.caller is not None and not frame.linked.name:  # the block is its caller's dynamic SQL
+                frame.caller.used = frame.used
         return frame
 
     # ── running ──
