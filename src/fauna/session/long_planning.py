@@ -11,9 +11,10 @@ import asyncio
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
+from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, current, using
 from fauna.session.statement import Statement
 from fauna.shard.interrupt import Watch
 from fauna.shard.supervisor import supervised_after
@@ -35,10 +36,26 @@ def supervise_planning() -> None:
 
 def bound(session: State, bind: Callable[..., Result], *arguments: Any) -> Result:
     """Call the binder.  Whatever it calls back that takes a lock or changes the session must be `shielded`."""
-    if not (_IN_SERVER.is_set() and session.statement.runs):
-        return bind(*arguments)
-    result: Result = supervised_after(_GRACE_S, session.watch, bind, arguments, session.statement.inline)
-    return result
+    with own_context(session):
+        if not (_IN_SERVER.is_set() and session.statement.runs):
+            return bind(*arguments)
+        result: Result = supervised_after(_GRACE_S, session.watch, bind, arguments, session.statement.inline)
+        return result
+
+
+def own_context(session: State) -> AbstractContextManager[None]:
+    """Have constants converted under this session's modes, for binding or routing.
+
+    Until a statement has its own, the thread's context is that of an earlier statement, possibly of another session."""
+    scope, variables, statement = session.scope, session.variables, session.statement
+    if statement.runs and statement.has_context and current().user_variables is variables.user_defined:
+        return nullcontext()
+    context = StatementContext(
+        scope.strict, scope.division_by_zero, scope.dates, user_variables=variables.user_defined,
+        limits=SizeLimits(variables.values["group_concat_max_len"], variables.values["max_allowed_packet"]),
+        session=SessionCalls(session.now, session.watch.stop_reason, lambda: not statement.inline),
+    )  # fmt: skip
+    return using(context)
 
 
 def scanned(session: State, scan: Callable[..., Result], text: str, *others: Any) -> Result:

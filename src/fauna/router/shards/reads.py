@@ -18,6 +18,7 @@ from fauna.router.backend.session_state import BackendSessionState
 from fauna.router.relay_threads import NO_KEY
 from fauna.router.row_link import Link
 from fauna.router.shards.groups import ShardGroups
+from fauna.session.long_planning import own_context
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
 from fauna.sql.distribute.shard_pruning import first, integer_key, nowhere
@@ -56,7 +57,8 @@ def _shard_of(session: State, plan: Plan | None, args: Sequence[Stored]) -> int 
     if not isinstance(plan, QueryPlan) or plan.count is not None:
         return None
     try:
-        step = to_read(plan.distribution, args, session.supply, session.scope.slots.shards)
+        with own_context(session):
+            step = to_read(plan.distribution, args, session.supply, session.scope.slots.shards)
     except (SqlError, MustMove):
         return None
     return step.shard if isinstance(step, OnOneShard) else None

@@ -1,0 +1,31 @@
+"""A statement is planned under its own session's modes, whichever session the thread served before."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.router.shards.support import errno, run
+
+
+@pytest.fixture
+def sessions(faunadb_server):
+    with faunadb_server.database("neighbours"):
+        with faunadb_server.connect(database="neighbours") as one, faunadb_server.connect(database="neighbours") as other:
+            run(one, "CREATE TABLE t (id INT PRIMARY KEY, m DECIMAL(5, 2))", "INSERT INTO t VALUES (1, 2.25)")
+            yield one, other
+
+
+def test_a_warning_about_a_constant_does_not_reach_another_session(sessions):
+    one, other = sessions
+    run(other, "SELECT m FROM t WHERE id = 1")
+    run(one, "SELECT ROUND(m, 'secret') FROM t")
+    assert run(other, "SHOW WARNINGS") == []
+
+
+def test_a_date_literal_follows_the_current_sql_mode(sessions):
+    strict, lenient = sessions
+    run(lenient, "SET sql_mode = 'ALLOW_INVALID_DATES'", "SELECT m FROM t WHERE id = 1")
+    assert errno(strict, "SELECT DATE'2020-02-31'") == 1525
+    assert run(lenient, "SELECT DAY(DATE'2020-02-31')") == [(31,)]
+    run(lenient, "SET sql_mode = DEFAULT")
+    assert errno(lenient, "SELECT DATE'2020-04-31'") == 1525
