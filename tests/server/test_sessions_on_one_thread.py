@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.harness import faunadb
 from tests.router.shards.support import errno, run
 
 
@@ -29,3 +30,13 @@ def test_a_date_literal_follows_the_current_sql_mode(sessions):
     assert run(lenient, "SELECT DAY(DATE'2020-02-31')") == [(31,)]
     run(lenient, "SET sql_mode = DEFAULT")
     assert errno(lenient, "SELECT DATE'2020-04-31'") == 1525
+
+
+def test_a_write_finds_its_shard_under_its_own_modes():
+    with faunadb.start("--shards", "4") as server, server.database("d"):
+        with server.connect(database="d") as lenient, server.connect() as strict:
+            run(lenient, "SET sql_mode = 'ALLOW_INVALID_DATES'", "CREATE TABLE t (day DATE PRIMARY KEY)")
+            for year in range(2020, 2028):
+                run(lenient, f"INSERT INTO t VALUES ('{year}-02-31')", "BEGIN")
+                run(strict, "SELECT 1 / 0")
+                assert run(lenient, f"DELETE FROM t WHERE day = {year}0231", "COMMIT", "SELECT * FROM t") == []

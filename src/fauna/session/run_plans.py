@@ -510,8 +510,8 @@ def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Coun
     if plan.sequences:
         session.sequences_ready(plan.sequences)
     named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
+    context = _change_context(session, plan)  # its modes decide the value of a shard key
     step = None if named else _lock(session, transaction, plan, args)
-    context = _change_context(session, plan)
     counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
     if counts is None:
         step = step or _lock(session, transaction, plan, args)
@@ -529,6 +529,7 @@ def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:
         return plan
     from fauna.session.unlocked_search import narrowed
 
+    _change_context(session, plan)
     return narrowed(session, plan, args, lambda: _lock(session, writable(session, plan), plan, args))
 
 

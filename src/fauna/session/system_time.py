@@ -12,6 +12,7 @@ from fauna.clock import shown
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
 from fauna.session.as_of import microseconds
+from fauna.session.long_planning import own_context
 from fauna.shard.supervisor import shielded
 from fauna.sqltypes import MustMove, Stored
 from fauna.txn.history import Past
@@ -170,7 +171,8 @@ def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
     if moment.kind == "NOW":
         return None
     if moment.make is not None:
-        text = moment.make(args, session.supply)
+        with own_context(session):
+            text = moment.make(args, session.supply)
     else:
         assert moment.statement is not None
         session.new_context(storing=False)
