@@ -442,6 +442,24 @@ def test_only_mariadb_reads_a_migrated_two_digit_year() -> None:
             assert run(root, "SELECT id FROM y WHERE (@y := y) = 1999") == ((1,),)
 
 
+def test_migrated_definitions_of_a_utf8mb3_client_keep_four_byte_characters() -> None:
+    definitions = [
+        "CREATE TABLE notes (id INT PRIMARY KEY, s TEXT CHARSET utf8mb4, b BLOB)",
+        "CREATE TRIGGER fill BEFORE INSERT ON notes FOR EACH ROW SET NEW.s = _utf8mb4'é😀', NEW.b = '😀'",
+        "CREATE FUNCTION face() RETURNS TEXT DETERMINISTIC RETURN HEX(_utf8mb4'😀')",
+        "CREATE VIEW shown AS SELECT HEX(_utf8mb4'😀') AS h",
+        b"CREATE FUNCTION raw() RETURNS TEXT DETERMINISTIC RETURN HEX(_binary'\xff')",
+        b"CREATE TRIGGER raw BEFORE INSERT ON notes FOR EACH ROW SET NEW.b = CONCAT(NEW.b, _binary'\xfe')",
+    ]
+    with mariadb.start() as server, cluster(server) as found, server.connect() as direct:
+        found.node.stop()
+        run(direct, *OLD_CLUSTER, "USE d", "SET NAMES utf8mb3", *definitions)
+        found.node = found.start_node("query1")
+        with found.node.connect(database="d", autocommit=True) as root:
+            rows = run(root, "INSERT INTO notes (id) VALUES (1)", "SELECT s, HEX(b), face(), h, raw() FROM notes, shown")
+            assert rows == (("é😀", "F09F9880FE", "F09F9880", "F09F9880", "FF"),)
+
+
 def test_the_migration_warns_of_an_empty_default_password() -> None:
     columns = f"a VARCHAR(200) DEFAULT '' CHECK ({HASH_CHECK.format('a')}), b VARCHAR(200) CHECK ({HASH_CHECK.format('b')})"
     with mariadb.start() as server, cluster(server) as found, server.connect() as direct:

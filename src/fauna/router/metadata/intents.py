@@ -228,12 +228,22 @@ def try_step(runner: Runner, step: Step) -> SqlError | None:
     return None
 
 
+def show_create_row(ask: Ask, kind: str, quoted: str) -> list[str]:
+    """Return the row of SHOW CREATE.
+
+    A definition from a utf8mb3 client is read as bytes: its literals may hold four-byte characters, which conversion replaces."""
+    settings, show = "SET STATEMENT sql_mode = '', time_zone = '+00:00'", f"FOR SHOW CREATE {kind} {quoted}"
+    row = ask(f"{settings} {show}")[0]
+    if "utf8mb3" in row[2:]:
+        row = ask(f"{settings}, character_set_results = binary {show}")[0]
+    return [value or "" for value in row]
+
+
 def show_create(ask: Ask, name: Name) -> str | None:
     """Return MariaDB's definition of a database, table, view or sequence; None if there is none."""
 
     def shown(kind: str) -> str:
-        show = f"SHOW CREATE {kind} {quote_name(*filter(None, name))}"
-        return ask(f"SET STATEMENT sql_mode = '', time_zone = {quote_text('+00:00')} FOR {show}")[0][1] or ""
+        return show_create_row(ask, kind, quote_name(*filter(None, name)))[1]
 
     try:
         text = shown("TABLE" if name[1] else "DATABASE")

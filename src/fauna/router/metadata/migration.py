@@ -33,7 +33,7 @@ from fauna.parser import ast, parse, parse_expression, parse_flags_of
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.importing import Importer
-from fauna.router.metadata.intents import Ask, run_step, show_create
+from fauna.router.metadata.intents import Ask, run_step, show_create, show_create_row
 from fauna.router.metadata.native_ddl import (
     collations_of,
     declares_server_collation,
@@ -269,7 +269,7 @@ class Import:
     def _routine_text(self, kind: str, quoted: str) -> str | None:
         """Return a routine's CREATE statement; None if MariaDB cannot load the definition that it stored."""
         try:
-            text = self._rows(f"SHOW CREATE {kind} {quoted}")[0][2]
+            text = show_create_row(self._ask, kind, quoted)[2]
         except SqlError as problem:
             log.error("MariaDB cannot load the routine %s: %s", quoted, problem)
             if problem.errno not in _INVALID_DEFINITION:
@@ -308,7 +308,7 @@ class Import:
 
     def _trigger(self, row: list[str], *, is_guarded: bool) -> Trigger:
         database, table, time, event, name, created, body = row
-        _, mode, text, *collations = self._rows(f"SHOW CREATE TRIGGER {quote_name(database, name)}")[0]
+        _, mode, text, *collations = show_create_row(self._ask, "TRIGGER", quote_name(database, name))
         lead, tail = f"TRIGGER {quote_name(name)} {time} {event} ON ", " FOR EACH ROW "
         if is_guarded:
             text = f"CREATE {lead}{quote_name(table)}{tail}" + text.partition(programs.GUARD)[2].removesuffix("\n; END IF")
