@@ -63,6 +63,7 @@ from fauna.sql.functions.temporal_parse import (
     datetime_fields,
     fields_from_number,
     fields_of,
+    month_days,
     shortened,
     time_fields,
 )
@@ -959,11 +960,20 @@ register(Function("STR_TO_DATE", (Arg.STRING, Arg.STRING), 2, 2, _str_to_date_ru
 # --- time zones and Unix time -----------------------------------------------------------------------------------
 
 
+def _day_exists(fields: Fields) -> bool:
+    """Return whether the calendar has this day, which ALLOW_INVALID_DATES does not ensure."""
+    return fields.month > 0 and 0 < fields.day <= month_days(fields.year, fields.month)
+
+
 def _convert_tz(value: str, source: str, target: str, scale: int) -> str | None:
     source_zone, target_zone = zone_of(source), zone_of(target)
-    if source_zone is None or target_zone is None or not _whole(value):
+    if source_zone is None or target_zone is None:
         return None
-    return convert(fields_of(value), source_zone, target_zone).text(scale)
+    fields = fields_of(value)
+    if not _day_exists(fields):
+        warn_incorrect("datetime", value[:10])
+        return None
+    return convert(fields, source_zone, target_zone).text(scale)
 
 
 register(
@@ -1025,7 +1035,7 @@ def _unix_timestamp(*values: Any) -> int | None:
     fields = as_datetime(args[0], letters[0], now, zero_ok=True)
     if fields is None:
         return None
-    if fields.month == 0 or fields.day == 0:
+    if not _day_exists(fields):
         if fields.year or fields.month or fields.day:
             warn_incorrect("datetime", args[0])
         return None
