@@ -351,7 +351,7 @@ def test_an_expression_outside_a_query_is_evaluated_while_slots_move(
     node: Instance, session: Session, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """SET, CALL, DO: slots move after the expression has been planned."""
-    read, other, moved = evaluation.reading.read, connect(node, "shop"), []
+    read, other, moved = evaluation.reading.read_for_value, connect(node, "shop"), []
 
     def moving(*args: object, **options: object) -> object:
         if not moved:
@@ -359,6 +359,6 @@ def test_an_expression_outside_a_query_is_evaluated_while_slots_move(
             reshard(other, "shards_add(1)")
         return read(*args, **options)  # type: ignore[arg-type]
 
-    monkeypatch.setattr(evaluation.reading, "read", moving)
+    monkeypatch.setattr(evaluation.reading, "read_for_value", moving)
     ask(session, "SET @sum = 1 + 1")
     assert moved and ask(session, "SELECT @sum") == [(2,)]
