@@ -75,10 +75,15 @@ def test_an_update_says_what_is_set_and_where() -> None:
 
 
 def test_an_insert_says_its_columns_and_what_it_returns() -> None:
-    (insert,) = asked("INSERT INTO item (n, id) VALUES (1, 2) RETURNING id")
+    (insert,) = asked("INSERT INTO item (n, id) VALUES (1, 2) RETURNING id, name")
     assert isinstance(insert, r.Insert)
     assert insert.columns == (N, ID, NAME)
-    assert [value.physical for value in insert.returning if hasattr(value, "physical")] == ["c1"]
+    assert [value.physical for value in insert.returning if hasattr(value, "physical")] == ["c1", "c2"]
+
+
+def test_an_insert_does_not_read_back_integers_that_it_wrote() -> None:
+    (insert,) = asked("INSERT INTO item (n, id) VALUES (1, 2) RETURNING id")
+    assert insert.returning == ()
 
 
 def test_replace_deletes_by_all_unique_keys() -> None:
