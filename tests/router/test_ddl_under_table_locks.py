@@ -57,3 +57,20 @@ def test_a_write_that_a_rename_overtakes_fires_the_new_trigger(group, client, pl
             run(client, "UNLOCK TABLES")
         assert not (writing.result() or renaming.result())
     assert run(client, "SELECT v FROM t") == [(8,)]
+
+
+@pytest.mark.parametrize("start", ["DO 0", "BEGIN"])
+def test_an_eviction_that_arrives_after_replanning_does_not_fail_the_statement(group, client, start):
+    run(client, "CREATE TABLE t (v INT)", "LOCK TABLES t WRITE")
+    query_ids = "SELECT QUERY_ID FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
+    with group.node.connect(database="relay") as other, ThreadPoolExecutor() as pool:
+        try:
+            writing = pool.submit(run, other, "SET plan_all_statements = ON", start, "INSERT INTO t VALUES (4)", "COMMIT")
+            until(lambda: group.server.query(query_ids))
+            [evicted] = group.server.query(query_ids)
+            group.server.query(f"KILL QUERY ID {evicted[0]}")
+            until(lambda: evicted not in group.server.query(query_ids))
+        finally:
+            run(client, "UNLOCK TABLES")
+        writing.result()
+    assert run(client, "SELECT v FROM t") == [(4,)]

@@ -9,7 +9,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.errors import FaunaError, SqlError, unsupported, without_names
 from fauna.rowstore.server import Evicted
 from fauna.rowstore.values import AMBIGUOUS_TIME
-from fauna.shard.engine_errors import CheckViolation, NoSuchObject, RaisedByTrigger, UniqueViolation
+from fauna.shard.engine_errors import CheckViolation, InterruptedByDdl, NoSuchObject, RaisedByTrigger, UniqueViolation
 
 _DUPLICATES: Final = frozenset({1062, 1586})
 _FOREIGN_KEYS: Final = {1452: "child", 1451: "parent"}
@@ -66,7 +66,9 @@ def engine_error(problem: SqlError, table: Table, catalog: Catalog) -> FaunaErro
         return SqlError(problem.errno, problem.sqlstate, "A foreign key action would lead to a duplicate entry in a child table")
     if problem.errno == _CHECK:
         return ServerCheck(problem)
-    if problem.errno in _CHANGED_DEFINITIONS or isinstance(problem, Evicted):
+    if isinstance(problem, Evicted):
+        return InterruptedByDdl(problem.message)
+    if problem.errno in _CHANGED_DEFINITIONS:
         return NoSuchObject(problem.message)
     if AMBIGUOUS_TIME in problem.message and problem.errno == OVERFLOW:
         return unsupported(

@@ -59,7 +59,7 @@ from fauna.session.statements import set as set_statement
 from fauna.session.statements.hash_wait import awaited
 from fauna.session.status import statement_timing
 from fauna.session.variables import Saved
-from fauna.shard.engine_errors import NoSuchObject, Overflow
+from fauna.shard.engine_errors import InterruptedByDdl, NoSuchObject, Overflow
 from fauna.shard.postponed import Postponed
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
 from fauna.sql.bind.target_table import SystemTableWritten
@@ -319,7 +319,7 @@ class Session(State):
                 return attempt()
             except Postponed as postponed:
                 postponed.let_go()
-            except RowsMoved:
+            except (RowsMoved, InterruptedByDdl):
                 self.transactions.statement_failed()
                 self.scope_is_old = True
             except NoSuchObject:

@@ -96,3 +96,7 @@ class Corrupt(EngineError):
 
 class NoSuchObject(EngineError):
     """No such table, column, index …: the plan was made for another schema."""
+
+
+class InterruptedByDdl(NoSuchObject):
+    """DDL interrupted the wait for a table. The statement starts again, even if its plan is still current."""
