@@ -19,7 +19,7 @@ from fauna.encryption.private_keys import password_of
 
 log = logging.getLogger("fauna")
 _SOON_DAYS: Final = 14
-_TELL_EVERY_S: Final = 86_400.0
+_LOG_EVERY_S: Final = 86_400.0
 _Seen = tuple[tuple[int, int, int] | None, ...]
 
 
@@ -36,7 +36,7 @@ class TlsFiles:
         self._certificate, self._key, self._authority = certificate, key, authority
         self._read = self._seen = self._stamps()
         self.context: ssl.SSLContext = self._load()
-        self._told_at = 0.0
+        self._logged_at = 0.0
         self._log_validity()
 
     def look(self) -> None:
@@ -49,7 +49,7 @@ class TlsFiles:
                 log.error(
                     "the new TLS certificate '%s' is refused; the previous one stays in use: %s", self._certificate, problem
                 )
-        elif time.monotonic() - self._told_at > _TELL_EVERY_S:
+        elif time.monotonic() - self._logged_at > _LOG_EVERY_S:
             self._log_validity()
 
     def renew(self) -> None:
@@ -80,7 +80,7 @@ class TlsFiles:
         return tuple(found)
 
     def _log_validity(self) -> None:
-        self._told_at = time.monotonic()
+        self._logged_at = time.monotonic()
         problem = problem_of(Path(self._certificate))
         if problem:
             log.warning("the TLS certificate '%s' %s", self._certificate, problem)

@@ -105,7 +105,7 @@ class Server(Protocol):
 
     @property
     def has_lost_locks(self) -> bool:
-        """Tell whether such state was lost with a connection. The next request then fails, and so reports that."""
+        """Tell whether table or named locks were lost with a connection. The next request then fails with that error."""
         ...
 
     @property

@@ -248,12 +248,8 @@ class Transaction(RemoteTransaction):
         latest = self.host.catalog.table_by_id(table.id)
         if latest is table:
             return
-        if (
-            latest is None
-            or shape_of(latest) != shape_of(table)
-            or table.id not in self._pinned
-            and _has_new_rules(table, latest)
-        ):
+        is_first_use = table.id not in self._pinned
+        if latest is None or shape_of(latest) != shape_of(table) or (is_first_use and _has_new_rules(table, latest)):
             raise NoSuchObject(f"the definition of {table.name} has changed")
 
     def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int:

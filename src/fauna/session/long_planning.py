@@ -44,7 +44,7 @@ def bound(session: State, bind: Callable[..., Result], *arguments: Any) -> Resul
 
 
 def own_context(session: State) -> AbstractContextManager[None]:
-    """Have constants converted under this session's modes, for binding or routing.
+    """Return a context manager under which binding and routing convert constants with this session's modes.
 
     Until a statement has its own, the thread's context is that of an earlier statement, possibly of another session."""
     scope, variables, statement = session.scope, session.variables, session.statement

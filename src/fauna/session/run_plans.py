@@ -529,7 +529,7 @@ def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:
         return plan
     from fauna.session.unlocked_search import narrowed
 
-    _change_context(session, plan)
+    _change_context(session, plan)  # the search converts shard keys under this session's modes
     return narrowed(session, plan, args, lambda: _lock(session, writable(session, plan), plan, args))
 
 

@@ -31,7 +31,7 @@ class ReaderThreads:
         self._threads: list[ReaderThread] = []
         self._connections: list[apsw.Connection] = []
         self._threads_max = threads_max() if self._library is not None else 0
-        self._may_last = True
+        self._keep_transactions = True
 
     def offload_socket(
         self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
@@ -60,7 +60,7 @@ class ReaderThreads:
             return
         self._connections.append(connection)
         self._threads.append(thread)
-        thread.set_keep_transactions(self._may_last)  # once it is listed: `set_keep_transactions` may be called at any time
+        thread.set_keep_transactions(self._keep_transactions)  # after listing it, because the setting may change at any time
 
     @property
     def answered(self) -> OffloadedCounts:
@@ -69,7 +69,7 @@ class ReaderThreads:
 
     def set_keep_transactions(self, may: bool) -> None:
         """Set whether the threads' read transactions may stay open between statements."""
-        self._may_last = may
+        self._keep_transactions = may
         for thread in self._threads:
             thread.set_keep_transactions(may)
 

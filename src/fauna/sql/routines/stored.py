@@ -59,7 +59,7 @@ def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type], names: Set
     seen, left = {id(function)}, [function]
     while left:
         caller = left.pop()
-        doing = _doing(caller.body, caller.sql_mode)
+        doing = _summary_of(caller.body, caller.sql_mode)
         if not doing.kinds.isdisjoint(kinds) or any(name in names for _, name in doing.calls):
             return True
         for schema, name in doing.calls:
@@ -78,7 +78,7 @@ class _BodySummary(NamedTuple):
 
 
 @lru_cache(maxsize=512)
-def _doing(body: str, sql_mode: str) -> _BodySummary:
+def _summary_of(body: str, sql_mode: str) -> _BodySummary:
     nodes = list(walk(parse_body(body, parse_flags_of(sql_mode))))
     calls = frozenset([(node.schema, node.name) for node in nodes if isinstance(node, ast.Call)])
     return _BodySummary(frozenset(map(type, nodes)), calls)

@@ -22,7 +22,7 @@ OWNED_KEYS_MAX: Final = 10_000
 _ROWID_GAP: Final = 64
 
 
-class GiveWay(Protocol):
+class UndoAndWait(Protocol):
     """A callback that undoes the running statement, lets others write and waits for a key. It raises MustWait or error 1213."""
 
     def __call__(self, key: Key, *, shared: bool = False) -> NoReturn: ...
@@ -39,16 +39,16 @@ class TransactionRowLocks:
     keeps_lock   row locks do not cover its work, so it keeps the write lock until it ends
     """
 
-    __slots__ = ("_alone", "_barred", "_give_way", "_pausable", "_sole", "_work", "keeps_lock", "locks", "owner")
+    __slots__ = ("_alone", "_barred", "_undo_and_wait", "_pausable", "_sole", "_work", "keeps_lock", "locks", "owner")
 
     def __init__(
-        self, locks: RowLocks, owner: Owner, work: PendingWrites, undo_and_wait: GiveWay, *, pausable: bool, alone: bool
+        self, locks: RowLocks, owner: Owner, work: PendingWrites, undo_and_wait: UndoAndWait, *, pausable: bool, alone: bool
     ) -> None:
         """Start without locks. `pausable`: others may write between statements. `alone`: it is a single statement."""
         self.locks = locks
         self.owner = owner
         self._work = work
-        self._give_way = undo_and_wait
+        self._undo_and_wait = undo_and_wait
         self._pausable = pausable
         self._alone = alone
         self.keeps_lock = False
@@ -64,7 +64,7 @@ class TransactionRowLocks:
             self.bar({str(key[0]) for key in keys})
             blocked = locks.blocked(self.owner, keys, shared=shared) if locks else None
         if blocked is not None:
-            self._give_way(blocked, shared=shared)
+            self._undo_and_wait(blocked, shared=shared)
 
     def bar(self, tables: Set[str]) -> None:
         """Keep others from locking rows of these tables while the write lock is held."""
@@ -93,7 +93,7 @@ class TransactionRowLocks:
         self.bar(wanted)
         key = self.locks.held_by_others(self.owner, wanted)
         if key is not None:
-            self._give_way(key)
+            self._undo_and_wait(key)
         self._sole |= wanted
 
     def try_whole(self, table: str) -> bool:
@@ -122,16 +122,16 @@ class TransactionRowLocks:
             return
         blocked = self.locks.take_tables(self.owner, sorted(tables))
         if blocked is not None:
-            self._give_way(blocked)
+            self._undo_and_wait(blocked)
 
     def await_table(self, table: str) -> None:
         """Wait for another transaction's lock on a table before searching it, because its new rows may match."""
         if self.locks.is_table_locked(self.owner, table) and not self.keeps_lock:
-            self._give_way((table,))
+            self._undo_and_wait((table,))
 
     def end(self) -> None:
         """Break the reference cycle, so that the finished transaction can be freed."""
-        self._give_way = _is_over
+        self._undo_and_wait = _is_over
 
     # -- what a statement has written
 
