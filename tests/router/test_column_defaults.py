@@ -19,10 +19,7 @@ def _table(client):
 @pytest.mark.parametrize(
     "change",
     [
-        "ADD x INT DEFAULT (@v)",
-        "ADD x TEXT DEFAULT (DATABASE())",
-        "ADD x TEXT DEFAULT (MONTHNAME(d))",
-        "ADD x DOUBLE DEFAULT (n/7)",
+        "ADD x INT DEFAULT (@v := @v + 1)",
         f"ADD x DATETIME DEFAULT ({BERLIN})",
         f"ADD x DATETIME AS ({BERLIN})",
         f"ADD CHECK ({BERLIN} > '2020-01-01')",
@@ -30,8 +27,25 @@ def _table(client):
     ],
 )
 def test_an_expression_that_would_differ_is_refused(client, change):
-    run(client, "SET @v = 4, lc_time_names = 'de_DE', div_precision_increment = 9")
     assert errno(client, f"ALTER TABLE t {change}") == 1235
+
+
+@pytest.mark.parametrize("lock", ["DO 0", "LOCK TABLES t WRITE"])
+def test_existing_rows_get_defaults_from_the_session(client, lock):
+    defaults = [
+        "1 - @v", "@unset", "@text", "@text = UPPER(@text)", "HEX(@latin)", "DATABASE()", "@@auto_increment_offset", "MONTHNAME(d)",
+        "CONCAT(n / 7)", "EXTRACT(WEEK FROM d)", "'a' REGEXP ' a'",
+    ]  # fmt: skip
+    run(client, r"SET @v = -4, @text = 'a''\\😀' COLLATE utf8mb4_bin, @latin = CONVERT('é' USING latin1)")
+    run(client, "SET lc_time_names = 'de_DE', div_precision_increment = 9, default_week_format = 3")
+    run(client, "SET default_regex_flags = 'EXTENDED'", lock)
+    query = f"SELECT {', '.join(f'CAST({each} AS CHAR)' for each in defaults)} FROM t"
+    expected = run(client, query)
+    run(client, f"ALTER TABLE t {', '.join(f'ADD c{n} TEXT DEFAULT ({each})' for n, each in enumerate(defaults))}")
+    assert [row[3:] for row in run(client, "SELECT * FROM t")] == expected
+    assert run(client, "SELECT MONTHNAME(d) FROM t") == [("Januar",)]
+    run(client, "UNLOCK TABLES", "SET lc_time_names = DEFAULT", "ALTER TABLE t ADD later TEXT DEFAULT (MONTHNAME(d))")
+    assert run(client, "SELECT later FROM t") == [("January",)]
 
 
 def test_a_random_default_sees_the_time_of_its_statement(client):

@@ -19,6 +19,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.ddl.mariadb import definitions
 from fauna.ddl.mariadb.definitions import column_definition, name_of
 from fauna.ddl.mariadb.script import Script, Step
+from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.ddl.mariadb.system_zone import replicated_check
 from fauna.errors import unsupported
 from fauna.parser import ast, parse_expression
@@ -36,10 +37,10 @@ _OF_THE_CLOCK: Final = frozenset({
 })  # fmt: skip
 
 
-def alter_table(statement: ast.AlterTable, old: Table, new: Table, zone: str) -> Script:
-    """Return the script that turns `old` into `new`.  `zone` is the session's time zone."""
+def alter_table(statement: ast.AlterTable, old: Table, new: Table, zone: str, fills: Mapping[int, Fill]) -> Script:
+    """Return the script that turns `old` into `new`.  `zone` is the session's time zone, and `fills` its `session_fills`."""
     zone = zone if _depends_on_zone(old, new) else "+00:00"
-    change = _Change(old, new, zone)
+    change = _Change(old, new, zone, fills)
     clauses = [*change.foreign_keys(), *change.keys(), *change.checks(), *change.columns(), *change.options(statement)]
     if (old.schema, old.name) != (new.schema, new.name):
         clauses.append(f"RENAME TO {name_of(new)}")
@@ -94,9 +95,9 @@ def _converts_rows(column: Column, table: Table) -> bool:
 class _Change:
     """The clauses of one ALTER TABLE.  `prepare` gathers the steps that must precede it."""
 
-    def __init__(self, old: Table, new: Table, zone: str) -> None:
+    def __init__(self, old: Table, new: Table, zone: str, fills: Mapping[int, Fill]) -> None:
         self.prepare: list[Step] = []
-        self._old, self._new, self._zone = old, new, zone
+        self._old, self._new, self._zone, self._fills = old, new, zone, fills
         self._before = {column.number: column for column in old.columns}
         renamed = [(self._before[each.number].name, each.name) for each in new.columns if each.number in self._before]
         self._renames = {before.lower(): after for before, after in renamed if before != after}
@@ -131,9 +132,9 @@ class _Change:
             if not place and previous.name == column.name and definition == self._old_definition(previous, column.name):
                 return []
             name = previous.name
-        elif value := self._value_for_old_rows(column):
+        elif fill := self._fill_for_old_rows(column):
             name = f"fauna_new_{column.number}"
-            self._add_filled(name, definitions.column_type(column), value)
+            self._add_filled(name, definitions.column_type(column), fill)
         else:
             return [f"ADD COLUMN {quote_name(column.name)} {definition} {place}"]
         return [f"CHANGE COLUMN {quote_name(name)} {quote_name(column.name)} {definition} {place}".rstrip()]
@@ -148,20 +149,21 @@ class _Change:
         )
         return column_definition(table, renamed, self._zone)
 
-    def _value_for_old_rows(self, column: Column) -> str:
-        """Return the expression with which UPDATE must fill an added column; "" if ALTER TABLE can do it."""
+    def _fill_for_old_rows(self, column: Column) -> Fill | None:
+        """Return how UPDATE must fill an added column; None if ALTER TABLE can do it."""
         if column.declared_json and not (column.nullable or column.has_default or column.is_encrypted):
-            return "'null'"
+            return Fill("'null'")
         if not column.default_expr or column.is_encrypted:
-            return ""
+            return None
         expr = parse_expression(column.default_expr)
         timeless = rebuilt(expr, lambda node: _NULL if isinstance(node, ast.Call) and node.name in _OF_THE_CLOCK else node)
         assert isinstance(timeless, ast.Expr)
-        if find_nondeterministic(timeless) is None:
-            return ""
+        if find_nondeterministic(timeless) is None and column.number not in self._fills:
+            return None
         if not all(map(self._keeps_values, names_in(expr))):
             raise unsupported("a nondeterministic default on a column that the same ALTER TABLE adds or converts, on a cluster")
-        return definitions.expression(_with_names(column.default_expr, self._old_names))
+        text, settings = self._fills.get(column.number, Fill(column.default_expr))
+        return Fill(definitions.expression(_with_names(text, self._old_names)), settings)
 
     def _keeps_values(self, name: str) -> bool:
         """Tell whether a column of the new table has its final values before the main statement runs."""
@@ -178,10 +180,10 @@ class _Change:
             return []
         if self._old.row_key:
             return [f"DROP COLUMN {ROW_KEY}"]
-        self._add_filled(f"{ROW_KEY}_new", "binary(16)", definitions.ROW_KEY_VALUE)
+        self._add_filled(f"{ROW_KEY}_new", "binary(16)", Fill(definitions.ROW_KEY_VALUE))
         return [f"CHANGE COLUMN {ROW_KEY}_new {ROW_KEY} {definitions.ROW_KEY_COLUMN} {place}"]
 
-    def _add_filled(self, name: str, column_type: str, value: str) -> None:
+    def _add_filled(self, name: str, column_type: str, fill: Fill) -> None:
         """Add an invisible column.  Its default serves the rows that clients insert while the others are filled."""
         if any(trigger.native and trigger.event == "UPDATE" for trigger in self._old.triggers):
             raise unsupported("filling a new column while the table has an UPDATE trigger that only MariaDB understands")
@@ -189,8 +191,8 @@ class _Change:
         undo = f"ALTER TABLE {table} DROP COLUMN IF EXISTS {name}"
         self.prepare += [
             Step(f"ALTER TABLE {table} ADD COLUMN {name} {column_type} NULL INVISIBLE", undo),
-            Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({value})"),
-            Step(_fill(self._old, name, value), settings=_STRICT),
+            Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({fill.text})"),
+            Step(_fill(self._old, name, fill.text), settings=", ".join([_STRICT, *fill.settings])),
         ]
 
     # ── keys and constraints ──

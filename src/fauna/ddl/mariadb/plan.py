@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from fauna.catalog import difference
@@ -18,6 +18,7 @@ from fauna.ddl.mariadb.definitions import name_of
 from fauna.ddl.mariadb.partitions import WITH_OTHER_TABLE, alter_partitions
 from fauna.ddl.mariadb.script import Name, Script, Step, in_database
 from fauna.ddl.mariadb.secrets import must_not_need_plaintext
+from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.ddl.mariadb.shards import without_foreign_keys
 from fauna.ddl.planned import Temporaries
 from fauna.errors import error, unsupported
@@ -40,6 +41,7 @@ class Change:
 
     database, temporaries, time_zone  the session's
     copies_view                       False if MariaDB has refused the view that the statement creates
+    fills                             the `session_fills` of ALTER TABLE
     """
 
     before: Catalog
@@ -48,6 +50,7 @@ class Change:
     temporaries: Temporaries
     time_zone: str
     copies_view: bool = True
+    fills: dict[int, Fill] = field(default_factory=dict)
 
     @property
     def is_sharded(self) -> bool:
@@ -155,7 +158,7 @@ def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
     if row_key != new.row_key and not new.native:
         new = replace(new, row_key=row_key)
         change.after = change.after.with_relation(new)
-    return alter_table(statement, change.on_server(old), change.on_server(new), change.time_zone)
+    return alter_table(statement, change.on_server(old), change.on_server(new), change.time_zone, change.fills)
 
 
 def _truncate_table(statement: ast.TruncateTable, change: Change) -> Script:

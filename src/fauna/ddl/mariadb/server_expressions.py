@@ -1,36 +1,63 @@
-"""Refusal of new table expressions that a data node would evaluate differently from the client's session. Pure."""
+"""Fills and refusals for new table expressions that a data node would evaluate differently from the client's session. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
-from typing import Final
+from collections.abc import Callable, Iterable, Mapping
+from typing import Final, NamedTuple, TypeGuard
 
 from fauna.catalog.schema import Table
+from fauna.ddl.mariadb.definitions import charset_clause
 from fauna.errors import unsupported
 from fauna.parser import ast, parse_expression
-from fauna.parser.trees import walk
+from fauna.parser.deparse import deparse
+from fauna.parser.lexer import tokenize
+from fauna.parser.trees import replaced, walk
+from fauna.sql.parameter_substitution import literal
+from fauna.sqltypes import CHARS, INTEGERS, SqlType, Stored
 
 SETTINGS: Final = {
-    "lc_time_names": ("monthname(", "dayname(", "date_format(", "from_unixtime("),
-    "default_week_format": ("week(", "extract(week"),
-    "div_precision_increment": (" / ",),
-    "default_regex_flags": ("regexp",),
+    "lc_time_names": frozenset({"MONTHNAME", "DAYNAME", "DATE_FORMAT", "FROM_UNIXTIME"}),
+    "default_week_format": frozenset({"WEEK"}),
+    "div_precision_increment": frozenset({"/"}),
+    "default_regex_flags": frozenset({"REGEXP", "RLIKE", "REGEXP_INSTR", "REGEXP_REPLACE", "REGEXP_SUBSTR"}),
 }
-"""The variables that DDL does not take to the data nodes, with the parts of a normalized expression that depend on each."""
-_VARIABLES: Final = (ast.UserVariable, ast.SystemVariable, ast.AssignVariable)
+"""The variables that a replicated ALTER TABLE does not carry, with the tokens of the expressions that depend on each."""
+Evaluate = Callable[[ast.Expr], tuple[SqlType, Stored]]
 
 
-def check_added_defaults(old: Table, new: Table, changed_settings: Collection[str]) -> None:
-    """Refuse an added column whose default would give the existing rows other values than it gives a new row."""
-    known = {column.number for column in old.columns}
-    for text in [column.default_expr for column in new.columns if column.default_expr and column.number not in known]:
-        needs = [name for name in changed_settings if any(part in text.lower() for part in SETTINGS[name])]
-        if any(map(_reads_session, walk(parse_expression(text)))):
-            needs.append("the session")
-        if _named_zones([text]):
-            needs.append("a named time zone")
-        if needs:
-            raise unsupported(f"adding a column whose default depends on {needs[0]}, on a cluster; set the default afterwards")
+class Fill(NamedTuple):
+    """The expression with which UPDATE fills an added column, and the assignments for SET under which it runs."""
+
+    text: str
+    settings: tuple[str, ...] = ()
+
+
+def session_fills(old: Table, new: Table, changed_settings: Mapping[str, str], evaluate: Evaluate) -> dict[int, Fill]:
+    """Return a fill, by column number, for each added column whose default depends on the client's session.
+
+    changed_settings: the literals of those SETTINGS that the session has changed."""
+    known, fills = {column.number for column in old.columns}, {}
+    for column in [each for each in new.columns if each.default_expr and each.number not in known]:
+        text = column.default_expr
+        expr, words = parse_expression(text), {token.key for token in tokenize(text)}
+        if _named_zones([text]) or any(map(_is_stateful, walk(expr))):
+            raise unsupported(
+                "adding a column whose default has :=, LASTVAL or a named time zone, on a cluster; set the default afterwards"
+            )
+        settings = tuple([f"{name} = {value}" for name, value in changed_settings.items() if SETTINGS[name] & words])
+        if settings or any(map(_reads_session, walk(expr))):
+            constant = replaced(expr, lambda node: _constant(*evaluate(node)) if _reads_session(node) else None)
+            fills[column.number] = Fill(deparse(constant), settings)
+    return fills
+
+
+def _constant(sql_type: SqlType, value: Stored) -> ast.Expr:
+    """Return an expression with a variable's value, sign and collation."""
+    plain = literal(sql_type, value)
+    if sql_type.kind in CHARS:
+        clause = charset_clause(sql_type.collation)
+        return parse_expression(f"CAST({deparse(plain)} AS CHAR {clause})")
+    return parse_expression(f"CAST({deparse(plain)} AS UNSIGNED)") if sql_type.kind in INTEGERS and sql_type.unsigned else plain
 
 
 def check_zones(before: Iterable[Table], after: Iterable[Table]) -> None:
@@ -45,10 +72,14 @@ def _computed(tables: Iterable[Table]) -> Iterable[str]:
         yield from [check.text for check in table.checks]
 
 
-def _reads_session(node: object) -> bool:
-    if isinstance(node, ast.NextValue):
-        return node.previous
-    return isinstance(node, _VARIABLES) or isinstance(node, ast.Call) and node.name in ("DATABASE", "SCHEMA")
+def _reads_session(node: object) -> TypeGuard[ast.Expr]:
+    if isinstance(node, ast.Call):
+        return node.name in ("DATABASE", "SCHEMA")
+    return isinstance(node, (ast.UserVariable, ast.SystemVariable))
+
+
+def _is_stateful(node: object) -> bool:
+    return node.previous if isinstance(node, ast.NextValue) else isinstance(node, ast.AssignVariable)
 
 
 def _named_zones(texts: Iterable[str]) -> set[str]:

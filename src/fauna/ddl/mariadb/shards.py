@@ -6,7 +6,7 @@ on a copy of the table, which then replaces it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from enum import Enum
 from typing import Final, NamedTuple
@@ -28,6 +28,7 @@ from fauna.ddl.mariadb.definitions import (
 )
 from fauna.ddl.mariadb.partitions import alter_partitions
 from fauna.ddl.mariadb.script import Script, Step, in_database
+from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.ast import partitions as actions
@@ -75,11 +76,13 @@ def staged(table: Table, name: str = STAGING) -> Table:
     return replace(table, schema=SHARED, name=name, foreign_keys=())
 
 
-def alteration_of(statement: ast.Statement, old: Table, new: Table, after: Catalog, zone: str) -> Alteration:
+def alteration_of(
+    statement: ast.Statement, old: Table, new: Table, after: Catalog, zone: str, fills: Mapping[int, Fill]
+) -> Alteration:
     assert isinstance(statement, ast.AlterTable)
     action = next((each for each in statement.actions if isinstance(each, ast.PartitionAction)), None)
     if action is None or isinstance(action, actions.RemovePartitioning):
-        on_copy = alter_table(statement, staged(old), staged(new), zone)
+        on_copy = alter_table(statement, staged(old), staged(new), zone, fills)
     else:
         on_copy = alter_partitions(action, staged(old), staged(new), lambda name: (SHARED, name.name))
     on_copy = in_database(on_copy, old.schema)  # a default may name a sequence without its database

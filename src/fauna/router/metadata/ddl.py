@@ -6,6 +6,7 @@ import contextlib
 import datetime
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from typing import Final, NamedTuple
 
 from fauna.catalog import difference
@@ -34,6 +35,7 @@ from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Int
 from fauna.router.metadata.native_ddl import Planner
 from fauna.router.metadata.waiting_statements import evict_waiting
 from fauna.session.ddl import cross_shard_keys
+from fauna.session.evaluation import evaluate
 from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
 from fauna.session.variable_definitions import VARIABLES
@@ -142,8 +144,11 @@ class ClusterDdl:
         change.after = planned.catalog
         native_ddl.must_be_readable(change)
         if planned.commits:
-            _check_expressions(session, statement, change)
+            server_expressions.check_zones(
+                difference.lost_tables(draft, change.after), difference.made_tables(draft, change.after)
+            )
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
+            change.fills = server_expressions.session_fills(*tables, _changed_settings(session), partial(evaluate, session))
             must_keep_secrets(*tables, self._intents.has_rows)
             if zone != named and not timestamp.is_utc(named) and converts_timestamps(*tables):
                 raise unsupported(f"converting stored times in the time zone {named} on a cluster; set time_zone to an offset")
@@ -153,7 +158,9 @@ class ClusterDdl:
             return _Work(seen, planned, intent)
         cross_shard_keys.check(draft, change.after)
         tables = change.altered(statement) if isinstance(statement, ast.AlterTable) else None
-        return _Work(seen, planned, intent, alteration=tables and alteration_of(statement, *tables, change.after, zone))
+        return _Work(
+            seen, planned, intent, alteration=tables and alteration_of(statement, *tables, change.after, zone, change.fills)
+        )
 
     def _needs_server(self, statement: ast.Statement) -> bool:
         if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
@@ -241,12 +248,10 @@ def _has_limited_definer(session: State, statement: ast.Statement) -> bool:
     return session.instance.accounts.acl.definer_privileges("@".join(definer_of(session, statement.definer))) is not None
 
 
-def _check_expressions(session: State, statement: ast.Statement, change: Change) -> None:
-    catalogs = change.before, change.after
-    server_expressions.check_zones(difference.lost_tables(*catalogs), difference.made_tables(*catalogs))
-    if isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
-        changed = [name for name in server_expressions.SETTINGS if session.variables.values[name] != VARIABLES[name].default]
-        server_expressions.check_added_defaults(*tables, changed)
+def _changed_settings(session: State) -> dict[str, str]:
+    values = session.variables.values
+    changed = {name: values[name] for name in server_expressions.SETTINGS if values[name] != VARIABLES[name].default}
+    return {name: quote_text(value) if isinstance(value, str) else str(value) for name, value in changed.items()}
 
 
 def _settings(session: State, zone: str) -> dict[str, str]:

@@ -21,6 +21,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb.programs import OWN_TRIGGERS
 from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.ddl.mariadb.server_expressions import SETTINGS
 from fauna.ddl.mariadb.shards import Alteration
 from fauna.errors import STOPPED, SqlError
 from fauna.plan.context import Warning_
@@ -41,6 +42,7 @@ DEFAULTS: Final = {
     "character_set_client": "'utf8mb4'", "character_set_results": "'utf8mb4'", "collation_connection": "'utf8mb4_general_ci'",
     "sql_mode": "''", "time_zone": "'+00:00'", "foreign_key_checks": "0", "lock_wait_timeout": "2", "max_statement_time": "0",
     "auto_increment_increment": "1", "auto_increment_offset": "1", "check_constraint_checks": "1",
+    **dict.fromkeys(SETTINGS, "DEFAULT"),
 }  # fmt: skip
 """The session variables that a step depends on, with their values for undoing and finishing."""
 _COUNTER: Final = re.compile(r"(?<=\n\) ENGINE=InnoDB) AUTO_INCREMENT=\d+")
