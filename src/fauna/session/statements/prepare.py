@@ -20,7 +20,8 @@ from fauna.session.statement import Params
 from fauna.session.statements import bulk
 from fauna.sql.bind.coerce import without_hex
 from fauna.sql.bind.functions import is_always_native
-from fauna.sqltypes import CHARS, NULL_TYPE, MustMove, MustWait
+from fauna.sql.user_variables import assignment_type, kept
+from fauna.sqltypes import CHARS, NULL_TYPE, Kind, MustMove, MustWait, SqlType, Stored
 
 
 @contextmanager
@@ -83,12 +84,21 @@ def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.
     if len(using) != prepared.param_count:
         raise error("WRONG_ARGUMENTS", "EXECUTE")
     collation = current_revision((prepared.home or session.scope.home).literal_collation)
-    values = [(NULL_TYPE, None) if isinstance(each, NoArgument) else evaluate(session, each) for each in using]
+    values = [(NULL_TYPE, None) if isinstance(each, NoArgument) else _as_parameter(*evaluate(session, each)) for each in using]
     binary = f"{collation.partition('_')[0]}_bin"
     return [
         (t.with_(collation=collation) if t.kind in CHARS and t.collation != binary else without_hex(t), value)
         for t, value in values
     ]
+
+
+def _as_parameter(sql_type: SqlType, value: Stored) -> tuple[SqlType, Stored]:
+    """Drop the attributes that only a column or variable has: members, ZEROFILL and the fixed digits of a DOUBLE."""
+    if sql_type.kind in (Kind.ENUM, Kind.SET):
+        return assignment_type(sql_type), kept(sql_type, value)[1]
+    if sql_type.kind is Kind.DOUBLE:
+        return kept(sql_type, value)
+    return sql_type.with_(zerofill=False) if sql_type.zerofill else sql_type, value
 
 
 def deallocate(session: State, statement: ast.DeallocateStatement) -> Result:
