@@ -85,7 +85,7 @@ class SessionCalls:
     variable     the value of the variable in this slot of the running body
     may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name
     may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error
-    named_locks  the locks of GET_LOCK on a cluster; None for those of this process
+    named_locks  the session's locks of GET_LOCK; None outside a session
     may_mask_hash  like `may_mask`, for a HASHED column, whose mask never decides a condition
     in_policy_call  whether the statement belongs to a stored function that a row policy has called
     """

@@ -32,6 +32,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.transaction_pause import RowWaits
 from fauna.session.diagnostics import Diagnostics
 from fauna.session.instance.table_locks import TableLocks
+from fauna.session.named_locks import SessionLocks
 from fauna.session.plan_scope import PlanScope
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.session.privileges.security_context import SecurityContext
@@ -54,6 +55,7 @@ from fauna.sql.bind.context import SessionScope
 from fauna.sql.convert.timestamp import is_utc, zone
 from fauna.sql.functions.information import leave_the_event_loop
 from fauna.sql.functions.settings import FunctionSettings
+from fauna.sql.functions.user_locks import LOCKS
 from fauna.sqltypes import MustMove, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -157,7 +159,8 @@ class State:
     def forget(self) -> None:
         """Reset everything that a client can set.  The transaction must have ended."""
         client = self.client
-        self.variables: SessionVariables = SessionVariables(self.instance.variables)
+        locks = SessionLocks(LOCKS if self.remote is None else self.remote.named_locks, client.connection_id)
+        self.variables: SessionVariables = SessionVariables(self.instance.variables, locks)
         self.variables.values["pseudo_thread_id"] = client.connection_id
         if not client.knows_autocommit:
             self.variables.values["autocommit"] = True
@@ -358,7 +361,7 @@ class State:
                 self.stored_function,
                 self.bodies.variable,
                 self._may_mask,
-                self.remote.named_locks if self.remote is not None else None,
+                self.variables.named_locks,
                 self._wants_masks,
                 lambda: self.security.policy_for is not None,
             ),  # fmt: skip

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from fauna.catalog.charsets import COLLATIONS_BY_ID, MYSQL_COLLATIONS, must_charset, must_collation
 from fauna.errors import error
 from fauna.session.as_of import as_of_shown
+from fauna.session.named_locks import SessionLocks
 from fauna.session.variable_definitions import (
     SERVER_VERSION,
     SYNONYMS,
@@ -70,7 +71,7 @@ def _assign(values: dict[str, Value], variable: Variable, value: Value, given_na
 
 
 UserDefined = dict[str, tuple[SqlType, Stored]]
-Saved = tuple[UserDefined, dict[int, int]]
+Saved = tuple[UserDefined, dict[int, int], dict[str, int]]
 
 
 class SessionVariables:
@@ -82,15 +83,17 @@ class SessionVariables:
     literal_collation  the collation of the running prepared statement, if it differs from the connection's
     user_defined       user variables (@name), by lower-case name
     last_values        the number that the session last took from each sequence
+    named_locks        the session's locks of GET_LOCK, which are saved and restored with the user variables
     """
 
     __slots__ = (
         "_globals", "last_values", "literal_collation", "names_set", "results_collation", "schema_chosen", "user_defined",
-        "values",
+        "values", "named_locks",
     )  # fmt: skip
 
-    def __init__(self, globals_: GlobalVariables) -> None:
+    def __init__(self, globals_: GlobalVariables, named_locks: SessionLocks) -> None:
         self._globals = globals_
+        self.named_locks = named_locks
         self.names_set: dict[str, None] = {}
         self.schema_chosen = False
         self.values: dict[str, Value] = dict(globals_.values)
@@ -100,8 +103,10 @@ class SessionVariables:
         self.last_values: dict[int, int] = {}
 
     def save(self) -> Saved | None:
-        """Copy the user variables and LASTVAL's numbers before a statement that may have to run again; None: there are none."""
-        return (dict(self.user_defined), dict(self.last_values)) if self.user_defined or self.last_values else None
+        """Copy the state that expressions can change, before a statement that may have to run again; None: it is empty."""
+        if not (self.user_defined or self.last_values or self.named_locks.counts):
+            return None
+        return dict(self.user_defined), dict(self.last_values), dict(self.named_locks.counts)
 
     def restore(self, saved: Saved | None) -> None:
         """Undo the assignments of an attempt, so that `@n := @n + 1` counts each row once."""
@@ -110,6 +115,7 @@ class SessionVariables:
         if saved is not None:
             self.user_defined.update(saved[0])
             self.last_values.update(saved[1])
+        self.named_locks.restore({} if saved is None else saved[2])
 
     def get(self, name: str, scope: str | None = None) -> Value:
         variable = must_variable(name)

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from fauna.errors import SqlError
+from fauna.session.named_locks import SessionLocks
 from fauna.session.variables import GlobalVariables, SessionVariables
+from fauna.sql.functions.user_locks import LockRegistry
 from fauna.wire.handshake import parse_change_user
 from fauna.wire.protocol import CLIENT_PLUGIN_AUTH
 
@@ -45,7 +47,7 @@ def test_utf16_cannot_carry_statements() -> None:
     ],
 )
 def test_what_a_session_speaks(collation_id: int, charset: str, collation: str) -> None:
-    variables = SessionVariables(GlobalVariables())
+    variables = SessionVariables(GlobalVariables(), SessionLocks(LockRegistry(), 1))
     variables.speak(collation_id)
     names = ("character_set_client", "character_set_connection", "character_set_results", "collation_connection")
     assert [variables.get(name) for name in names] == [charset, charset, charset, collation]
