@@ -21,7 +21,7 @@ from fauna.shard.sqlite.schema_edits import writable_schema
 
 log = logging.getLogger(__name__)
 
-FUNCTIONS_REVISION: Final = 15
+FUNCTIONS_REVISION: Final = 16
 """Increase this number with every change to the result of a deterministic SQL function or conversion."""
 _CANDIDATES: Final = """
     SELECT i.name, i.tbl_name, i.sql FROM sqlite_schema AS i

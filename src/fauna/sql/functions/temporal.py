@@ -601,22 +601,34 @@ def _add_time_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def interval_time(value: Any, letter: str) -> int | None:
-    """Read the second argument of ADDTIME or TIMESTAMP, which must be a time and not a datetime."""
+    """Read the second argument of ADDTIME or TIMESTAMP, which may exceed the range of TIME but must not be a datetime."""
     if letter == "t":
         return int(value)
     if letter in "DT":
         warn_incorrect("INTERVAL DAY TO SECOND", value)
         return None
+    text = _interval_text(value, letter)
+    if text is None:
+        return as_time(value, letter)
+    found = time_fields(text, _INTERVAL_MAX_US) if datetime_like(text) is None and not _DATE_START.match(text) else None
+    if found is None or found.out_of_range:
+        warn_incorrect("INTERVAL DAY TO SECOND", as_text(value))
+        return None
+    if found.truncated:
+        warn_truncated("INTERVAL DAY TO SECOND", text)
+    return rounded_time(found, text)
+
+
+def _interval_text(value: Any, letter: str) -> str | None:
+    """Return a string, or a number beyond the range of TIME, as the text of an interval; None for any other value."""
     if letter in "sxj":
-        text = as_text(value)
-        found = time_fields(text) if datetime_like(text) is None and not _DATE_START.match(text) else None
-        if found is None:
-            warn_incorrect("INTERVAL DAY TO SECOND", text)
-            return None
-        if found.truncated:
-            warn_truncated("INTERVAL DAY TO SECOND", text)
-        return rounded_time(found, text)
-    return as_time(value, letter)
+        return as_text(value)
+    if letter not in "idr" or abs(split_number(value)[0]) <= TIME_NUMBER_MAX:
+        return None
+    whole, microsecond = split_number(value)
+    size = abs(whole)
+    hours = min(size // 10000, _INTERVAL_MAX_US // (3600 * US_PER_SECOND) + 1)  # the parser reads ten digits
+    return f"{'-' * (whole < 0)}{hours}:{size // 100 % 100}:{size % 100}.{microsecond:06d}"
 
 
 _DATE_START: Final = re.compile(r"\s*[0-9][0-9:.]*-")
@@ -825,14 +837,8 @@ def _extract(unit: str, value: Any, now: str, letters: str, week_format: int = 0
 
 def _as_interval(value: Any, letter: str) -> int | None:
     """Read a length of time in microseconds, which may be longer than a TIME holds."""
-    if letter in "sxj":
-        text = as_text(value)
-    elif letter in "idr" and abs(split_number(value)[0]) > TIME_NUMBER_MAX:
-        whole, microsecond = split_number(value)
-        size = abs(whole)
-        hours = min(size // 10000, _INTERVAL_MAX_US // (3600 * US_PER_SECOND) + 1)  # the parser reads ten digits
-        text = f"{'-' * (whole < 0)}{hours}:{size // 100 % 100}:{size % 100}.{microsecond:06d}"
-    else:
+    text = _interval_text(value, letter)
+    if text is None:
         return as_time(value, letter, "interval")
     found = time_fields(text, _INTERVAL_MAX_US)
     if found is None or found.out_of_range:

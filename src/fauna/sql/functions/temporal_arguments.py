@@ -131,6 +131,6 @@ def as_time(value: Any, letter: str, what: str = "time") -> int | None:
 
 def rounded_time(found: TimeFields, value: Any) -> int:
     """Return the microseconds of the time that was read from `value`, rounded under TIME_ROUND_FRACTIONAL."""
-    if _rounds_up(value) and abs(found.microseconds) < TIME_MAX_US:
+    if _rounds_up(value) and abs(found.microseconds) != TIME_MAX_US:
         return found.microseconds + (-1 if str(value).lstrip().startswith("-") else 1)
     return found.microseconds
