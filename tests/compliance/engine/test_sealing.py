@@ -309,3 +309,21 @@ def test_a_replay_keeps_generated_values_that_an_earlier_version_computed(tmp_pa
     assert copy.stored() == source.stored()
     for query in ("SELECT sql FROM sqlite_schema ORDER BY name", "PRAGMA table_xinfo(t1)", "PRAGMA integrity_check"):
         assert connections[1].execute(query).fetchall() == connections[0].execute(query).fetchall()
+
+
+def test_a_replay_does_not_need_a_virtual_column_that_is_now_an_error(tmp_path: Path) -> None:
+    source, copy = Database(tmp_path / "source"), Database(tmp_path / "copy")
+    connection = copy.shard.writer.handle.connection
+    connection.create_scalar_function("abs", _refuse, 1, deterministic=True)
+    source.run(
+        "CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER GENERATED ALWAYS AS (abs(c0)) VIRTUAL, "
+        "c2 INTEGER GENERATED ALWAYS AS (max(c0, 0) * 2) VIRTUAL, c3 INTEGER GENERATED ALWAYS AS (c2 + 1) VIRTUAL) STRICT",
+        "CREATE INDEX i1_1 ON t1 (c3)",
+        ddl=True,
+    )
+    source.run("INSERT INTO t1 (c0) VALUES (1), (2), (3)")
+    source.run("DELETE FROM t1 WHERE c0 = 3")
+    copy.take_from(source)
+    connection.create_scalar_function("abs", abs, 1, deterministic=True)
+    assert connection.execute("SELECT * FROM t1 INDEXED BY i1_1 WHERE c3 > 0").fetchall() == [(1, 1, 2, 3), (2, 2, 4, 5)]
+    assert connection.execute("PRAGMA integrity_check").get == "ok"

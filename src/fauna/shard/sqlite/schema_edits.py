@@ -11,7 +11,7 @@ import apsw
 
 _GENERATED: Final = " GENERATED ALWAYS AS ("
 _STORED: Final = " STORED"
-_TOKEN: Final = r"""'[^']*'|"[^"]*"| GENERATED ALWAYS AS \(|[()]"""
+_TOKEN: Final = r"""'[^']*'|"[^"]*"| GENERATED ALWAYS AS \(|[(),]"""
 
 
 @contextmanager
@@ -30,15 +30,33 @@ def writable_schema(connection: apsw.Connection, run: Callable[[str], object], m
         connection.execute(f"PRAGMA writable_schema = RESET; DROP TABLE IF EXISTS {marker}", can_cache=False)
 
 
-def without_stored_expressions(definition: str) -> str:
-    """Return the CREATE TABLE with ordinary columns in place of the STORED generated ones. Both have the same records."""
-    parts: list[str] = []
+def without_expressions(definition: str, dependents: str) -> str:
+    """Return a CREATE TABLE that has the same records and index entries, and computes as little as possible.
+
+    A STORED generated column becomes an ordinary one. A VIRTUAL one becomes NULL, unless `dependents`, the definitions of the
+    table's indexes and triggers, need its value.
+    """
+    clauses = list(_generation_clauses(definition))
+    virtual = {name: definition[start:end] for name, start, end in clauses if not definition.startswith(_STORED, end)}
+    pending = [dependents]
+    while pending:
+        pending += [virtual.pop(name) for name in re.findall(r"\w+", pending.pop()) if name in virtual]
+    for name, start, end in reversed(clauses):
+        if definition.startswith(_STORED, end):
+            definition = definition[:start] + definition[end + len(_STORED) :]
+        elif name in virtual:
+            definition = f"{definition[:start]}{_GENERATED}NULL){definition[end:]}"
+    return definition
+
+
+def _generation_clauses(definition: str) -> Iterator[tuple[str, int, int]]:
+    """Yield each generated column's name, and the span of its `GENERATED ALWAYS AS (…)`."""
     opened: list[re.Match[str]] = []
-    copied = 0
+    column_start = 0
     for token in re.finditer(_TOKEN, definition):
         if token[0] in ("(", _GENERATED):
             opened.append(token)
-        elif token[0] == ")" and (start := opened.pop())[0] == _GENERATED and definition.startswith(_STORED, token.end()):
-            parts.append(definition[copied : start.start()])
-            copied = token.end() + len(_STORED)
-    return "".join(parts) + definition[copied:]
+        elif token[0] == ")" and (start := opened.pop())[0] == _GENERATED:
+            yield definition[column_start : start.start()].split()[0].strip('"'), start.start(), token.end()
+        if len(opened) == 1 and token[0] in "(,":
+            column_start = token.end()

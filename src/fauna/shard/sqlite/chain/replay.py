@@ -38,13 +38,14 @@ from fauna.shard.sqlite.chain.captured import DDL
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
-from fauna.shard.sqlite.schema_edits import without_stored_expressions, writable_schema
+from fauna.shard.sqlite.schema_edits import without_expressions, writable_schema
 from fauna.shard.sqlite.shard_parts import ShardParts
 from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import Stored, Ticket
 
 _BLOCK: Final = "fauna_block"
 _SAVEPOINT: Final = "fauna_replay"
+_DEPENDENTS: Final = "SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name = ? AND type <> 'table'"
 
 
 class Replay:
@@ -270,7 +271,8 @@ class Applying:
                 raise _Misfit(f"the block changes table {name}, which does not exist")
             if self._is_verbatim:
                 definition = str(self._connection.execute("SELECT sql FROM sqlite_schema WHERE name = ?", (name,)).get)
-                if (plain := without_stored_expressions(definition)) != definition:
+                dependents = str(self._connection.execute(_DEPENDENTS, (name,)).get or "")
+                if (plain := without_expressions(definition, dependents)) != definition:
                     self._redefine(name, plain)
                     self._definitions[name] = definition
             table = self._tables[name] = _Table(self._connection, name)
