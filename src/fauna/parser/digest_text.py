@@ -18,6 +18,8 @@ UNREADABLE: Final = "(not valid SQL)"
 _VALUE: Final = r"(?:-?\?|NULL|DEFAULT)"
 _LIST: Final = re.compile(rf"\b(IN|VALUES?) ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?(?:\)|[-, ]*\w*$)", re.I)
 _MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\)|(?!))*+(?: ?,[-(?, \w]*$)?", re.I)
+# ORMs give each savepoint a new name, and those digests would evict all others.
+_SAVEPOINT: Final = re.compile(r"^((?:RELEASE )?SAVEPOINT|ROLLBACK(?: WORK)? TO(?: SAVEPOINT)?) .+", re.I | re.S)
 
 
 def digest_text(text: str, flags: int) -> str:
@@ -35,6 +37,7 @@ def digest_text(text: str, flags: int) -> str:
         parts += [" " if token.start > end else "", "?" if token.kind in LITERALS else text[token.start : token.end]]
         end = token.end
     shown = _MORE_ROWS.sub("", _LIST.sub(r"\1 (...)", "".join(parts).strip(" ;")))
+    shown = _SAVEPOINT.sub(r"\1 ?", shown)
     return shown[:CHARACTERS_MAX].encode("utf-8", "replace").decode() or UNREADABLE
 
 

@@ -19,6 +19,8 @@ from fauna.session.status.digests import DIGESTS_MAX, Digests
         ("INSERT INTO t (a) VALUES (1),(NULL), (3) ON DUPLICATE KEY UPDATE a = VALUES(a)",
          "INSERT INTO t (a) VALUES (...) ON DUPLICATE KEY UPDATE a = VALUES(a)"),
         ("/*!40101 SET @a = 'secret' */", "SET @a = ?"),
+        ("RELEASE SAVEPOINT `s140_x7`", "RELEASE SAVEPOINT ?"),
+        ("rollback to savepoint trans2", "rollback to savepoint ?"),
         ("SELECT 'secret", "SELECT"),
         ("/* secret */", "(not valid SQL)"),
     ],
