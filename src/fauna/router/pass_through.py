@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Set
 from functools import reduce
 from operator import or_
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
@@ -25,6 +25,11 @@ from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
+# The functions of MariaDB's `sys` that depend neither on the session nor on performance_schema.
+_SYS_FUNCTIONS: Final = frozenset({
+    "extract_schema_from_file_name", "extract_table_from_file_name", "format_bytes", "format_path", "format_time", "list_add",
+    "list_drop", "quote_identifier", "version_major", "version_minor", "version_patch",
+})  # fmt: skip
 
 
 class _Verdict(NamedTuple):
@@ -215,6 +220,8 @@ def _are_only_on_server(session: State, route: Route) -> bool:
         if procedure is None or not _runs_on_server(catalog, procedure):
             return False
     for schema, name in route.functions:
+        if schema == "sys" and name.lower() in _SYS_FUNCTIONS:
+            continue
         function = catalog.routine("FUNCTION", schema or database, name)
         if schema is not None if function is None else not _runs_on_server(catalog, function):
             return False

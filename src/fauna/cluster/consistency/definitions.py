@@ -15,7 +15,7 @@ from fauna.parser.deparse import quote_name, quote_string
 
 Ask = Callable[[str], list[dict[str, Any]]]
 _OWN: Final = "('mysql', 'sys', 'information_schema', 'performance_schema')"
-# A table of information_schema, the kind, database and name of the object that a row describes, and the compared columns.
+# A system table, the kind, database and name of the object that a row describes, and the compared columns.
 _SOURCES: Final = (
     ("SCHEMATA", "'database'", "SCHEMA_NAME", "''", "DEFAULT_COLLATION_NAME"),
     ("TABLES", "'table'", "TABLE_SCHEMA", "TABLE_NAME", "TABLE_TYPE, ENGINE, TABLE_COLLATION, TABLE_COMMENT"),
@@ -32,7 +32,8 @@ _SOURCES: Final = (
     ("VIEWS", "'table'", "TABLE_SCHEMA", "TABLE_NAME", "VIEW_DEFINITION, CHECK_OPTION, DEFINER, SECURITY_TYPE"),
     ("TRIGGERS", "'trigger'", "TRIGGER_SCHEMA", "TRIGGER_NAME",
      "EVENT_OBJECT_TABLE, EVENT_MANIPULATION, ACTION_TIMING, ACTION_ORDER, ACTION_STATEMENT, DEFINER"),
-    ("ROUTINES", "LOWER(ROUTINE_TYPE)", "ROUTINE_SCHEMA", "ROUTINE_NAME", "DTD_IDENTIFIER, ROUTINE_DEFINITION, DEFINER"),
+    # ROUTINES fails as a whole if MariaDB cannot load one function.
+    ("mysql.proc", "LOWER(type)", "db", "name", "param_list, returns, body, definer"),
     ("EVENTS", "'event'", "EVENT_SCHEMA", "EVENT_NAME", "EVENT_DEFINITION, INTERVAL_VALUE, INTERVAL_FIELD, DEFINER"),
 )  # fmt: skip
 
@@ -47,7 +48,8 @@ def definition_hashes(ask: Ask) -> dict[str, str]:
     parts: defaultdict[str, list[str]] = defaultdict(list)
     for source, kind, database, name, columns in _SOURCES:
         selected = f"{kind} AS of_kind, {database} AS of_database, {name} AS of_name, {columns}"
-        for row in ask(f"SELECT {selected} FROM information_schema.{source} WHERE {database} NOT IN {_OWN}"):
+        table = source if "." in source else f"information_schema.{source}"
+        for row in ask(f"SELECT {selected} FROM {table} WHERE {database} NOT IN {_OWN}"):
             parts[label(row.pop("of_kind"), row.pop("of_database"), row.pop("of_name"))].append(repr([source, *row.values()]))
     return {each: hashlib.sha256("".join(sorted(rows)).encode()).hexdigest()[:16] for each, rows in parts.items()}
 

@@ -31,6 +31,7 @@ from fauna.session.ddl.view_columns import described_view
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import is_held
+from fauna.session.remote.innodb_tables import innodb_rows
 from fauna.session.state import State
 from fauna.session.status.open_transactions import open_transactions, with_waits
 from fauna.session.status.show_status import status_rows
@@ -81,6 +82,7 @@ def info_context(session: State, *, temporaries: bool = True) -> InfoContext:
         partition_rows=partial(_partition_rows, session, subject, facts),
         view_columns=partial(described_view, session),
         time_zone=session.zone(),
+        innodb_rows=partial(innodb_rows, session, is_allowed=session.security.granted_privileges is None),
         for_mysqldump=session.client.attributes.items() >= _MYSQLDUMP.items(),
     )
 

@@ -10,7 +10,7 @@ Invariants
 - `InfoContext.wanted` only saves work: callers filter all the same.
 - A query reads them as virtual tables (`virtual_tables`), which make no row that its conditions leave out.
 
-Known limits: tables of features that do not exist here (InnoDB's internals) are empty; sizes are
+Known limits: tables of features that do not exist here (InnoDB's internals, except on a cluster) are empty; sizes are
 estimates of the `statistics` callable; `uca1400` collations are not listed.
 """
 
@@ -18,6 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from operator import methodcaller
 from typing import Final
 
 from fauna.sql.information_schema import (
@@ -85,6 +86,7 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
     "INNODB_TRX": innodb.transactions,
     "INNODB_LOCKS": innodb.locks,
     "INNODB_LOCK_WAITS": innodb.lock_waits,
+    **{name: methodcaller("innodb_rows", name) for name in innodb.OF_DATA_NODES},
     "USER_PRIVILEGES": privilege_tables.user_privileges,
     "SCHEMA_PRIVILEGES": privilege_tables.schema_privileges,
     "TABLE_PRIVILEGES": privilege_tables.table_privileges,

@@ -13,7 +13,7 @@ from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Column, Procedure, Table, View
 from fauna.sql.information_schema.name_filters import ALL, Names, Wanted
 from fauna.sql.information_schema.open_transactions import OpenTransaction
-from fauna.sqltypes import SqlType, Stored
+from fauna.sqltypes import Row, SqlType, Stored
 
 COUNTED: Final = frozenset({"TABLE_ROWS", "AVG_ROW_LENGTH", "DATA_LENGTH", "INDEX_LENGTH", "CARDINALITY"})
 """The columns that are told from the tables' own rows."""
@@ -101,6 +101,7 @@ class InfoContext:
     partition_rows       a table's row counts, by partition and subpartition position
     view_columns         returns a view's present columns
     for_mysqldump        `mysql` is listed, and empty: MySQL's mysqldump --all-databases dumps nothing until it finds that name
+    innodb_rows          returns the rows of one of `innodb.OF_DATA_NODES`
     """
 
     catalog: Catalog
@@ -127,6 +128,7 @@ class InfoContext:
     view_columns: Callable[[View], tuple[Column, ...]] = lambda view: view.result_columns
     time_zone: str = "UTC"
     for_mysqldump: bool = False
+    innodb_rows: Callable[[str], Iterable[Row]] = lambda name: ()
 
     @property
     def sees_accounts(self) -> bool:

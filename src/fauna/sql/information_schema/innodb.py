@@ -15,6 +15,12 @@ from fauna.sqltypes import Row
 
 QUERY_MAX: Final = 1024
 _LINE: Final = "-" * 12
+OF_DATA_NODES: Final = (
+    "INNODB_BUFFER_POOL_STATS", "INNODB_CMP", "INNODB_CMPMEM", "INNODB_METRICS", "INNODB_SYS_COLUMNS", "INNODB_SYS_FIELDS",
+    "INNODB_SYS_FOREIGN", "INNODB_SYS_FOREIGN_COLS", "INNODB_SYS_INDEXES", "INNODB_SYS_TABLES", "INNODB_SYS_TABLESPACES",
+    "INNODB_SYS_TABLESTATS", "INNODB_SYS_VIRTUAL",
+)  # fmt: skip
+"""The tables whose rows a cluster reads from its primaries."""
 
 
 def _listed(context: InfoContext) -> list[OpenTransaction]:
