@@ -433,25 +433,9 @@ class Inserter:
         number = self.run.context.row
         try:
             if plan.replacement is not None:
-                gone = self._delete(plan.replacement, row)
-                counts.duplicates += gone
-                counts.affected += gone
-            shards = self._shards(row)
-            taken = self._taken(row, shards) if plan.spread_keys else None
-            upsert = plan.upsert
-            if upsert is not None:
-                if taken is not None:
-                    shards = (self._updated_on(upsert, row, taken),)
-                self.run.context.row_values = row
-                if upsert.by_row is None:
-                    self._upsert(upsert, row[: len(plan.columns)], shards)
-                else:
-                    self._upsert_by_row(upsert.by_row, row, shards)
-            elif taken is not None:
-                self._check_unwritten(row, taken.shard)
-                raise taken.problem(plan.table)
+                self._replace(plan.replacement, row)
             else:
-                self._insert(row, shards)
+                self._insert_or_update(row)
         except EngineError as problem:
             found = self.run.explain(problem, plan.table, row, plan.columns)
             if plan.triggered and counts.records == 1:
@@ -468,6 +452,41 @@ class Inserter:
             self.run.context.warn_error(found)
             self.numbering.left()
         self.run.context.row = number  # an update sets it to its own count of rows
+
+    def _replace(self, replacement: Replacement, row: Sequence[Stored]) -> None:
+        """Delete the conflicting rows and insert. Without gap locks, a cluster's other clients can take each key in between."""
+        plan = self.plan
+        retries = 0 if plan.late_keys else len(plan.table.indexes)  # a late key is checked after the row is written
+        while True:
+            gone = self._delete(replacement, row)
+            self.counts.duplicates += gone
+            self.counts.affected += gone
+            try:
+                self._insert_or_update(row)
+                return
+            except UniqueViolation:
+                if not retries:
+                    raise
+                retries -= 1
+
+    def _insert_or_update(self, row: Sequence[Stored]) -> None:
+        plan = self.plan
+        shards = self._shards(row)
+        taken = self._taken(row, shards) if plan.spread_keys else None
+        upsert = plan.upsert
+        if upsert is not None:
+            if taken is not None:
+                shards = (self._updated_on(upsert, row, taken),)
+            self.run.context.row_values = row
+            if upsert.by_row is None:
+                self._upsert(upsert, row[: len(plan.columns)], shards)
+            else:
+                self._upsert_by_row(upsert.by_row, row, shards)
+        elif taken is not None:
+            self._check_unwritten(row, taken.shard)
+            raise taken.problem(plan.table)
+        else:
+            self._insert(row, shards)
 
     def _insert(self, row: Sequence[Stored], shards: Sequence[int]) -> None:
         plan, transaction = self.plan, self.run.transaction
