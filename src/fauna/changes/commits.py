@@ -51,7 +51,7 @@ def newest_first(source: ChangeSource, since_us: int, until_us: int) -> Generato
     """Yield the commits from `until_us`, which must be settled, back to `since_us`. The caller closes the iterator."""
     chains = [shard.chain.open() for shard in source.shards()]
     try:
-        floors = [chain.height_at(since_us - 1) for chain in chains]
+        floors = [chain.height_at(max(since_us, source.past.begins_us) - 1) for chain in chains]
         heights = [chain.height_at(until_us) for chain in chains]
         while batch := _latest(chains, floors, heights, source.has_one_clock):
             for headers in batch:

@@ -124,7 +124,8 @@ def row_history(
             for layout in shard.past.versions.layouts(f"t{each}"):
                 table = _table_at(definitions, each, layout.row_start)
                 found += _versions(shard, layout, table, latest, names, key, secrets, secret, zone)
-    found = _since_unique(found, names)
+    begins_us = past.begins_us  # a removed shard had some of the earlier versions
+    found = _since_unique([each for each in found if each.row_end > begins_us], names)
     if not found:
         shown = ", ".join([str(value) for _, value in key])
         raise error("NO_SUCH_ROW", f"{schema}.{name}", shown)

@@ -169,6 +169,10 @@ def test_history_and_streams_span_resharding():
         cluster.run("remove-shard", "2")
         assert errno(client, f"SELECT * FROM accounts FOR SYSTEM_TIME AS OF {timeline.states[1][1]}") == 1525
         assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []
+        assert "was removed" in str(run(client, "SELECT * FROM accounts FOR SYSTEM_TIME ALL", "SHOW WARNINGS"))
+        for (account,) in run(client, "SELECT id FROM accounts LIMIT 5"):
+            assert len(run(client, f"CALL fauna.history('shop.accounts', {account})")) == 1
+        assert [row[0] for row in run(client, "CALL fauna.commits(5, 'shop')")] == ["until"]
 
 
 def test_copies_and_ddl_under_load_leave_the_chain_exact():

@@ -14,7 +14,7 @@ from fauna.catalog.values import implicit_default
 from fauna.ledger.alterations import is_predictable
 from fauna.ledger.node.logged_ddl import ALTERED, EMPTIED, MOVED, UNKNOWN
 from fauna.ledger.node.row_changes import RowChanges
-from fauna.ledger.node.store import Store
+from fauna.ledger.node.store import ALL_TABLES, Store
 from fauna.ledger.node.tables import LedgerTable, column_text, first_rowid, has_history, key_of
 
 
@@ -56,7 +56,10 @@ class CatalogChange:
     def _save_catalog(self) -> None:
         store, shards = self._store, self._after.slots.shards
         is_first = not store.shard.height
-        if is_first and store.shard.number < shards or shards < self._before.slots.shards:
+        is_shrinking = shards < self._before.slots.shards
+        if is_shrinking:
+            store.add_gap(ALL_TABLES, self._state.begins_us, "a shard was removed with its history", self._rows.time_us)
+        if is_first and store.shard.number < shards or is_shrinking:
             self._state.begins_us = self._rows.time_us
         script = sorted(records.save_statements(self._before, self._after), key=lambda line: (line[0], line[1][:3]))
         if script:

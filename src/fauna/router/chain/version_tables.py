@@ -92,12 +92,13 @@ class _Table:
     def rows(self, plan: str, columns: list[str], conditions: list[Condition]) -> Iterator[Row]:
         statement = self._running()
         shard, known = self._past.shards()[int(statement.shard)], self._scans.setdefault(statement, {})
+        from_us = max([0, *_bounds(conditions, ROW_END)])
         conditions = [*conditions, (ROW_END, ">=", self._past.begins_us + 1)]  # some shard lacks the earlier versions
         times = [each for each in conditions if each[0] in _TIMES]
         scans = known.get(key := f"{plan} {times}")
         if scans is None:
             scans = known[key] = _Scans(self._past.until_us)
-            from_us, until_us = max(_bounds(times, ROW_END)), min([scans.until_us, *_bounds(times, ROW_START)])
+            until_us = min([scans.until_us, *_bounds(times, ROW_START)])
             shard.past.versions.coverage(table_id_of(self._name), until_us)
             if from_us < until_us:
                 shard.past.versions.warn_of_gap(table_id_of(self._name), from_us, until_us)
