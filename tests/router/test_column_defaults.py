@@ -72,3 +72,9 @@ def test_a_locked_table_can_use_the_sequence_of_its_default(client):
     run(client, "CREATE SEQUENCE s", "CREATE TABLE u (id INT DEFAULT NEXTVAL(s) PRIMARY KEY)", "LOCK TABLES u WRITE")
     run(client, "ALTER TABLE u DISABLE KEYS", "INSERT INTO u VALUES (7), (DEFAULT)", "ALTER TABLE u ENABLE KEYS", "UNLOCK TABLES")
     assert run(client, "SELECT id FROM u ORDER BY id") == [(1,), (7,)]
+
+
+def test_a_copying_alter_computes_expressions_in_the_sessions_zone(client):
+    run(client, "SET time_zone = '+09:00'", "CREATE TABLE z (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED)")
+    run(client, "INSERT INTO z (id, at) VALUES (1, '2024-01-02 03:00:00')", "ALTER TABLE z ADD CHECK (DAY(at) = 2)")
+    assert run(client, "ALTER TABLE z MODIFY id BIGINT", "SELECT h FROM z") == [(3,)]

@@ -9,6 +9,7 @@ from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.placement import Placement, placement_of
 from fauna.catalog.schema import Catalog, Table, View
 from fauna.parser import ast, parse
+from fauna.parser.deparse import quote_name
 from fauna.parser.trees import walk
 from fauna.sqltypes import BLOBS, TEXTS, Kind
 
@@ -82,3 +83,13 @@ def is_on_server(catalog: Catalog, view: View) -> bool:
 @lru_cache(maxsize=1024)
 def _relations_in(query: str) -> frozenset[tuple[str | None, str]]:
     return frozenset([(node.schema, node.name) for node in walk(parse(query)) if isinstance(node, ast.TableName)])
+
+
+def has_zoned_expressions(table: Table) -> bool:
+    """Tell whether a generated column or a CHECK may depend on the session's time zone."""
+    texts = " ".join([*[column.generated for column in table.columns], *[check.text for check in table.checks]]).lower()
+    names = [quote_name(column.name.lower()) for column in table.columns if column.sql_type.kind is Kind.TIMESTAMP]
+    is_computed = any(column.generated and column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
+    return is_computed or any(
+        name in texts for name in (*names, "unixtime(", "unix_timestamp(", "current_timestamp(", "curdate(")
+    )

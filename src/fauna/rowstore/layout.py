@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from fauna.catalog.mariadb import ROW_KEY, server_collation
+from fauna.catalog.mariadb import ROW_KEY, has_zoned_expressions, server_collation
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
@@ -49,15 +49,6 @@ class Path(NamedTuple):
     sorts: bool
 
 
-def _depends_on_zone(table: Table) -> bool:
-    texts = " ".join([*[column.generated for column in table.columns], *[check.text for check in table.checks]]).lower()
-    names = [quote_name(column.name.lower()) for column in table.columns if column.sql_type.kind is Kind.TIMESTAMP]
-    is_computed = any(column.generated and column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
-    return is_computed or any(
-        name in texts for name in (*names, "unixtime(", "unix_timestamp(", "current_timestamp(", "curdate(")
-    )
-
-
 def _is_padded_in_index(column: Column) -> bool:
     held = held_type(column)
     return held.kind is Kind.CHAR and "nopad" in server_collation(held.collation)
@@ -83,7 +74,7 @@ class Layout:
         self.width = len(table.columns)
         self.has_generated = any(column.generated for column in table.columns)
         self.has_expressions = bool(table.checks) or self.has_generated
-        self.zoned = _depends_on_zone(table) or any(trigger.native for trigger in table.triggers)
+        self.zoned = has_zoned_expressions(table) or any(trigger.native for trigger in table.triggers)
         self.codecs = [Codec(column, zoned=self.zoned) for column in (*table.columns, *[_ROW_KEY] * table.row_key)]
         self._positions = {column.name.lower(): position for position, column in enumerate(table.columns)}
         indexes = [each for each in table.indexes if each.kind in ("PRIMARY", "UNIQUE", "INDEX") and not each.ignored]
@@ -100,6 +91,7 @@ class Layout:
         self.padded = frozenset([at for at, column in enumerate(table.columns) if _is_padded_in_index(column)])
         self.written = tuple([at for at, column in enumerate(table.columns) if not column.generated])
         self.written += (self.width,) * (self.stores_rowid or writes_row_key)
+        self.stored_generated = tuple([at for at, column in enumerate(table.columns) if column.generated and column.stored])
         self._columns = ", ".join([self.codecs[at].name for at in self.written])
 
     @cached_property
@@ -136,6 +128,10 @@ class Layout:
 
     def selected(self, positions: Sequence[int]) -> str:
         return ", ".join([self.codecs[at].selected for at in positions])
+
+    def decoded(self, positions: Sequence[int], row: Sequence[bytes | None]) -> dict[int, Stored]:
+        """Return the values of a row of `selected`, by position."""
+        return {at: raw if raw is None else self.codecs[at].decode(raw) for at, raw in zip(positions, row, strict=True)}
 
     def row_condition(self, key: Key) -> str:
         """Return the condition that finds a row by the values of `identity`."""

@@ -56,10 +56,11 @@ class Codec:
     name      the quoted name
     selected  the expression that returns the stored value without loss
     decode    converts a result that is not NULL
+    may_refuse  `decode` raises error 1235 for text without an exact Unicode form
     ordered   MariaDB orders the values as SQLite does, so that ranges and ORDER BY can be pushed down
     """
 
-    __slots__ = ("_encode", "_type", "column", "decode", "name", "ordered", "selected")
+    __slots__ = ("_encode", "_type", "column", "decode", "may_refuse", "name", "ordered", "selected")
 
     def __init__(self, column: Column, *, zoned: bool = False) -> None:
         """zoned: statements run in the session's time zone instead of UTC."""
@@ -70,7 +71,8 @@ class Codec:
         self.decode = _decoder(held)
         self._encode = _encoder(held)
         charset = server_collation(held.collation).partition("_")[0]
-        if held.kind in CHARS and charset not in _REVERSIBLE and not column.declared:  # UUID and INET are not text there
+        self.may_refuse = held.kind in CHARS and charset not in _REVERSIBLE and not column.declared  # UUID and INET are not text
+        if self.may_refuse:
             self.selected = _if_reversible(self.name, charset)
             self.decode = partial(_decode_reversible, charset)
         if zoned and held.kind is Kind.TIMESTAMP and not column.is_encrypted:

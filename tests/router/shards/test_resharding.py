@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 from functools import partial
+from itertools import product
 
 import pymysql
 import pytest
@@ -104,3 +105,42 @@ def test_resharding_resumes_after_its_query_node_is_killed_in_a_batch(growing):
         clients.audit(client)
         assert run(client, "SELECT COUNT(*), COUNT(DISTINCT id), SUM(id = s) FROM big") == [(30000, 30000, 30000)]
     assert all(9000 < count < 11000 for [(count,)] in on_each(growing, "SELECT COUNT(*) FROM relay.big"))
+
+
+def test_copied_rows_keep_the_generated_values_of_their_writers(growing):
+    columns = (
+        "id INT AUTO_INCREMENT PRIMARY KEY, who INT, at TIMESTAMP, text VARCHAR(10), day DATE AS (DATE(at)) STORED, "
+        "local DATETIME AS (at) STORED, parsed DATE AS (CAST(text AS DATE)) STORED, third FLOAT AS (who / 3) STORED, "
+        "UNIQUE (who, day)"
+    )
+    writers = [("+09:00", ""), ("+05:45", "NO_ZERO_IN_DATE"), ("-08:00", "ALLOW_INVALID_DATES")]
+    with growing.node.connect(database="relay") as client:
+        run(client, f"CREATE TABLE visits ({columns}) PARTITION BY KEY (who)", f"CREATE TABLE copies ({columns}) BROADCAST")
+        for who, table in product(range(12), ("visits", "copies")):
+            run(client, "SET time_zone = '{}', sql_mode = '{}'".format(*writers[who % 3]))
+            rows = f"({who}, '2024-01-01 23:00:00', '2020-00-01'), ({who}, '2024-01-02 03:00:00', '2020-02-31')"
+            run(client, f"INSERT INTO {table} (who, at, text) VALUES {rows}")
+        before = run(client, "SELECT * FROM visits ORDER BY id")
+        reshard(client, "shards_add(1)")
+        assert run(client, "SELECT * FROM visits ORDER BY id") == before
+        assert len({tuple(each.server.query("SELECT * FROM relay.copies ORDER BY id")) for each in growing.shards[:2]}) == 1
+        for key in ("(who, local)", "(id, local)"):  # within a shard, and across shards
+            assert run(client, f"ALTER TABLE visits ADD UNIQUE {key}", "SELECT * FROM visits ORDER BY id") == before
+        _must_stop_before_rows_that_cannot_move(growing, client)
+
+
+def _must_stop_before_rows_that_cannot_move(cluster, client):
+    for column, zone, behind, reason in [
+        ("g DATETIME AS (at) STORED", "+00:07", "DO 0", "cannot be computed again"),
+        ("g DATE AS (DATE(at)) VIRTUAL, UNIQUE (who, g)", "+09:00", "DO 0", "equal values"),
+        ("g CHAR(1) CHARSET ascii", "+00:00", "UPDATE relay.odd SET g = x'e9'", "Unicode"),
+    ]:
+        run(
+            client, f"CREATE OR REPLACE TABLE odd (who INT, at TIMESTAMP, {column}, PRIMARY KEY (who, at)) PARTITION BY KEY (who)"
+        )
+        for at in ("2024-01-01 23:00:00", "2024-01-02 03:00:00"):
+            run(client, f"SET time_zone = '{zone}'", f"INSERT INTO odd (who, at) SELECT seq, '{at}' FROM seq_1_to_10")
+        cluster.shards[0].server.query(behind)
+        run(client, "CALL fauna.shards_move('0-16383', 1)")
+        until(lambda: status(client)[0] == "stopped", 120, every_s=0.2)
+        assert reason in str(status(client)) and run(client, "SELECT COUNT(*) FROM odd") == [(20,)]

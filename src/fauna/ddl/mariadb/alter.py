@@ -13,7 +13,7 @@ from typing import Final
 from fauna.catalog.expressions import find_nondeterministic, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.literals import quote_name
-from fauna.catalog.mariadb import ROW_KEY
+from fauna.catalog.mariadb import ROW_KEY, has_zoned_expressions
 from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Column, Table
 from fauna.ddl.mariadb import definitions
@@ -58,7 +58,9 @@ def _depends_on_zone(old: Table, new: Table) -> bool:
 
 
 def converts_timestamps(old: Table, new: Table) -> bool:
-    """Tell whether a column becomes a TIMESTAMP or stops being one, or an expression converts times for the existing rows."""
+    """Tell whether a column becomes a TIMESTAMP or stops being one, or an expression may convert the times of existing rows."""
+    if has_zoned_expressions(new):  # an ALTER TABLE that copies the table evaluates them again
+        return True
     was = {column.number: column.sql_type.kind is Kind.TIMESTAMP for column in old.columns}
     if any(was[each.number] != (each.sql_type.kind is Kind.TIMESTAMP) for each in new.columns if each.number in was):
         return True

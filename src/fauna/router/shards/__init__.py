@@ -8,5 +8,6 @@ rebuild.py           ALTER TABLE on a copy, for changes that depend on the rows
 mover.py             online resharding
 slot_rows.py         the rows of the slots that it moves
 rows.py              copying rows in their stored form
+generated_values.py  the settings under which a copy keeps its generated columns
 table_statistics.py  the sizes of tables and shards
 """

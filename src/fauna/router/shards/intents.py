@@ -255,8 +255,10 @@ class ShardedIntents(Intents):
                 rows = Rows(self._shards, lambda: None)
                 for table in [table for table in before.tables() if added and table.placement == "BROADCAST"]:
                     rows.insert(table, rows.scan(0, table), lambda row: added)
-                for source, _ in Goal("", slots).left(before.slots):
-                    SlotRows(self._shards, before).file(source, goal, is_frozen=True)
+                for (source, target), leaving in Goal("", slots).left(before.slots).items():
+                    slot_rows = SlotRows(self._shards, before)
+                    slot_rows.file(source, goal, is_frozen=True)
+                    slot_rows.rehearse(source, target, leaving)
                 self._stored.amend(id_, replace(intent, shown="").to_json())
             except SqlError:
                 with contextlib.suppress(SqlError):

@@ -46,6 +46,7 @@ _CREATE: Final = (
     f"CREATE TABLE IF NOT EXISTS {_STATE} (id INT PRIMARY KEY, token BIGINT, goal LONGTEXT, progress TEXT, began DOUBLE)"
 )
 _NO_SUCH_TABLE: Final = 1146
+_UNSUPPORTED: Final = 1235
 _LOOK_S: Final = 1.0
 _PAUSE_S: Final = 0.4  # the aim for one batch
 _FIRST_BATCH_ROWS: Final = 500
@@ -165,11 +166,16 @@ class ClusterMover:
             self._closing.wait(_LOOK_S)
 
     def _report_problem(self, problem: Exception) -> None:
-        is_waiting = isinstance(problem, SqlError) and problem.errno == LOCK_WAIT_TIMEOUT
-        text = "transactions or DDL statements are still running" if is_waiting else str(problem)[:200]
-        log.log(logging.INFO if is_waiting else logging.WARNING, "Resharding is tried again: %s", text)
+        """Record why a step has failed. An unsupported row ends the resharding, because each attempt blocks all tables."""
+        errno = problem.errno if isinstance(problem, SqlError) else 0
+        is_waiting, ends = errno == LOCK_WAIT_TIMEOUT, errno == _UNSUPPORTED
+        text = "transactions or DDL statements are still running" if is_waiting else str(problem)[:400]
+        outcome = "has stopped" if ends else "is tried again"
+        log.log(logging.INFO if is_waiting else logging.WARNING, "Resharding %s: %s", outcome, text)
         with suppress(FaunaError):
-            self._report(self._read(), state="waiting" if is_waiting else "failed", problem=text)
+            self._report(
+                self._read(), ends=ends, state="stopped" if ends else "waiting" if is_waiting else "failed", problem=text
+            )
 
     def _step(self) -> bool:
         """Do the next piece of work; return False if there is none."""

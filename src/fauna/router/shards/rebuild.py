@@ -20,7 +20,8 @@ from fauna.ddl.mariadb.shards import STAGING, Alteration, Method, staged
 from fauna.errors import SqlError
 from fauna.router.metadata.ddl_connection import Runner, Stop
 from fauna.router.metadata.intents import Applied, run_main, run_step
-from fauna.router.shards.rows import Row, Rows
+from fauna.router.shards.generated_values import Row
+from fauna.router.shards.rows import Rows
 from fauna.rowstore.layout import Layout, row_key_of, rowid_of
 from fauna.rowstore.shards.connections import Coordination
 from fauna.rowstore.shards.counters import counter_on_shards
@@ -56,7 +57,7 @@ class Rebuild:
             run_step(runner, Step(_DROP_COPIES), {})
         counter = counter_on_shards(self._node.shards, old)
         for shard in altering:
-            self._stage(self._runners[shard], counter)
+            self._stage(shard, counter)
         if method is Method.GATHER and placement_of(old).kind == "HASH":
             for shard in self._everywhere[1:]:
                 self._rows.insert(staged(old), self._rows.scan(shard, old), lambda row: (0,))
@@ -67,16 +68,17 @@ class Rebuild:
         applied = Applied(sum([each.affected for each in results]), [warning for each in results for warning in each.warnings])
         return Script(swap, COPYING.prepare, (Step(_DROP_COPIES),), ((SHARED, result.name),)), applied
 
-    def _stage(self, runner: Runner, counter: int) -> None:
+    def _stage(self, shard: int, counter: int) -> None:
         old = self._alteration.old
         layout, copy = Layout(old, sharded=True), name_of(staged(old))
-        columns = ", ".join([layout.codecs[at].name for at in layout.written])
-        for text in (
-            f"CREATE TABLE {copy} LIKE {layout.name}",
-            f"ALTER TABLE {copy} AUTO_INCREMENT = {counter}",
-            f"{self._rows.prefix(layout)}INSERT INTO {copy} ({columns}) SELECT {columns} FROM {layout.name}",
-        ):
-            run_step(runner, Step(text), {}, self._stop)
+        texts = [f"CREATE TABLE {copy} LIKE {layout.name}", f"ALTER TABLE {copy} AUTO_INCREMENT = {counter}"]
+        if not layout.stored_generated:
+            columns = ", ".join([layout.codecs[at].name for at in layout.written])
+            texts.append(f"{self._rows.prefix(layout)}INSERT INTO {copy} ({columns}) SELECT {columns} FROM {layout.name}")
+        for text in texts:
+            run_step(self._runners[shard], Step(text), {}, self._stop)
+        if layout.stored_generated:  # INSERT … SELECT would compute them with one time zone for all rows
+            self._rows.insert(staged(old), self._rows.scan(shard, old), lambda row: (shard,))
 
     def _alter(self, runner: Runner) -> Applied:
         script, old = self._alteration.on_copy, self._alteration.old

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from itertools import islice
+from collections.abc import Iterable, Iterator, Sequence, Set
+from itertools import chain, islice
 from typing import Final
 
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Index, Table
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.slot_map import SLOTS, SlotMap
+from fauna.errors import SqlError, unsupported
 from fauna.router.metadata.ddl_connection import Stop
-from fauna.router.shards.rows import Row, Rows
+from fauna.router.shards.generated_values import Row
+from fauna.router.shards.rows import Rows, copied
 from fauna.rowstore.layout import Key, Layout, rowid_of
-from fauna.rowstore.server import COMMIT, Effect, RawRow, ask
+from fauna.rowstore.server import COMMIT, ROLLBACK, Effect, RawRow, ask
 from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.schema import MOVING_ROWS
@@ -20,6 +22,8 @@ from fauna.sql.runtime.collation import casefold_key
 
 _ENTRIES_AT_ONCE: Final = 2000
 _LONG_ROWS_AT_ONCE: Final = 50
+_DUPLICATE: Final = 1062
+_AFTER: Final = "(slot > {0} OR slot = {0} AND id > {1})"
 
 
 class SlotRows:
@@ -64,20 +68,54 @@ class SlotRows:
         while entries := self._entries(source, f"slot IN ({', '.join(map(str, slots))})", ""):
             deletes = []
             for layout, keys in self._by_table(entries):
-                for rows in self._whole_rows(source, layout, keys):
-                    rows = [row for slot, row in _slots(layout, rows) if slot in wanted]
-                    if rows:
-                        self._rows.insert(layout.table, rows, lambda row: (target,), "REPLACE")
-                        found = layout.any_of([_key(layout, row) for row in rows])
-                        deletes.append(f"{self._rows.prefix(layout)}DELETE FROM {layout.name} WHERE {found}")
-                        moved += len(rows)
+                for rows in self._whole_rows(source, layout, keys, wanted):
+                    self._rows.insert(layout.table, rows, lambda row: (target,), "REPLACE")
+                    deletes.append(self._deletion_of(layout, rows))
+                    moved += len(rows)
             self._write(source, [*deletes, _deletion(entries)])
         return moved
 
-    def _whole_rows(self, shard: int, layout: Layout, keys: Sequence[Key]) -> Iterator[list[Row]]:
+    def rehearse(self, source: int, target: int, slots: Sequence[int]) -> None:
+        """Raise error 1235 if `move` would fail on a row, change it or replace another. A move cannot be undone."""
+        for layout in self.layouts.values():
+            may_collide = any(index.unique and _has_generated_part(layout.table, index) for index in layout.table.indexes)
+            if may_collide or layout.stored_generated or any(codec.may_refuse for codec in layout.codecs):
+                statements = self._trial_writes(source, target, slots, layout)  # producing them checks the values
+                try:
+                    self._try(target, (each for each in statements if may_collide))
+                except SqlError as problem:
+                    if problem.errno != _DUPLICATE:
+                        raise
+                    raise unsupported(f"moving rows of {layout.name} that would get equal values in a generated key") from None
+
+    def _trial_writes(self, source: int, target: int, slots: Sequence[int], layout: Layout) -> Iterator[str]:
+        """Yield the writes that copy a table's rows without REPLACE. The DELETE is for a row with several entries."""
+        wanted, tag, last = frozenset(slots), moving_rows.tag_of(layout), (-1, 0)
+        of_table = f"slot IN ({', '.join(map(str, slots))}) AND tag = {tag}"
+        while entries := self._entries(source, f"{of_table} AND {_AFTER.format(*last)} ORDER BY slot, id", ""):
+            last = int(entries[-1][0] or 0), int(entries[-1][1] or 0)
+            [(_, keys)] = self._by_table(entries)
+            for rows in self._whole_rows(source, layout, keys, wanted):
+                yield self._deletion_of(layout, rows)
+                yield from [text for _, text in self._rows.inserts(layout.table, rows, lambda row: (target,))]
+
+    def _try(self, shard: int, statements: Iterable[str]) -> None:
+        with self._shards.aside(shard) as server:
+            for statement in chain(["START TRANSACTION"], statements):
+                ask(server, statement, effect=Effect.WRITES)
+            ask(server, ROLLBACK, effect=Effect.ROLLS_BACK)
+
+    def _deletion_of(self, layout: Layout, rows: Sequence[Row]) -> str:
+        found = layout.any_of([_key(layout, row) for row in rows])
+        return f"{self._rows.prefix(layout)}DELETE FROM {layout.name} WHERE {found}"
+
+    def _whole_rows(self, shard: int, layout: Layout, keys: Sequence[Key], slots: Set[int]) -> Iterator[list[Row]]:
+        """Yield batches of the rows that have these keys and belong to these slots."""
         step = _LONG_ROWS_AT_ONCE if layout.long else len(keys)
         for start in range(0, len(keys), step):
-            yield self._rows.find(shard, layout, keys[start : start + step], layout.written)
+            found = self._rows.find(shard, layout, keys[start : start + step], copied(layout))
+            if rows := [row for slot, row in _slots(layout, found) if slot in slots]:
+                yield rows
 
     def _entries(self, shard: int, condition: str, waiting: str) -> Sequence[RawRow]:
         query = f"SELECT slot, id, tag, row_key FROM {MOVING_ROWS} WHERE {condition} LIMIT {_ENTRIES_AT_ONCE} FOR UPDATE{waiting}"
@@ -96,6 +134,10 @@ class SlotRows:
             with self._shards.aside(shard) as server:
                 ask(server, "START TRANSACTION", *statements, effect=Effect.WRITES)
                 ask(server, COMMIT, effect=Effect.COMMITS)
+
+
+def _has_generated_part(table: Table, index: Index) -> bool:
+    return any(table.by_name[part.column.lower()].generated for part in index.parts)
 
 
 def _key(layout: Layout, row: Row) -> Key:
