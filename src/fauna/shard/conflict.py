@@ -136,6 +136,17 @@ class Place(Enum):
     BOTH = "both"  # its own writes over the old snapshot: neither connection has that state
 
 
+def overlaps(access: TableAccess, changed: Changed) -> bool:
+    """Return whether a changed row may lie in the range that a query reads."""
+    if access.table not in changed:
+        return False
+    rowids = changed[access.table]
+    if rowids is None:
+        return True
+    low, high = _LOWEST if access.low is None else access.low, _HIGHEST if access.high is None else access.high
+    return low in rowids if low == high else any(low <= rowid <= high for rowid in rowids)
+
+
 def place_of(tables: Iterable[str], written: Iterable[str], changed: Changed) -> Place:
     """Choose where to read `tables`, given those `written` by this transaction and `changed` by others since its snapshot.
 

@@ -266,3 +266,14 @@ def test_interleaved_inserts_into_a_keyed_table_are_renumbered_once(pair):
     assert [rowid for (rowid,) in rowids] == [1, 2, 3, 65, 66, 67]
     assert answer(pair[0], "SELECT GROUP_CONCAT(b, a) FROM heap") == [("00,01,10,11,20,21",)]
     assert_intact(pair[0])
+
+
+def test_a_read_by_key_does_not_restore_the_other_rows_of_its_table():
+    with database(1, 2, mixed_read_rows_max=5) as (first, second):
+        create(first, 20)
+        script(first, "BEGIN", "SELECT SUM(n) FROM t", "UPDATE t SET n = 1 WHERE id = 1")
+        script(second, "UPDATE t SET n = 2 WHERE id = 3")
+        assert script(first, "SELECT n FROM t WHERE id <= 3 ORDER BY n") == [(0,), (0,), (1,)]
+        script(second, "UPDATE t SET n = 2 WHERE id > 3")
+        assert script(first, "SELECT n FROM t WHERE id = 1") == [(1,)]
+        assert script(first, "SELECT n FROM t WHERE id <= 2 ORDER BY n") == [(0,), (1,)]

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import apsw
 
-from fauna.shard.conflict import Place, is_changed, place_of
+from fauna.shard.conflict import Place, is_changed, overlaps, place_of
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.shard import MatchCheck, Params, TableAccess
 from fauna.shard.sqlite.columns import read_columns
@@ -62,9 +62,9 @@ class MixedMode:
         place = place_of(tables, self._written, self._changed)
         if place is Place.SNAPSHOT:
             return results.query(self._reader, sql, params, inline=inline)
-        if place is Place.LATEST:
+        changed = {access.table for access in reads if overlaps(access, self._changed)}
+        if not changed:
             return results.query(self._work.writer.handle, sql, params, inline=inline)
-        changed = {table for table in tables if table in self._changed}
         if inline and sum([len(self._changed[table] or ()) for table in changed]) > _INLINE_ROWS_MAX:
             raise MustMove
         rows = self._pretend(results, sql, params, changed, inline=inline)
