@@ -293,3 +293,11 @@ def test_copied_rows_stay_locked_until_the_transaction_ends(group, client, read)
         run(other, "SET innodb_lock_wait_timeout = 0")
         assert errno(other, "DELETE FROM due WHERE code = 1") == 1205
     run(client, "COMMIT")
+
+
+def test_the_backslash_of_an_sjis_client_is_neither_missed_nor_duplicated(client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE t (k VARCHAR(9) CHARSET sjis PRIMARY KEY, v INT)", "SET NAMES sjis")
+    rows(client, r"INSERT INTO t VALUES ('C:\\tmp', 1)")
+    for statement in (r"INSERT INTO t VALUES ('C:\\tmp', @v)", r"SELECT @v FROM t WHERE k = 'C:\\tmp'"):
+        with pytest.raises(pymysql.MySQLError, match="1235.*sjis"):
+            rows(client, statement)

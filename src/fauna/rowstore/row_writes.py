@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fauna.catalog.schema import Table
+from fauna.errors import unsupported
 from fauna.execute.auto_increment import counted_as
 from fauna.plan.context import current
 from fauna.rowstore.layout import Key, Layout, row_key_of
@@ -38,6 +39,7 @@ class RowWriter:
     deleted  the rows that MariaDB has deleted; a cascade from an earlier row may have removed others
     note_keys   if set, receives the keys of the rows of a sharded table that are new or may have another slot
     highest_id  the table, and the highest value that was written to its AUTO_INCREMENT column
+    is_from_sjis  the connection's character set is sjis
     """
 
     def __init__(self, send: Send, numbers: RowNumbers, next_row_id: Callable[[Table], int], *, batches_inserts: bool) -> None:
@@ -47,6 +49,7 @@ class RowWriter:
         self.highest_id: tuple[Table, int] | None = None
         self.note_keys: Callable[[Layout, Sequence[Key]], None] | None = None
         self.new_row_key: Callable[[Layout], Stored] = lambda layout: None
+        self.is_from_sjis = False
         self._keys: list[Key] = []
         self._keys_of: Layout | None = None
         self._send = send
@@ -116,7 +119,7 @@ class RowWriter:
             self.highest_id = layout.table, max(counted_as(value), self.highest_id[1] if self.highest_id is not None else 0)
 
     def _check(self, layout: Layout, values: Mapping[int, Stored]) -> None:
-        """Refuse NULL in a NOT NULL column, for which MariaDB might store a default instead."""
+        """Refuse NULL in a NOT NULL column, for which MariaDB might store a default, and text that it would recode."""
         table = layout.table
         for at, value in values.items():
             column = table.columns[at]
@@ -125,6 +128,8 @@ class RowWriter:
                 raise NotNullViolation(
                     f"NOT NULL constraint failed: {table.physical}.{column.physical}", table.physical, column.physical
                 )
+            if self.is_from_sjis and layout.codecs[at].has_two_codes(value):
+                raise unsupported("a backslash from an sjis client in a planned write to an sjis column; use cp932 or utf8mb4")
             if value == 0 and column.sql_type.kind is Kind.ENUM:
                 self._has_enum_error = True
 

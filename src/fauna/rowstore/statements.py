@@ -331,6 +331,7 @@ class _Execution:
             self._send, transaction.numbers, transaction.next_row_id, batches_inserts=batches_inserts
         )
         writer.note_keys = transaction.note_keys if transaction.notes_keys else None
+        writer.is_from_sjis = transaction.host.settings["collation_connection"].startswith("sjis")
         writer.new_row_key = transaction.new_row_key
         self.insert, self.update, self.delete = writer.insert, writer.update, writer.delete
         self.rowid = transaction.numbers.number

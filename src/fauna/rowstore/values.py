@@ -93,6 +93,10 @@ class Codec:
             return f"{as_utf8_bytes(self.name)} = {_bytes(_utf8(value))}"
         return f"{self.name} = {self._encode(value)}"
 
+    def has_two_codes(self, value: Stored) -> bool:
+        """Tell whether a value has a backslash of sjis, which is x'5c' from an sjis client and x'815f' from any other."""
+        return self.may_refuse and isinstance(value, str) and "\\" in value and self._type.collation.startswith("sjis")
+
     def accepts(self, value: Stored) -> bool:
         """Tell whether MariaDB compares the column with this value's literal as SQLite compares it with the value."""
         held = self._type
@@ -100,7 +104,7 @@ class Codec:
         if self.column.is_folded:
             return False
         if kind in CHARS:
-            return isinstance(value, str) and _is_text_of(value, held)
+            return isinstance(value, str) and _is_text_of(value, held) and not self.has_two_codes(value)
         if kind in BYTES:
             return isinstance(value, bytes) and not self.column.declared
         if kind in DATETIMES:
