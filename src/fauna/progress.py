@@ -22,14 +22,14 @@ class Progress:
         self._stream = stream if stream is not None else sys.stderr
         self._drawn = self._stream.isatty()
         self._quiet = quiet
-        self._told = time.monotonic()
+        self._reported_s = time.monotonic()
         self._begun = False
 
     def __call__(self, done: float, what: str) -> None:
         now = time.monotonic()
-        if self._quiet or now - self._told < (_BAR_S if self._drawn else _LINE_S):
+        if self._quiet or now - self._reported_s < (_BAR_S if self._drawn else _LINE_S):
             return
-        self._told, what = now, printable(what)
+        self._reported_s, what = now, printable(what)
         if self._drawn:
             full = min(_WIDTH, round(_WIDTH * done))
             print(f"\r\x1b[K[{'#' * full}{'.' * (_WIDTH - full)}] {done:4.0%} {what}", end="", file=self._stream, flush=True)

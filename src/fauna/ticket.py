@@ -41,7 +41,7 @@ class OneShot:
         if self._done:
             self._call_back()
 
-    def rings(self, notifier: Any) -> bool:
+    def signal_natively(self, notifier: Any) -> bool:
         return False
 
     def wait(self, timeout_s: float | None = None) -> bool:

@@ -56,7 +56,7 @@ def _all_equal(nodes: Nodes) -> bool:
     if not all(server.sql.answers() for server in servers):
         return False
     sums = {str(server.sql.run("CHECKSUM TABLE d.t, fauna_cluster.epochs")) for server in servers}
-    following = [server.look({}).failed for server in servers]
+    following = [server.observe({}).failed for server in servers]
     return len(sums) == 1 and not any(following)
 
 
@@ -79,7 +79,7 @@ def test_unacknowledged_ddl_is_discarded_and_its_server_is_cloned_again(nodes: N
     until(lambda: _all_equal(nodes))
     with nodes.client() as client, ExitStack() as held:
         for name in nodes.running.keys() - {old}:
-            held.enter_context(nodes.server(name).hands)  # its agent would have it follow again
+            held.enter_context(nodes.server(name).control_lock)  # its agent would have it follow again
             nodes.server(name).sql.run("STOP SLAVE IO_THREAD")
 
         def define() -> None:
@@ -105,7 +105,7 @@ def test_a_commit_that_waits_for_a_replica_cannot_be_killed(nodes: Nodes) -> Non
     with nodes.client() as client, nodes.client() as killer:
         with ExitStack() as held:
             for name in nodes.running.keys() - {primary}:
-                held.enter_context(nodes.server(name).hands)
+                held.enter_context(nodes.server(name).control_lock)
                 nodes.server(name).sql.run("STOP SLAVE IO_THREAD")
             answered = threading.Event()
             waiting = threading.Thread(target=lambda: (client.query("INSERT INTO d.t VALUES (100000)"), answered.set()))
@@ -317,7 +317,7 @@ def test_a_restarted_replica_applies_a_received_statement_larger_than_a_packet(n
     primary = nodes.open(members=3)
     until(lambda: _all_equal(nodes))
     server = nodes.server(min(nodes.running.keys() - {primary}))
-    with server.hands, nodes.client() as client:
+    with server.control_lock, nodes.client() as client:
         server.sql.run("STOP SLAVE SQL_THREAD")
         nodes.server(primary).sql.run(f"SET GLOBAL max_binlog_cache_size = {4 << 20}")
         with nodes.client() as limited:

@@ -102,10 +102,10 @@ class RunningProxy:
 
     def stall(self) -> threading.Event:
         """Block the event loop until the result is set."""
-        stalled, goes_on = threading.Event(), threading.Event()
-        self._loop.call_soon_threadsafe(lambda: (stalled.set(), goes_on.wait(WAIT_S)))
+        stalled, continues = threading.Event(), threading.Event()
+        self._loop.call_soon_threadsafe(lambda: (stalled.set(), continues.wait(WAIT_S)))
         stalled.wait()
-        return goes_on
+        return continues
 
     def close(self) -> None:
         self.call(self.sessions.close)

@@ -102,14 +102,14 @@ def raise_version(proxy: RunningProxy, version: int) -> None:
 @only_in_c
 def test_a_thread_relays_while_the_event_loop_is_blocked(proxy: RunningProxy) -> None:
     ends = proxy.connect()
-    goes_on = proxy.stall()
+    continues = proxy.stall()
     exchange(ends, CLOSE + packet(b"\x03\n  SELECT 1"))
     ends.node.sendall(command(USE_VERSION, 3))
     exchange(ends)
     reply = bytes(5_000_000)
     with sending(ends.server, reply):
         assert read(ends.node, len(reply)) == reply
-    goes_on.set()
+    continues.set()
 
 
 def test_a_stream_may_be_cut_anywhere(proxy: RunningProxy) -> None:
@@ -201,10 +201,10 @@ def test_an_invalid_tls_record_ends_the_session(proxy: RunningProxy) -> None:
 def test_threads_take_a_thousand_sessions(proxy: RunningProxy) -> None:
     raise_open_files_limit()
     sessions = [proxy.connect() for _ in range(1100)]
-    goes_on = proxy.stall()
+    continues = proxy.stall()
     for ends in sessions:
         exchange(ends)
-    goes_on.set()
+    continues.set()
 
 
 # --- fencing ---
@@ -216,7 +216,7 @@ def test_a_fenced_proxy_passes_no_reply_and_no_command(proxy: RunningProxy, how:
     forward(committing)
     exchange(streaming)
     forward(loading, SELECT[:-1])
-    goes_on = proxy.stall()
+    continues = proxy.stall()
     if how == "shut":
         proxy.fence.shut()
     else:
@@ -227,7 +227,7 @@ def test_a_fenced_proxy_passes_no_reply_and_no_command(proxy: RunningProxy, how:
     idle.node.sendall(SELECT)
     loading.node.sendall(SELECT[-1:])
     assert is_silent(committing.node)
-    goes_on.set()
+    continues.set()
     assert is_closed(committing.node, committing.server, streaming.node, loading.server)
     assert errno_in(read_packet(idle.node)) == NOT_DONE and is_silent(idle.server)
     idle.node.sendall(command(RAISE_VERSION, 0))

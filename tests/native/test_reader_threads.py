@@ -17,7 +17,7 @@ from fauna import native
 from fauna.execute.engine import configure
 from fauna.session.status.session_counters import OFFLOADED
 from fauna.wire import protocol
-from fauna.wire.offload import STREAK_MAX, STREAK_MIN, WORTH_IT, next_streak
+from fauna.wire.offload import BREAK_EVEN, STREAK_MAX, STREAK_MIN, next_streak
 from tests.harness import faunadb
 from tests.harness.local_cluster import until
 from tests.native.conversation import CLOSED, Client
@@ -91,7 +91,7 @@ class Asker(Client):
         """Repeat the statement until a worker thread serves it.  No other client may be active."""
         before = status(self.server, OFFLOADED)
         for _ in range(STREAK_MAX):
-            for _ in range(WORTH_IT + STREAK_MIN + 2):
+            for _ in range(BREAK_EVEN + STREAK_MIN + 2):
                 self.run(argument)
             if status(self.server, OFFLOADED) > before:
                 return self
@@ -101,9 +101,9 @@ class Asker(Client):
 def test_short_offloads_make_the_next_one_rarer():
     streaks = [STREAK_MIN]
     for _ in range(9):
-        streaks.append(next_streak(streaks[-1], WORTH_IT - 1))
+        streaks.append(next_streak(streaks[-1], BREAK_EVEN - 1))
     assert streaks == sorted(streaks) and streaks[1] > STREAK_MIN and streaks[-1] == STREAK_MAX
-    assert next_streak(STREAK_MAX, WORTH_IT) == STREAK_MIN
+    assert next_streak(STREAK_MAX, BREAK_EVEN) == STREAK_MIN
 
 
 def test_no_function_of_ours_has_the_name_of_one_of_sqlites():

@@ -15,7 +15,7 @@ import pytest
 from fauna import native
 from fauna.session.status.session_counters import OFFLOADED
 from fauna.wire import protocol
-from fauna.wire.offload import STREAK_MIN, WORTH_IT
+from fauna.wire.offload import BREAK_EVEN, STREAK_MIN
 from tests.extent import extent
 from tests.harness import Server, faunadb
 from tests.native.conversation import CLOSED, Both, Different
@@ -272,7 +272,7 @@ def test_a_text_that_is_nearly_the_same(
     with contextlib.closing(Both(servers, protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_MULTI_RESULTS)) as both:
         both.query(f"USE {DATABASE}; SET NAMES {names}")
         for other in others:
-            for _ in range(STREAK_MIN + WORTH_IT + 1):
+            for _ in range(STREAK_MIN + BREAK_EVEN + 1):
                 both.query(text.format(usual))
             both.ask(protocol.COM_QUERY, text.format(other).encode("utf-8", "surrogateescape"))
 

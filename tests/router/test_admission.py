@@ -153,7 +153,7 @@ def test_a_transaction_that_is_lost_while_its_statement_waits_is_reported(group:
         await asyncio.sleep(0.01)
         session.backend.abandon()
         await asyncio.sleep(0.01)
-        pool.go_on()
+        pool.proceed()
         with pytest.raises(SqlError) as lost:
             await waiting
         assert lost.value.errno == 1213

@@ -14,7 +14,7 @@ from fauna import native
 from fauna.router.shards.groups import SHARED_MAX
 from fauna.session.status.session_counters import RELAYED
 from fauna.wire import protocol
-from fauna.wire.offload import STREAK_MAX, STREAK_MIN, WORTH_IT
+from fauna.wire.offload import BREAK_EVEN, STREAK_MAX, STREAK_MIN
 from tests.extent import extent
 from tests.harness import NotAvailable, mariadb
 from tests.harness.local_cluster import until
@@ -107,8 +107,8 @@ class Asker(Client):
 
         for streak in (STREAK_MIN, 200, *[STREAK_MAX] * 5):
             before = self.relayed()
-            ask(streak + WORTH_IT + 2)
-            if self.relayed() - before >= WORTH_IT * len(rounds):
+            ask(streak + BREAK_EVEN + 2)
+            if self.relayed() - before >= BREAK_EVEN * len(rounds):
                 ask(STREAK_MIN + 2)
                 return self
         raise AssertionError("the socket was never offloaded")

@@ -84,7 +84,7 @@ def test_a_statement_that_waits_for_a_connection_is_not_sent(group: Cluster) -> 
         waiting = asyncio.create_task(session.whole(b"\x03SET @ran = 1", READ))
         await asyncio.sleep(0)
         await session.stop(lambda _: pytest.fail("nothing has been sent"))
-        pool.go_on()
+        pool.proceed()
         with pytest.raises(SqlError) as raised:
             await waiting
         assert raised.value.errno == 1317

@@ -76,7 +76,7 @@ def test_killed_while_grants_change_all_accounts_have_them_or_none() -> None:
         server.query(f"CREATE USER {', '.join(NAMES)}")
         server.query(f"CREATE ROLE r_{NAMES[0]}")
         for _ in range(4):
-            going = threading.Thread(target=_go_on, args=(server,))
+            going = threading.Thread(target=_proceed, args=(server,))
             going.start()
             time.sleep(0.4)
             server.kill()
@@ -86,7 +86,7 @@ def test_killed_while_grants_change_all_accounts_have_them_or_none() -> None:
             assert len(held) == 1, held
 
 
-def _go_on(server: Server) -> None:
+def _proceed(server: Server) -> None:
     with contextlib.suppress(pymysql.MySQLError):
         while True:
             server.query(f"GRANT RELOAD, PROCESS ON *.* TO {', '.join(NAMES)}")

@@ -135,7 +135,7 @@ class Client:
             self._over(Fate.ABSENT)
         return None
 
-    def go_on(self) -> None:
+    def proceed(self) -> None:
         """The next thing that it does."""
         if self._commit is not None:
             return self._answered(self._commit)

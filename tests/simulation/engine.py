@@ -183,7 +183,7 @@ class World:
     def step(self) -> bool:
         """Run one step; return False if no participant can proceed."""
         choices: list[tuple[Callable[[], object], int]] = [
-            (client.go_on, 2 if client.is_idle else 6) for client in self.clients if client.can_go_on
+            (client.proceed, 2 if client.is_idle else 6) for client in self.clients if client.can_go_on
         ]
         choices += self._background()
         if not choices:
@@ -271,7 +271,7 @@ class World:
 
     def _end_what_goes_on(self) -> None:
         for _ in range(_QUIET_STEPS):
-            choices = [client.go_on for client in self.clients if client.can_go_on and not client.is_idle]
+            choices = [client.proceed for client in self.clients if client.can_go_on and not client.is_idle]
             background = [act for act, _ in self._background()]
             if not choices and not background:
                 return

@@ -28,7 +28,7 @@ class Agents:
         host.kill()
         host.frozen_until_s = 0.0
         host.lease, host.until_s, host.fenced, host.attached, host.began = 0, 0.0, (0, {}), 0, 0
-        host.rests_until_s, host.began_s = 0.0, world.now_s
+        host.backoff_until_s, host.began_s = 0.0, world.now_s
         host.down_since_s, host.was_running = float("-inf"), False
         host.seen, host.promised, host.promised_until_s, host.standing = 0, "", 0.0, False
         host.group, host.holder, host.failed = (0, None), "", False
@@ -166,7 +166,7 @@ class Agents:
             host.down_since_s = world.now_s
         host.was_running = host.running
         group, epoch = host.group[1], host.lease if world.now_s < host.until_s else 0
-        rests = max(host.rests_until_s, host.began_s + LEASE_S if group is not None and group.primary != host.name else 0.0)
+        rests = max(host.backoff_until_s, host.began_s + LEASE_S if group is not None and group.primary != host.name else 0.0)
         server = Server(
             host.installed, host.running, True, host.writable, host.position if host.running else 0, host.source, host.failed,
             sum(each.source == host.name and each.running and not each.failed and world.reaches(host.name, each.name)
@@ -278,7 +278,7 @@ class Agents:
                 yield from self.publish(host, left)
             host.lease, host.until_s = 0, 0.0
             yield from self.world.call(host, COORDINATOR, lambda: self.world.release(host.name, epoch))
-            host.rests_until_s = self.world.now_s + self.world.random.uniform(0.5, 1.5) * (4 if host.failed else 1)
+            host.backoff_until_s = self.world.now_s + self.world.random.uniform(0.5, 1.5) * (4 if host.failed else 1)
         host.standing = False
 
     def _fence(self, host: Host, _: str = "") -> Steps:

@@ -45,7 +45,7 @@ class Host:
     fenced: tuple[int, dict[str, int]] = (0, {})
     attached: int = 0
     began: int = 0
-    rests_until_s: float = 0.0
+    backoff_until_s: float = 0.0
     began_s: float = 0.0
     down_since_s: float = float("-inf")
     free_since_s: float = float("-inf")

@@ -9,7 +9,7 @@ from fauna.access.acl import PUBLIC, AclSnapshot, Document, Name, Option, Stored
 from fauna.access.blocked_accounts import UNBOUNDED
 from fauna.access.granting import SERVER, Level, held
 from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NO_PASSWORD_MATCHES
-from fauna.access.privileges import GRANT_OPTION, Grants, Privileges, says
+from fauna.access.privileges import GRANT_OPTION, Grants, Privileges, specificity
 from fauna.parser.accounts import LIMITS
 from fauna.parser.privilege_words import DECRYPT, PRIVILEGES
 
@@ -48,7 +48,7 @@ def _granted(grants: Grants, name: Name, proof: tuple[str, str] = ("", "")) -> I
     to = _to(name)
     if name != Name(PUBLIC) or grants.server:
         yield from _lines(grants.server, SERVER, to, proof=proof)
-    for database in sorted(grants.databases, key=says, reverse=True):
+    for database in sorted(grants.databases, key=specificity, reverse=True):
         yield from _lines(grants.databases[database], Level(database), to)
     by_table: dict[tuple[str, str], dict[str, list[str]]] = {table: {} for table in grants.tables}
     for (database, table, column), privileges in grants.columns.items():

@@ -79,14 +79,16 @@ class Accounts:
         self.acl = AclSnapshot(accounts, roles)
         self.published()
 
-    def change(self, changed: Callable[[AclSnapshot], AclSnapshot], *, by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
+    def change(
+        self, changed: Callable[[AclSnapshot], AclSnapshot], *, by: str = "", attachments: Sequence[ScriptLine] = ()
+    ) -> None:
         """Apply `changed` to the accounts atomically and durably; nothing changes if it raises.
 
-        by: the user recorded in the sealed block; besides: statements to write in the same transaction.
+        by: the user recorded in the sealed block; attachments: statements to write in the same transaction.
         """
-        self.keep(changed if self.agree is None else self.agree(changed), by, besides)
+        self.keep(changed if self.agree is None else self.agree(changed), by, attachments)
 
-    def keep(self, changed: Callable[[AclSnapshot], AclSnapshot], by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
+    def keep(self, changed: Callable[[AclSnapshot], AclSnapshot], by: str = "", attachments: Sequence[ScriptLine] = ()) -> None:
         """Apply a change like `change`, but only to this instance."""
         with self._changing:
             branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, alone=True, user=by))
@@ -94,7 +96,7 @@ class Accounts:
                 lock_now(branch)
                 after = changed(self.acl)
                 old, new = self.acl.differing(after)
-                for sql, params in [*_differences(old, new), *stored_documents.differences(old, new), *besides]:
+                for sql, params in [*_differences(old, new), *stored_documents.differences(old, new), *attachments]:
                     branch.statements.write(sql, params)
             except BaseException:
                 branch.rollback()

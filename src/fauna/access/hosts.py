@@ -11,11 +11,11 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from fauna.access.privileges import matches, says
+from fauna.access.privileges import matches, specificity
 
 LOCALHOST: Final = "localhost"
 _LOOPBACK: Final = ("127.0.0.1", "::1")
-_NAMES_SOMEBODY: Final = re.compile(r"[g-z]", re.I)
+_HOST_NAME_LETTER: Final = re.compile(r"[g-z]", re.I)
 
 
 def fits(host: str, client: str, client_name: str = "") -> bool:
@@ -36,12 +36,12 @@ def rank(host: str) -> tuple[int, tuple[int | str, ...]]:
         return 1, (network.prefixlen,)
     if "%" not in host and "_" not in host:
         return 2, ()
-    return 0, says(host)
+    return 0, specificity(host)
 
 
 def needs_host_name(host: str) -> bool:
     """Return whether matching this host requires the client's host name."""
-    return host != LOCALHOST and ":" not in host and _NAMES_SOMEBODY.search(host) is not None
+    return host != LOCALHOST and ":" not in host and _HOST_NAME_LETTER.search(host) is not None
 
 
 @lru_cache(maxsize=4096)

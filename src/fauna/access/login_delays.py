@@ -27,9 +27,9 @@ FIRST_S: Final = 0.25
 LONGEST_S: Final = 4.0
 FORGOTTEN_AFTER_S: Final = 900.0
 KEPT_MAX: Final = 10_000
-TOLD_AT_ONCE: Final = 30  # failures reported without delay
-TOLD_EACH_S: Final = 0.05  # delay per further failure; it grows with the number already waiting
-TOLD_LATEST_S: Final = 8.0  # includes the earlier delay, so drivers with a 10 s timeout still get the error
+UNDELAYED_FAILURES: Final = 30  # failures reported without delay
+DELAY_PER_FAILURE_S: Final = 0.05  # delay per further failure; it grows with the number already waiting
+REPLY_DELAY_MAX_S: Final = 8.0  # includes the earlier delay, so drivers with a 10 s timeout still get the error
 _LONG_AGO_S: Final = float("-inf")
 T = TypeVar("T")
 Who = tuple[str, str]
@@ -50,7 +50,7 @@ class LoginDelays:
         self._ended = ended
         self._failures: OrderedDict[Who, _Failures] = OrderedDict()
         self._welcome: OrderedDict[Who, None] = OrderedDict()
-        self._told_s = _LONG_AGO_S
+        self._reply_at_s = _LONG_AGO_S
 
     def before(self, user: str, host: str) -> float:
         """Return the delay, in seconds, before the password is checked."""
@@ -76,14 +76,14 @@ class LoginDelays:
     def refusal_delay_s(self, waited_s: float = 0.0) -> float:
         """Return the delay before a failed login is reported, whatever its cause.  waited_s: the time already waited."""
         now_s = self._now_s()
-        free_s = TOLD_AT_ONCE * TOLD_EACH_S
-        each_s = TOLD_EACH_S * (1 + max(self._told_s - now_s, 0.0))
-        self._told_s = min(max(self._told_s, now_s - free_s) + each_s, now_s + TOLD_LATEST_S)
-        return max(min(self._told_s - now_s, TOLD_LATEST_S - waited_s), 0.0)
+        free_s = UNDELAYED_FAILURES * DELAY_PER_FAILURE_S
+        each_s = DELAY_PER_FAILURE_S * (1 + max(self._reply_at_s - now_s, 0.0))
+        self._reply_at_s = min(max(self._reply_at_s, now_s - free_s) + each_s, now_s + REPLY_DELAY_MAX_S)
+        return max(min(self._reply_at_s - now_s, REPLY_DELAY_MAX_S - waited_s), 0.0)
 
     def forget(self) -> None:
         """Reset all counts, for FLUSH HOSTS."""
-        self._told_s = _LONG_AGO_S
+        self._reply_at_s = _LONG_AGO_S
         for each in self._failures.values():
             each.count = 0
 

@@ -64,7 +64,7 @@ class Grants:
         if exact is not None:
             return exact
         matching = [pattern for pattern in self.databases if matches(pattern, database)]
-        return self.databases[max(matching, key=says)] if matching else NONE
+        return self.databases[max(matching, key=specificity)] if matching else NONE
 
     def on_column(self, database: str, table: str, column: str) -> Privileges:
         """Return the privileges granted on the column itself, in whichever letter case its name had then."""
@@ -115,7 +115,7 @@ class GrantedPrivileges:
         found = []
         for each in self.of:
             covering = [own for own in each.databases if covers(own, pattern)]
-            found.append(Grants(each.server | each.databases[max(covering, key=says)] if covering else each.server))
+            found.append(Grants(each.server | each.databases[max(covering, key=specificity)] if covering else each.server))
         return GrantedPrivileges(tuple(found))
 
     def first_lacking(self, requirements: Iterable[RequiredPrivilege]) -> RequiredPrivilege | None:
@@ -165,7 +165,7 @@ def covers(own: str, other: str) -> bool:
     return len(parts) in reached
 
 
-def says(pattern: str) -> tuple[int, int, int, int, int]:
+def specificity(pattern: str) -> tuple[int, int, int, int, int]:
     """Return a sort key for how specific a pattern is: the fewer names it matches, the higher.  As in MariaDB, the pattern
     with the earlier wildcard wins a tie.
     """

@@ -34,7 +34,7 @@ Hidden = Literal["passwords", "strings", "values"]
 """The kind of literal to redact: strings in password positions, all strings, or numbers too."""
 READ_MAX: Final = 65_536
 """The maximum number of characters that are examined, and shown if anything is redacted."""
-_TELLS_PASSWORD: Final = re.compile(r"\b(?:IDENTIFIED|PASSWORD)\b", re.I)
+_MAY_HAVE_PASSWORD: Final = re.compile(r"\b(?:IDENTIFIED|PASSWORD)\b", re.I)
 _HAS_ARGUMENTS: Final = re.compile(r"\A\W*EXECUTE\b", re.I)  # the prepared statement may name a secret column
 _BEFORE_NAMES: Final = frozenset({"USER", "ROLE", "FOR", "TO", "FROM", "EXISTS"})
 _HIDDEN: Final = {"passwords": LITERALS, "strings": LITERALS - {INTEGER, DECIMAL, FLOAT}, "values": LITERALS}
@@ -46,7 +46,7 @@ def secrets_in(text: str, names: Set[str] = frozenset()) -> Hidden | None:
     """
     if names and (len(text) > READ_MAX or _HAS_ARGUMENTS.search(text) or any(w.lower() in names for w in WORD.findall(text))):
         return "values"
-    return "passwords" if _TELLS_PASSWORD.search(text) else None
+    return "passwords" if _MAY_HAVE_PASSWORD.search(text) else None
 
 
 def without_secrets(text: str, flags: int, names: Set[str] = frozenset()) -> str:
@@ -57,7 +57,7 @@ def without_secrets(text: str, flags: int, names: Set[str] = frozenset()) -> str
 
 def masked(text: str, flags: int, *, hidden: Hidden, characters_max: int) -> str:
     """Return the text redacted and truncated, for callers that must hide literals even if no secret is detected."""
-    if hidden != "passwords" or _TELLS_PASSWORD.search(text):
+    if hidden != "passwords" or _MAY_HAVE_PASSWORD.search(text):
         text = without(hidden, text, flags)
     return text if len(text) <= characters_max else text[:characters_max]
 

@@ -82,7 +82,7 @@ def take(
     error, nothing has been added. Raise BackupError if the directory is unusable, belongs to another database or has another
     secret.
     """
-    _must_be_apart(target, source.directory)
+    _must_be_outside(target, source.directory)
     with locked(target):
         if manifests.exists(target):
             manifest, key = _read(source, target, secret)
@@ -117,7 +117,7 @@ def _secret_of(data: Path) -> Secret | None:
     return Secret(key.given) if key is not None else None
 
 
-def _must_be_apart(target: Path, data: Path) -> None:
+def _must_be_outside(target: Path, data: Path) -> None:
     if target.resolve().is_relative_to(data.resolve()):
         raise BackupError(f"'{target}' is in the data directory: put the backup elsewhere, preferably on another disk")
 
@@ -239,7 +239,7 @@ class _BackupRun:
             raise BackupError(f"cannot copy shard {shard.number}: {missing}") from None
         copy = self._source.directory / f"{COPY_PREFIX}{shard.number}"
         try:
-            copy_file(shard.path, copy, configure, partial(self._told, f"copying shard {shard.number}"))
+            copy_file(shard.path, copy, configure, partial(self._report_progress, f"copying shard {shard.number}"))
             with closing(connect(copy, flags=apsw.SQLITE_OPEN_READONLY, options="immutable=1")) as connection:
                 reader = BlockReader(connection)
                 first = connection.execute("SELECT min(height) FROM fauna_blocks").fetchall()[0][0]
@@ -268,7 +268,7 @@ class _BackupRun:
             )
         )  # fmt: skip
 
-    def _told(self, what: str, done: int, total: int) -> None:
+    def _report_progress(self, what: str, done: int, total: int) -> None:
         self._watcher(Step(what, done, total))
 
     def _pack(self, copy: Path, writer: FileWriter, shard: int) -> int:

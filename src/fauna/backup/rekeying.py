@@ -29,13 +29,13 @@ from fauna.shard.sqlite.copying import rewrite_file
 from fauna.shard.sqlite_files import connect
 from fauna.verification.files import register
 
-Told = Callable[[float, str], None]
+ProgressCallback = Callable[[float, str], None]
 """A callback that receives the progress, from 0 to 1, and the name of what is being written. It may raise."""
 _LEFT_BY_OTHERS: Final = ("backup-copy-*", "follower-copy-*", "*.copying", "*.image", "*.new")
 _ROOM_BYTES: Final = 64 << 20
 
 
-def rekey(data: Path, now: KeySource, new: KeySource, told: Told) -> int:
+def rekey(data: Path, now: KeySource, new: KeySource, on_progress: ProgressCallback) -> int:
     """Change the directory's key from `now` to `new`, which may be none, and return the number of files written.
 
     Raise StartError, leaving the directory unchanged, if it cannot be opened, lacks space or the disk fails.
@@ -48,7 +48,7 @@ def rekey(data: Path, now: KeySource, new: KeySource, told: Told) -> int:
     try:
         _remove_left(data)
         _must_have_room(data)
-        return _write_all(data, given, told)
+        return _write_all(data, given, on_progress)
     except apsw.Error as failed:
         raise StartError(f"cannot rewrite a file: {failed}", "the directory is unchanged") from None
     except OSError as failed:
@@ -76,7 +76,7 @@ def _must_have_room(data: Path) -> None:
         )
 
 
-def _write_all(data: Path, given: bytes, told: Told) -> int:
+def _write_all(data: Path, given: bytes, on_progress: ProgressCallback) -> int:
     place = rekeyed.begin(data)
     key: DirectoryKey | None = None
     if given:
@@ -92,7 +92,7 @@ def _write_all(data: Path, given: bytes, told: Told) -> int:
         size = _size(path)
 
         def tell(written: int, of: int, done: int = done, size: int = size, name: str = path.name) -> None:
-            told((done + size * written / max(of, 1)) / total, name)
+            on_progress((done + size * written / max(of, 1)) / total, name)
 
         _write_database(path, place / path.name, tell)
         done += size
@@ -109,11 +109,11 @@ def _size(path: Path) -> int:
     return path.stat().st_size + (log.stat().st_size if log.exists() else 0)
 
 
-def _write_database(path: Path, new: Path, told: Callable[[int, int], None]) -> None:
+def _write_database(path: Path, new: Path, on_progress: Callable[[int, int], None]) -> None:
     with closing(connect(path, flags=apsw.SQLITE_OPEN_READWRITE)) as connection:
         register(connection, configure)
         connection.execute("PRAGMA temp_store = FILE")
-        rewrite_file(connection, new, told)
+        rewrite_file(connection, new, on_progress)
     with closing(connect(new)) as connection:
         connection.execute("PRAGMA journal_mode = WAL")  # as before, so that the first reader does not block writers
     descriptor = os.open(new, os.O_RDWR | os.O_CLOEXEC)

@@ -89,8 +89,8 @@ class Backups:
         self.source = source
         self._turn = threading.Lock()  # one backup at a time
         self._lock = threading.Lock()
-        self._told = _SharedProgress()
-        self._archive_told = _SharedProgress()
+        self._shared_progress = _SharedProgress()
+        self._archive_progress = _SharedProgress()
         self.is_archive_failing = False  # the last scheduled run that has ended did not succeed
         self._stop = threading.Event()
         self._closing = threading.Event()
@@ -104,11 +104,11 @@ class Backups:
             raise BackupError(f"'{target}' is relative: give an absolute path on the server's disk, beginning with /")
         with self._lock:
             if self._asked is not None and self._asked.is_alive():
-                raise BackupError(f"a backup to '{self._told.now().target}' is already running")
+                raise BackupError(f"a backup to '{self._shared_progress.now().target}' is already running")
             if self._closing.is_set():
                 raise BackupError("the server is stopping")
             self._stop.clear()
-            self._told.begin(target)
+            self._shared_progress.begin(target)
             self._asked = threading.Thread(
                 target=self._run, args=(target, secret, full), name="fauna-backup", daemon=True
             )  # fmt: skip
@@ -120,11 +120,11 @@ class Backups:
 
     def progress(self) -> Progress:
         """Return the progress of the latest requested backup."""
-        return self._told.now()
+        return self._shared_progress.now()
 
     def archive_progress(self) -> Progress:
         """Return the progress of the latest scheduled backup."""
-        return self._archive_told.now()
+        return self._archive_progress.now()
 
     def archive(self, target: Path, interval_s: float, secret: Secret | None) -> None:
         """Start adding to a backup every `interval_s` seconds, if anything has been committed."""
@@ -145,7 +145,9 @@ class Backups:
 
     def _run(self, target: Path, secret: Secret | None, full: bool) -> None:
         with self._turn:
-            self._take(self._told, target, secret, full=full, stopped=lambda: self._stop.is_set() or self._closing.is_set())
+            self._take(
+                self._shared_progress, target, secret, full=full, stopped=lambda: self._stop.is_set() or self._closing.is_set()
+            )
 
     def _take(
         self, told: _SharedProgress, target: Path, secret: Secret | None, *, full: bool, stopped: Callable[[], bool]
@@ -165,7 +167,7 @@ class Backups:
 
     def _archive(self, target: Path, interval_s: float, secret: Secret | None) -> None:
         saved: tuple[int, ...] = ()
-        told = self._archive_told
+        told = self._archive_progress
         while True:
             is_last = self._closing.is_set()
             with self._turn:

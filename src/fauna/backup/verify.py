@@ -24,7 +24,7 @@ from fauna.shard.sqlite.connection import Configure, open_connection
 from fauna.shard.sqlite.settings import EngineSettings
 
 PROBLEMS_MAX: Final = 100
-_LOOK_EVERY: Final = 512
+_CHECK_EVERY: Final = 512
 
 
 @dataclass(slots=True)
@@ -161,7 +161,7 @@ class _VerifyRun:
                     for change in block.changes():
                         self._leaf(frontier, change)
                     self._count(header, frontier)
-                    if header.height % _LOOK_EVERY == 0:
+                    if header.height % _CHECK_EVERY == 0:
                         self._watcher(Step("verifying", self._done + reader.size, self._total))
             finally:
                 self._found.bytes += reader.size
@@ -216,7 +216,7 @@ class _VerifyRun:
             expected = known.get(header.height)
             if expected is not None and link.hash.hex() != expected:
                 raise Damaged(f"shard {element.shard}, block {header.height}: expected hash {expected}, found {link.hash.hex()}")
-            if header.height % _LOOK_EVERY == 0:
+            if header.height % _CHECK_EVERY == 0:
                 self._watcher(Step("verifying", self._done, self._total))
         self._check_end(link, element)
 

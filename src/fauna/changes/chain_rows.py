@@ -24,7 +24,7 @@ from fauna.changes.event import DDL
 from fauna.changes.later_secrets import with_masks
 from fauna.changes.position import Position
 from fauna.changes.reader import ChangeSource
-from fauna.changes.transaction_events import Told, by_transaction
+from fauna.changes.transaction_events import PendingEvent, by_transaction
 from fauna.clock import shown
 from fauna.shard.reading_blocks import Blocks
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
@@ -163,7 +163,7 @@ def _changes(masked: Masked, chains: _Chains, bounds: Bounds, until_us: int) -> 
         return
     known: dict[int, tuple[Table, frozenset[str]]] = {}  # by the id of a table, which the entry keeps alive
 
-    def visible(event: Told) -> Told:
+    def visible(event: PendingEvent) -> PendingEvent:
         if id(event.table) not in known:
             known[id(event.table)] = event.table, masked(event.table)
         return with_masks(event, known[id(event.table)][1])

@@ -11,7 +11,7 @@ from fauna.chain.encoding import SCHEMA, Change, decode_change, decode_header
 from fauna.chain.source import ChainSource
 from fauna.changes import event, position
 from fauna.changes.reader import ChangeSource
-from fauna.changes.transaction_events import Told
+from fauna.changes.transaction_events import PendingEvent
 from fauna.errors import error
 
 
@@ -47,7 +47,7 @@ def of_event(source: ChangeSource, text: str) -> list[Place]:
     return of_new + of_old
 
 
-def _changes_of(source: ChangeSource, told: Told) -> Generator[tuple[Place, Change], None, None]:
+def _changes_of(source: ChangeSource, told: PendingEvent) -> Generator[tuple[Place, Change], None, None]:
     """Yield the changes that the event's transaction has made to its table."""
     shards = source.shards()
     for number in dict.fromkeys([told.header.shard, *told.header.shards]):
@@ -58,11 +58,11 @@ def _changes_of(source: ChangeSource, told: Told) -> Generator[tuple[Place, Chan
                     yield Place(number, height, index), change
 
 
-def _event(source: ChangeSource, text: str) -> Told:
+def _event(source: ChangeSource, text: str) -> PendingEvent:
     wanted = position.parse(text)
-    found: list[Told] = []
+    found: list[PendingEvent] = []
 
-    def note(told: Told) -> Told:
+    def note(told: PendingEvent) -> PendingEvent:
         if not found:
             found.append(told)
         return told

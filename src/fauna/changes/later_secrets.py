@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from fauna.catalog.schema import Table
-from fauna.changes.transaction_events import Told
+from fauna.changes.transaction_events import PendingEvent
 
 MayDecrypt = Callable[[str, str, str], bool]
 
@@ -18,6 +18,6 @@ def masked_since(then: Table, now: Table, may_decrypt: MayDecrypt) -> frozenset[
     return frozenset([each.name for each in then.columns if each.number in hidden and not each.secret])
 
 
-def with_masks(event: Told, names: frozenset[str]) -> Told:
+def with_masks(event: PendingEvent, names: frozenset[str]) -> PendingEvent:
     """Return the event with these columns masked."""
     return replace(event, shape=event.shape.masking(names)) if names and event.shape is not None else event

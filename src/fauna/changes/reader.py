@@ -29,7 +29,7 @@ from fauna.changes.event import ChangeEvent
 from fauna.changes.position import BlockName, Position
 from fauna.changes.recopied_rows import without_recopied
 from fauna.changes.table_definitions import StoredColumns, TableDefinitions
-from fauna.changes.transaction_events import GONE, Part, Told, TransactionEvents
+from fauna.changes.transaction_events import GONE, Part, PendingEvent, TransactionEvents
 from fauna.clock import HybridClock, shown
 from fauna.errors import error
 from fauna.shard.reading_blocks import Blocks, Chain
@@ -40,17 +40,17 @@ from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.history import Past
 
 _DEFINITIONS_MAX: Final = 8
-_LOOKED_AT_MAX: Final = 10_000
+_SCANNED_MAX: Final = 10_000
 """The maximum number of changes that one call of `fetch` examines, whether or not it returns them."""
 _BLOCKS_MAX: Final = 2_000
 _BYTES_MAX: Final = 4 << 20
 """The size at which a batch is returned even if it has fewer events than requested."""
 
 
-EventFilter = Callable[[Told], Told | None]
+EventFilter = Callable[[PendingEvent], PendingEvent | None]
 
 
-def _all(told: Told) -> Told | None:
+def _all(told: PendingEvent) -> PendingEvent | None:
     return told
 
 
@@ -187,8 +187,8 @@ class ChangeReader:
         self._chains: list[_Chain] = []
         self._settled_us = 0
         self._definitions = TableDefinitions()
-        self._telling: Iterator[Told] | None = None
-        self._telling_us = 0
+        self._pending_events: Iterator[PendingEvent] | None = None
+        self._pending_us = 0
         self._has_more = True
         self._visible = visible
         try:
@@ -272,22 +272,22 @@ class ChangeReader:
         events: list[ChangeEvent] = []
         looked_at = blocks = size = 0
         self._has_more = True
-        while len(events) < limit and looked_at < _LOOKED_AT_MAX and blocks < _BLOCKS_MAX and size < _BYTES_MAX:
-            if self._telling is None:
+        while len(events) < limit and looked_at < _SCANNED_MAX and blocks < _BLOCKS_MAX and size < _BYTES_MAX:
+            if self._pending_events is None:
                 if not self._next_transaction():
                     self._has_more = False
                     break
                 blocks += 1
-            assert self._telling is not None
-            told = next(self._telling, None)
+            assert self._pending_events is not None
+            told = next(self._pending_events, None)
             if told is None:
-                self._telling = None
-                self._at = Position(self._telling_us + 1)
+                self._pending_events = None
+                self._at = Position(self._pending_us + 1)
                 continue
             looked_at += 1
-            if self._telling_us == self._begun.time_us and told.number <= self._begun.event:
+            if self._pending_us == self._begun.time_us and told.number <= self._begun.event:
                 continue  # already delivered before this position
-            self._at = Position(self._telling_us, told.number)
+            self._at = Position(self._pending_us, told.number)
             if not self._is_wanted(told):
                 continue
             if told.op == GONE:
@@ -306,7 +306,7 @@ class ChangeReader:
                 size += len(text)
         return events
 
-    def _is_wanted(self, told: Told) -> bool:
+    def _is_wanted(self, told: PendingEvent) -> bool:
         """Return whether the event's table is selected. The audit trail is included only if it is named."""
         if not self._tables:
             return told.table.schema != fauna_schema.SCHEMA
@@ -320,7 +320,7 @@ class ChangeReader:
     def _next_transaction(self) -> bool:
         """Start emitting the earliest remaining transaction; return False if there is none yet."""
         earliest = self._earliest()
-        if earliest is None and self._is_news():
+        if earliest is None and self._has_new_commits():
             self._settle()
             earliest = self._earliest()
         if earliest is None:
@@ -340,8 +340,8 @@ class ChangeReader:
                 if chain.number == SINGLE_SHARD:
                     resets = transaction_events.resets_of(changes)
         self._definitions = after
-        self._telling_us = earliest
-        self._telling = TransactionEvents(parts, before, after, resets).told(self._source.has_one_clock)
+        self._pending_us = earliest
+        self._pending_events = TransactionEvents(parts, before, after, resets).told(self._source.has_one_clock)
         return True
 
     def _earliest(self) -> int | None:
@@ -352,7 +352,7 @@ class ChangeReader:
         ]  # fmt: skip
         return min(times, default=None)
 
-    def _is_news(self) -> bool:
+    def _has_new_commits(self) -> bool:
         return any(shard.time_us > self._settled_us for shard in self._source.shards())
 
     def _settle(self) -> None:
@@ -390,7 +390,7 @@ class ChangeReader:
     @property
     def is_behind(self) -> bool:
         """Return whether there may be changes that `fetch` has not examined."""
-        return self._has_more or self._is_news()
+        return self._has_more or self._has_new_commits()
 
     def wait(self, timeout_s: float) -> bool:
         """Return True once there may be something that `fetch` has not looked at; False after `timeout_s`."""
@@ -409,14 +409,14 @@ class ChangeReader:
         The caller completes the ticket when it stops waiting.
         """
         ticket = self._source.growth.news(deadline_s)
-        if self._is_news():
+        if self._has_new_commits():
             ticket.complete()
         return ticket
 
     def close(self) -> None:
         """Close the reader's connections."""
         self._source.readers.discard(self)
-        self._telling = None
+        self._pending_events = None
         chains, self._chains = self._chains, []
         for chain in chains:
             chain.blocks.close()

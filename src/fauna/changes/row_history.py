@@ -131,7 +131,7 @@ def row_history(
         raise error("NO_SUCH_ROW", f"{schema}.{name}", shown)
     columns = _columns(latest, definitions)
     return RowHistory(
-        tuple([(column.name, sql_type) for column, sql_type in columns]), _told(shards, found, columns, names, zone)
+        tuple([(column.name, sql_type) for column, sql_type in columns]), _merged(shards, found, columns, names, zone)
     )
 
 
@@ -244,7 +244,7 @@ def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Co
     return [(column, types[number]) for number, column in columns.items() if not column.generated or column.stored]
 
 
-def _told(
+def _merged(
     shards: Sequence[ChainedShard],
     found: list[_Found],
     columns: Sequence[tuple[Column, SqlType]],
@@ -252,7 +252,7 @@ def _told(
     zone: str,
 ) -> list[Version]:
     """Merge the stored versions into one sequence, newest first."""
-    told: list[Version] = []
+    merged: list[Version] = []
     headers = _headers(shards, found)
     ended_on = {each.row_end: each.shard for each in reversed(found)}
 
@@ -263,22 +263,22 @@ def _told(
     for each in sorted(found, key=lambda version: (version.row_start, version.row_end)):
         values = tuple([_value(each.values.get(column.number), sql_type, zone) for column, sql_type in columns])
         end = None if each.row_end == CURRENT else each.row_end
-        before = told[-1] if told else None
+        before = merged[-1] if merged else None
         until = (before.row_end_us or CURRENT) if before is not None else 0
         follows = until >= each.row_start  # a cluster copies a row to its new shard before it deletes the original
         if before is not None and follows and before.values == values and not _was_written(before, each):
             if each.row_end >= until:  # otherwise the move was undone
-                told[-1] = replace(before, row_end_us=end, table=each.table, stored=each.stored)  # the row only moved
+                merged[-1] = replace(before, row_end_us=end, table=each.table, stored=each.stored)  # the row only moved
             continue
         if before is not None and before.row_end_us is not None and not follows:
-            told.append(deleted(before, each.row_start))
+            merged.append(deleted(before, each.row_start))
         header = headers[each.shard][each.row_start]
         op = _INSERT if not follows else _ALTER if header.schema == header.height else _UPDATE
-        told.append(Version(op, each.row_start, end, header.transaction, header.user, values, each.table, each.stored))
-    if told[-1].row_end_us is not None:
-        told.append(deleted(told[-1], None))
-    told.reverse()
-    return told
+        merged.append(Version(op, each.row_start, end, header.transaction, header.user, values, each.table, each.stored))
+    if merged[-1].row_end_us is not None:
+        merged.append(deleted(merged[-1], None))
+    merged.reverse()
+    return merged
 
 
 def _was_written(before: Version, after: _Found) -> bool:

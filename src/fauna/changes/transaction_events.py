@@ -57,7 +57,7 @@ class Part:
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
+class PendingEvent:
     """An event that has not been serialized yet.
 
     number    its number within the transaction
@@ -109,7 +109,7 @@ class TransactionEvents:
         self._shapes: dict[tuple[int, str], RowShape | None] = {}
         self._rebuilt: set[str] = set()  # tables whose rows this transaction rewrote
 
-    def told(self, has_one_clock: bool) -> Iterator[Told]:
+    def told(self, has_one_clock: bool) -> Iterator[PendingEvent]:
         """Yield the transaction's events in order."""
         of_table: dict[str, int] = {}
         groups = by_transaction([part.header for part in self._parts], has_one_clock)
@@ -120,7 +120,7 @@ class TransactionEvents:
             place = of_table[each.table.physical] = of_table.get(each.table.physical, 0) + 1
             yield replace(each, number=number, of_table=place, transaction=names[each.header.shard])
 
-    def _unnumbered(self) -> Iterator[Told]:
+    def _unnumbered(self) -> Iterator[PendingEvent]:
         yield from self._ddl()
         netted = self._netted()
         if not netted:
@@ -142,13 +142,13 @@ class TransactionEvents:
 
     # -- DDL
 
-    def _ddl(self) -> Iterator[Told]:
+    def _ddl(self) -> Iterator[PendingEvent]:
         if self._before is self._after:
             return
         header = self._parts[0].header
         changes, empty = table_changes(self._before, self._after)
         if changes:
-            yield Told(events.DDL, changes[0].table, header, ddl=changes)
+            yield PendingEvent(events.DDL, changes[0].table, header, ddl=changes)
         known = {table.id for table in empty}
         empty += [
             table
@@ -157,7 +157,7 @@ class TransactionEvents:
         ]
         self._rebuilt = {table.physical for table in empty}
         for table in empty:
-            yield Told(events.TRUNCATE, table, header)
+            yield PendingEvent(events.TRUNCATE, table, header)
 
     # -- rows
 
@@ -172,9 +172,9 @@ class TransactionEvents:
             if shape is not None:
                 yield change, shape.table, shape
 
-    def _told(self, header: Header, change: Change, table: Table, shape: RowShape) -> Told:
+    def _told(self, header: Header, change: Change, table: Table, shape: RowShape) -> PendingEvent:
         op = self._reported_op(_OPS[change.kind], table.physical)
-        return Told(op, table, header, shape=shape, row_id=change.key, before=change.before, after=change.after)
+        return PendingEvent(op, table, header, shape=shape, row_id=change.key, before=change.before, after=change.after)
 
     def _reported_op(self, op: str, table: str) -> str:
         """Return the op of an event.  A row that a rebuild has inserted is reported as read."""
@@ -215,7 +215,7 @@ class TransactionEvents:
                     added.add(name)
         return removed & added
 
-    def _brought_together(self, netting: Netting) -> Iterator[Told]:
+    def _brought_together(self, netting: Netting) -> Iterator[PendingEvent]:
         for net in netting.rows():
             header = self._parts[net.part].header
             shape = self._shape(header.shard, net.table)
@@ -223,7 +223,9 @@ class TransactionEvents:
             op = events.DELETE if net.after is None else events.CREATE if net.before is None else events.UPDATE
             op = self._reported_op(op, net.table)
             row_id = shape.row_id(net.after or net.before or b"")
-            yield Told(op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b"")
+            yield PendingEvent(
+                op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b""
+            )
 
 
 def by_transaction(headers: list[Header], has_one_clock: bool) -> list[list[Header]]:

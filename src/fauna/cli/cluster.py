@@ -55,7 +55,7 @@ from fauna.settings import password_from
 _DATA: Final = "faunadb-cluster"
 _CERTIFICATES: Final = "faunadb-certificates"
 _PRIMARY: Final = "primary"
-_LOOK_S: Final = 0.5
+_POLL_INTERVAL_S: Final = 0.5
 _COMPARE_S_MAX: Final = 86_400
 _ROLE_CHANGES_SHOWN: Final = 10
 _SWITCHOVER_S_MAX: Final = 30.0
@@ -250,7 +250,7 @@ def _status(args: argparse.Namespace) -> int:
         up = f"\x1b[{shown}A" if shown else ""
         print(up + "".join(f"\x1b[K{line}\n" for line in lines) + "\x1b[J", end="", flush=True)
         shown = len(lines)
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_INTERVAL_S)
 
 
 _COLUMNS: Final = ("name", "kind", "state", "role", "pid", "port", "lag_ms", "epoch")

@@ -133,7 +133,7 @@ class _Resharding:
             stop_group(self._local(), last)
         retire_group(self._coordinator, last)
         rest = "disable their services" if self._args.cluster else f"their files are still in {self._args.data}"
-        self._tell(f"shard {last} has been removed, and its data nodes stop; {rest}")
+        self._print_step(f"shard {last} has been removed, and its data nodes stop; {rest}")
         return found
 
     def show(self, found: Progress) -> None:
@@ -150,7 +150,7 @@ class _Resharding:
             return None
         if found["what"] != what:
             raise FaunaError(f"'{found['what']}' is still in progress: wait for it, or end it with faunadb shards stop")
-        self._tell(f"'{what}' is already in progress")
+        self._print_step(f"'{what}' is already in progress")
         return shards.wait(self._link, quiet=self._args.json)
 
     def _complete(self, procedure: str, *values: object) -> Progress:
@@ -163,14 +163,14 @@ class _Resharding:
         shard = self._used()
         if shard_count(self._coordinator) <= shard:
             self._add_group(shard)
-        self._tell(f"shard {shard} has a primary; moving rows to it")
+        self._print_step(f"shard {shard} has a primary; moving rows to it")
         return self._complete(procedure, value)
 
     def _add_group(self, shard: int) -> None:
         if not self._args.cluster:
             from fauna.cluster.local.resizing import add_group
 
-            self._tell(f"starting the data nodes of shard {shard}")
+            self._print_step(f"starting the data nodes of shard {shard}")
             add_group(self._local(), self._coordinator, self._args.nodes)
             return
 
@@ -178,7 +178,7 @@ class _Resharding:
             group = read_group(self._coordinator, shard)
             return group is not None and group.state is State.OPEN
 
-        self._tell(f"waiting for the data nodes of shard {shard}")
+        self._print_step(f"waiting for the data nodes of shard {shard}")
         if not wait_for_change(self._coordinator, group_key(shard), is_open, _OPEN_S_MAX):
             raise StartError(
                 f"shard {shard} has no primary", f"start its data nodes with faunadb node --shard {shard} --spare, then try again"
@@ -193,5 +193,5 @@ class _Resharding:
     def _local(self) -> LocalCluster:
         return LocalCluster.load(self._args.data)
 
-    def _tell(self, step: str) -> None:
+    def _print_step(self, step: str) -> None:
         print(step, file=sys.stderr, flush=True)

@@ -79,7 +79,7 @@ def run(args: argparse.Namespace) -> int:
             left_out += _export(source, form, args, told)
         finally:
             progress.end()
-    _tell(args, str(database), counts, left_out)
+    _print_summary(args, str(database), counts, left_out)
     return 0
 
 
@@ -125,7 +125,7 @@ def _text_form(form: str, args: argparse.Namespace) -> tables.Form:
     return tables.Form(form, delimited.Form(delimiter, args.formulas), encoding, args.replace)
 
 
-def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.Told) -> list[str]:
+def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.ProgressCallback) -> list[str]:
     """Write the export and return the objects that this format cannot represent."""
     path = Path(args.output) if args.output else None
     if form == "sqlite" and path is not None:
@@ -150,7 +150,7 @@ def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.
     return left_out
 
 
-def _tell(args: argparse.Namespace, database: str, counts: dict[str, int], left_out: list[str]) -> None:
+def _print_summary(args: argparse.Namespace, database: str, counts: dict[str, int], left_out: list[str]) -> None:
     """Print the summary, on standard error if the data went to standard output."""
     stream = sys.stdout if args.output else sys.stderr
     if args.json:

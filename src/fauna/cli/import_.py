@@ -48,7 +48,7 @@ from fauna.printable import printable, printable_json, printable_lines
 from fauna.progress import Progress
 
 _SERVER: Final = re.compile(r"(?:mysql|mariadb|fauna|faunadb)(?:\+\w+)?://", re.IGNORECASE)
-Told = Callable[[float, str], None]
+ProgressCallback = Callable[[float, str], None]
 _SKIPPED_MAX: Final = 10_000_000
 _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", "pipe": "|"}
 # The options that tabular files accept, with their defaults, and those of them that each other source accepts.
@@ -137,19 +137,19 @@ def run(args: argparse.Namespace) -> int:
     progress = Progress("import", quiet=args.json)
     bring = _server if _SERVER.match(args.source) else _file
     try:
-        with _stopping_between_steps(progress) as told:
-            report = bring(args, told)
+        with _stopping_between_steps(progress) as on_progress:
+            report = bring(args, on_progress)
     finally:
         progress.end()
     if args.json:
         print(printable_json(json.dumps(report.as_json(), ensure_ascii=False, indent=1)))
     else:
-        _tell(report)
+        _print_summary(report)
     return 0
 
 
 @contextmanager
-def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
+def _stopping_between_steps(progress: Progress) -> Iterator[ProgressCallback]:
     """Defer Ctrl-C and SIGTERM until the current statement ends, so that the import can be undone. A second signal acts at
     once.
     """
@@ -162,7 +162,7 @@ def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
         asked = True
         print("stopping and undoing the import", file=sys.stderr)
 
-    def told(done: float, what: str) -> None:
+    def on_progress(done: float, what: str) -> None:
         if asked:
             raise KeyboardInterrupt
         progress(done, what)
@@ -172,13 +172,13 @@ def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
         return
     before = {number: signal.signal(number, ask) for number in (signal.SIGINT, signal.SIGTERM)}
     try:
-        yield told
+        yield on_progress
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
 
 
-def _server(args: argparse.Namespace, progress: Told) -> Report:
+def _server(args: argparse.Namespace, progress: ProgressCallback) -> Report:
     _check_unused(args, "server")
     database = options_of(args.source).get("database")
     shown = re.sub(r"//[^/]*@", "//", args.source.partition("?")[0])
@@ -219,7 +219,7 @@ def _connected(uri: str) -> Link:
     return open_link(uri, None, {"password": getpass.getpass(f"Password for {uri}: ")}, None, None, {})
 
 
-def _file(args: argparse.Namespace, progress: Told) -> Report:
+def _file(args: argparse.Namespace, progress: ProgressCallback) -> Report:
     name = "standard input" if args.source == "-" else args.source
     if args.source != "-" and not Path(name).exists():
         raise StartError(f"there is no file {name}")
@@ -240,7 +240,7 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
             return _CALLS[kind](link, path, name, args, progress)
 
 
-def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: Told) -> Report:
+def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: ProgressCallback) -> Report:
     marks, orders = dict(args.decimal), dict(args.dates)
     if not 1000 <= args.first_year <= 9900:
         raise StartError(f"--first-year must be a year from 1000 to 9900, not {args.first_year}")
@@ -259,12 +259,12 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
     return import_table(link, path, name, _into_table(args), options, progress)
 
 
-def _dump(link: Link, path: Path, name: str, args: argparse.Namespace, progress: Told) -> Report:
+def _dump(link: Link, path: Path, name: str, args: argparse.Namespace, progress: ProgressCallback) -> Report:
     options = dump.Options(_into_database(args), args.encoding, args.add, args.skip_bad)
     return dump.import_dump(link, path, name, options, progress)
 
 
-def _sqlite(link: Link, path: Path, name: str, args: argparse.Namespace, progress: Told) -> Report:
+def _sqlite(link: Link, path: Path, name: str, args: argparse.Namespace, progress: ProgressCallback) -> Report:
     into = _into_database(args) or _named_after(args.source)
     return sqlite_file.import_sqlite(link, path, name, into, add=args.add, progress=progress)
 
@@ -322,7 +322,7 @@ def _lines(given: str) -> frozenset[int]:
     return frozenset(line for each in ranges for line in range(each[0], each[-1] + 1))
 
 
-def _tell(report: Report) -> None:
+def _print_summary(report: Report) -> None:
     """Print the summary on standard output, and the notes and omissions on standard error."""
     recognised = ", ".join(f"{what} {found}" for what, found in report.recognised.items())
     print(printable(f"{report.source}: {recognised or report.form}"))

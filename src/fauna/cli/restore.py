@@ -124,7 +124,7 @@ def run(args: argparse.Namespace) -> int:
     if restored.prepared:
         print(f"the copied files held {restored.prepared} prepared transaction branches; only those that committed are restored")
     if restored.shredded is not None:
-        print(_told(restored.shredded))
+        print(_describe_shredded(restored.shredded))
     if made:
         print(f"root's password is {made}  (shown once)")
     return 0
@@ -142,7 +142,7 @@ def _cluster(args: argparse.Namespace, until: Until) -> int:
     return restore(args, until.time_us if isinstance(until, AtTime) else None)
 
 
-def _told(shredded: ShreddedKeys) -> str:
+def _describe_shredded(shredded: ShreddedKeys) -> str:
     """Describe the list of destroyed keys that was applied."""
     hours = max(0, time.time_ns() // 1000 - shredded.as_of_us) // 3_600_000_000
     age = f"{hours // 24} days" if hours >= 48 else f"{hours} hours"

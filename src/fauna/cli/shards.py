@@ -84,14 +84,14 @@ def call(link: Link, name: str, values: tuple[Any, ...]) -> dict[str, Any]:
 def wait(link: Link, *, quiet: bool) -> dict[str, Any]:
     """Wait until resharding finishes or is stopped, showing a progress bar on a terminal and periodic lines otherwise."""
     drawn = sys.stderr.isatty()
-    told = time.monotonic()
+    reported_s = time.monotonic()
     while True:
         found = call(link, "shards_status", ())
         if drawn and not quiet:
             print(f"\r\x1b[K{_bar(found)} {_line(found)}", end="", file=sys.stderr, flush=True)
-        elif not quiet and time.monotonic() - told >= _LINE_S:
+        elif not quiet and time.monotonic() - reported_s >= _LINE_S:
             print(_line(found), flush=True)
-            told = time.monotonic()
+            reported_s = time.monotonic()
         if found["state"] in ENDED:
             if drawn and not quiet:
                 print(file=sys.stderr)

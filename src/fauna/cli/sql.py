@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from fauna.client.shell import Options, Shell
 
 ACCESS_DENIED: Final = 1045
-NOBODY_THERE: Final = frozenset({2002, 2003})
+CONNECT_ERRORS: Final = frozenset({2002, 2003})
 _WITH_VALUES: Final = "hHPuDeSo"  # short options that take a value, attached or as the next argument
 # Options of the mariadb client that are accepted and ignored, because this shell always or never behaves that way.
 _WITHOUT_EFFECT: Final = (
@@ -263,7 +263,7 @@ def run(args: argparse.Namespace) -> int:
         link = connect()
     except Error as problem:
         print(error_line(problem), file=sys.stderr)
-        if problem.errno in NOBODY_THERE and sys.stderr.isatty():
+        if problem.errno in CONNECT_ERRORS and sys.stderr.isatty():
             print(
                 "Is the server running?  Start one with faunadb serve, or open a data directory with --path DIR.", file=sys.stderr
             )

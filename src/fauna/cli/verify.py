@@ -52,7 +52,11 @@ def run(args: argparse.Namespace) -> int:
         must_not_be_cache(directory)
         keyring.unlock_to_read(directory, settings.key)
         report = verify(
-            directory, configure_connection, Request(args.table, witnessed.heights(kept)), processes=args.processes, told=progress
+            directory,
+            configure_connection,
+            Request(args.table, witnessed.heights(kept)),
+            processes=args.processes,
+            on_progress=progress,
         )
         witnessed.compare(report, kept)
     except (CannotVerify, StartError) as problem:

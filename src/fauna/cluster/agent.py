@@ -89,7 +89,7 @@ class Agent:
         self._monitor.start()
         try:
             while not self._stopping:
-                view = self.look()
+                view = self.observe()
                 action = decide(view, boottime_s())
                 if action.do is not Do.WAIT:
                     self._do(action)
@@ -177,8 +177,8 @@ class Agent:
 
     # ── observation ──
 
-    def look(self) -> View:
-        server = self._observer.look()
+    def observe(self) -> View:
+        server = self._observer.observe()
         self._update_fence(self._observer.group, self.leader_lease.epoch, server.follows)
         return self._observer.view(server, self.leader_lease.epoch)
 
@@ -223,7 +223,7 @@ class Agent:
                 "restored node first"
             )
         source = self._observer.group.members[primary]
-        with self.server.hands, self._peers.asked(source.address, {"copy": True}, _COPY_IDLE_S_MAX) as (_, line):
+        with self.server.control_lock, self._peers.asked(source.address, {"copy": True}, _COPY_IDLE_S_MAX) as (_, line):
             replace_with(self.server.process, pieces(line))
         self.server.failed = False
         self.server.start(is_primary=False)
@@ -266,7 +266,7 @@ class Agent:
     def _acquire_lease(self, _: str) -> None:
         if self.promises.may_acquire_lease():
             self.leader_lease.take()
-        self.promises.stood(self.leader_lease.epoch)
+        self.promises.note_lease(self.leader_lease.epoch)
         if not self.leader_lease.epoch:
             self._pause(_BUSY_S)
 
@@ -278,8 +278,8 @@ class Agent:
             if group is not None and (left := after_resigning(group, self.node.name)) != group:
                 self._observer.publish_left(left)
             self.leader_lease.give_up()
-            self._observer.rests_until_s = boottime_s() + random.uniform(0.5, 1.5) * (4 if self.server.failed else 1)
-        self.promises.stood(0)
+            self._observer.backoff_until_s = boottime_s() + random.uniform(0.5, 1.5) * (4 if self.server.failed else 1)
+        self.promises.note_lease(0)
 
     def _fence(self, _: str) -> None:
         assert self._observer.group is not None

@@ -23,7 +23,7 @@ from fauna.settings import VERSION
 
 log = logging.getLogger("fauna")
 Reply = dict[str, Any]
-_HANDS_S_MAX: Final = 5.0
+_CONTROL_LOCK_S_MAX: Final = 5.0
 _ACKNOWLEDGED_S_MAX: Final = 10.0
 
 
@@ -59,12 +59,12 @@ class Promises:
             self.seen, self.node, self.until_s = epoch, node, boottime_s() + LEASE_S
 
     def may_acquire_lease(self) -> bool:
-        """Return whether no promise is valid. If so, refuse confirmations until `stood` is called."""
+        """Return whether no promise is valid. If so, refuse confirmations until `note_lease` is called."""
         with self._lock:
             self.standing = boottime_s() >= self.until_s
             return self.standing
 
-    def stood(self, epoch: int) -> None:
+    def note_lease(self, epoch: int) -> None:
         """Record the epoch of the lease that this node acquired, or 0 if it got none."""
         with self._lock:
             self.seen = max(self.seen, epoch)
@@ -256,9 +256,9 @@ class _LockedServer:
         self._server = server
 
     def __enter__(self) -> Server:
-        if not self._server.hands.acquire(timeout=_HANDS_S_MAX):
+        if not self._server.control_lock.acquire(timeout=_CONTROL_LOCK_S_MAX):
             raise Refused("this agent is busy with another operation on its MariaDB server")
         return self._server
 
     def __exit__(self, *_: object) -> None:
-        self._server.hands.release()
+        self._server.control_lock.release()

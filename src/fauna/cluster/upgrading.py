@@ -18,14 +18,14 @@ from fauna.errors import FaunaError
 
 _BACK_S_MAX: Final = 900.0  # MariaDB may have to recover and to upgrade its system tables
 _STEADY_S: Final = 1.0
-_LOOK_S: Final = 0.25
+_POLL_INTERVAL_S: Final = 0.25
 _SWITCHOVER_S_MAX: Final = 60.0
 _ASKED_S_MAX: Final = 10.0
 
-Tell = Callable[[str], None]
+StepCallback = Callable[[str], None]
 
 
-def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
+def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: StepCallback) -> None:
     """Restart the named nodes, or all if `names` is empty, shard by shard. Each primary goes last, after a switchover.
 
     The upgrade stops at the first node that does not come back, and leaves the others as they are.
@@ -40,7 +40,7 @@ def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
                 tell(f"{name} runs {_restart(cluster, coordinator, name, shard)}")
 
 
-def _hand_over(coordinator: Coordinator, name: str, group: Group, nodes: dict[str, NodeStatus], tell: Tell) -> None:
+def _hand_over(coordinator: Coordinator, name: str, group: Group, nodes: dict[str, NodeStatus], tell: StepCallback) -> None:
     """Switch to the voter with the least lag if the named node is the primary."""
     if nodes[name].role != "primary":
         return
@@ -69,7 +69,7 @@ def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str, shard:
             steady_s = time.monotonic()
         elif time.monotonic() > steady_s + _STEADY_S:
             return " on MariaDB ".join(("FaunaDB " + found.versions[0], found.versions[1])) if found.versions else ""
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_INTERVAL_S)
     raise FaunaError(
         f"'{name}' did not restart within {_BACK_S_MAX:.0f} s; no other node was touched. Check its log, and that "
         "its service manager restarts it (Restart=always)"
@@ -86,7 +86,7 @@ def _wait_until_healthy(cluster: ClusterTarget, shard: int) -> dict[str, NodeSta
             return nodes
         if time.monotonic() > ends_s:
             raise FaunaError(f"{', '.join(problems) or 'there is no primary'}: fix that first (see faunadb cluster check)")
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_INTERVAL_S)
 
 
 def _problem(node: NodeStatus) -> str:

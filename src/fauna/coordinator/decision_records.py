@@ -24,12 +24,12 @@ def decision_of(text: bytes) -> Decision:
 class WrittenDecision(OneShot):
     """A ticket for a decision; `write` is called by the thread that writes it."""
 
-    __slots__ = ("_standing", "_stands")
+    __slots__ = ("_standing", "_decide_once")
 
     def __init__(self, stands: Callable[[], Decision]) -> None:
         """Create the ticket. `stands` writes the decision unless one exists, and returns the one in effect."""
         super().__init__()
-        self._stands = stands
+        self._decide_once = stands
         self._standing: Decision | None = None
 
     @property
@@ -39,7 +39,7 @@ class WrittenDecision(OneShot):
 
     def write(self) -> None:
         try:
-            self._standing = self._stands()
+            self._standing = self._decide_once()
         except FaunaError as failed:
             self.complete(failed)
         except Exception as failed:  # noqa: BLE001 (who waits must hear of it)

@@ -111,9 +111,9 @@ class EtcdCoordinator(Coordinator):
     # ── decisions ──
 
     def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        return decided_by(self._writer, lambda: self._stands(gtrid, decision))
+        return decided_by(self._writer, lambda: self._decide_once(gtrid, decision))
 
-    def _stands(self, gtrid: str, decision: Decision) -> Decision:
+    def _decide_once(self, gtrid: str, decision: Decision) -> Decision:
         """Write the decision unless one exists, and return the one in effect. Safe to retry."""
         key = self._key(f"decisions/{gtrid}")
         body = {"compare": [_is_at(key, 0)], "success": [_put(key, decision_text(decision))],

@@ -59,7 +59,7 @@ class EtcdWatches:
             # The missed changes have been compacted, so anything may have changed.
             _LOG.info("etcd has compacted changes that this watch has not seen; notifying all watchers")
             self._revision = int(result["compact_revision"])
-            self._watchers.tell_all()
+            self._watchers.notify_all_names()
         if events := result.get("events"):
             self._watchers.tell(self._names(events))
             self._revision = max(int(event["kv"]["mod_revision"]) for event in events) + 1

@@ -38,7 +38,7 @@ class Watchers:
                 # The change has happened, and the other watchers must still be notified.
                 _LOG.exception("a watch of '%s' failed", name)
 
-    def tell_all(self) -> None:
+    def notify_all_names(self) -> None:
         with self._lock:
             names = tuple(self._watching)
         self.tell(names)

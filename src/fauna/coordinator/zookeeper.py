@@ -99,9 +99,9 @@ class ZooKeeperCoordinator(Coordinator):
     # ── decisions ──
 
     def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        return decided_by(self._writer, lambda: self._stands(gtrid, decision))
+        return decided_by(self._writer, lambda: self._decide_once(gtrid, decision))
 
-    def _stands(self, gtrid: str, decision: Decision) -> Decision:
+    def _decide_once(self, gtrid: str, decision: Decision) -> Decision:
         """Write the decision unless one exists, and return the one in effect. Safe to retry."""
         path, client = self._path("decisions", gtrid), self._session.client
         try:

@@ -20,7 +20,7 @@ class ZooKeeperWatches:
         self._session = session
         self._paths_of = paths_of
         self._watchers = Watchers()
-        self._told: dict[str, Callable[[Any], None]] = {}  # one per name, so that native watches do not pile up
+        self._callbacks: dict[str, Callable[[Any], None]] = {}  # one per name, so that native watches do not pile up
         self._changed: queue.SimpleQueue[str | None] = queue.SimpleQueue()
         self._away = False  # the connection was lost, and its watches with it
         self._starting = threading.Lock()
@@ -33,7 +33,7 @@ class ZooKeeperWatches:
                 self._thread = threading.Thread(target=self._run, name="fauna-zookeeper-watch", daemon=True)
                 self._thread.start()
                 self._session.client.add_listener(self._connection)
-            self._told.setdefault(name, lambda _: self._changed.put(name))
+            self._callbacks.setdefault(name, lambda _: self._changed.put(name))
         self._set(name)
         return end
 
@@ -41,12 +41,12 @@ class ZooKeeperWatches:
         """Handle a change of connection state. kazoo calls this, so it must not block."""
         away, self._away = self._away, state != "CONNECTED"
         if away and not self._away:
-            for name in tuple(self._told):
+            for name in tuple(self._callbacks):
                 self._changed.put(name)
 
     def _set(self, name: str) -> None:
         for path in self._paths_of(name):
-            self._session.ask(lambda path=path: self._session.client.exists_async(path, watch=self._told[name]))  # type: ignore[misc]
+            self._session.ask(lambda path=path: self._session.client.exists_async(path, watch=self._callbacks[name]))  # type: ignore[misc]
 
     def _run(self) -> None:
         while (name := self._changed.get()) is not None:

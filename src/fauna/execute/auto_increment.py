@@ -138,13 +138,13 @@ class Numbers:
         self._intervals += 1
 
     def mark(self) -> Mark:
-        """Return the current state, for `go_back`."""
+        """Return the current state, for `rewind_to`."""
         now = self._counter.next
         self._moved_by_others += now != self._left
         self._left = now
         return now, self.upcoming, self._end, self._intervals, self._rows_left, self._moved_by_others
 
-    def go_back(self, mark: Mark) -> None:
+    def rewind_to(self, mark: Mark) -> None:
         """Release the values taken since `mark` for reuse, unless other statements have taken values since."""
         counter = self._counter
         with counter.lock:

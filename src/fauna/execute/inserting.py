@@ -379,7 +379,7 @@ class Inserter:
                     return
                 written = home.write_many(self.plan.insert, numbered, self.plan.into)
             except (EngineError, CounterExhausted):
-                numbering.go_back(before)
+                numbering.rewind_to(before)
                 self._row_by_row(batch, begin)
                 continue
             self.counts.records += len(batch)

@@ -114,17 +114,17 @@ class RowNumbering:
             self._state.seen(self.own_id)
 
     def mark(self) -> Mark | None:
-        """Return the current state, for `go_back`."""
+        """Return the current state, for `rewind_to`."""
         return self._numbers.mark() if self._numbers is not None else None
 
-    def go_back(self, mark: Mark | None) -> None:
+    def rewind_to(self, mark: Mark | None) -> None:
         """Release the numbers taken since `mark`."""
         if self._numbers is not None and mark is not None:
-            self._numbers.go_back(mark)
+            self._numbers.rewind_to(mark)
 
     def take_back(self) -> None:
         """Release all numbers, because the statement will start again."""
-        self.go_back(self._begun)
+        self.rewind_to(self._begun)
 
     @property
     def moved(self) -> bool:

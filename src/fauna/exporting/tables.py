@@ -30,7 +30,7 @@ _BIT: Final = 16
 _SCALE_MAX: Final = 30  # a greater one means that none is declared
 _JSON_TYPES: Final = ("longtext", "json")
 _MAY_BE_JSON: Final = (*_JSON_TYPES, "varchar", "text", "mediumtext")  # the result types of JSON functions
-Told = Callable[[str, int], None]
+ProgressCallback = Callable[[str, int], None]
 _CHANGES_SCHEMA: Final = re.compile(r"\s*(?:ALTER|CREATE|DROP|GRANT|RENAME|REVOKE|TRUNCATE)\b", re.IGNORECASE)
 # MySQL's type codes, because the columns of a query result have no type names.
 _TYPES: Final = {
@@ -59,7 +59,7 @@ class Form:
         return json_lines.lines(columns, rows) if self.name == "jsonl" else delimited.lines(columns, rows, self.delimited)
 
 
-def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form, told: Told) -> list[str]:
+def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form, on_progress: ProgressCallback) -> list[str]:
     """Write the rows of a SELECT; return what the file does not keep."""
     if _CHANGES_SCHEMA.match(masked(sql)):  # DDL would commit the snapshot's transaction and take effect
         raise InterfaceError(0, "this statement returns no result set to export; it was not run")
@@ -78,7 +78,7 @@ def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form
     doubtful: set[int] = set()
     rows = (_with_numbers_for_bits(row, bits, doubtful) for row in answer.rows) if bits else iter(answer.rows)
     try:
-        left_out = rounded + renamed + _write(form, path, columns, rows, "query", told)
+        left_out = rounded + renamed + _write(form, path, columns, rows, "query", on_progress)
     finally:
         answer.close()
     if isinstance(answer.following, Error):
@@ -136,15 +136,17 @@ def _with_numbers_for_bits(row: Sequence[Any], bits: dict[int, int], doubtful: s
     return values
 
 
-def write_table(source: Snapshot, table: str, path: Path | None, form: Form, told: Told) -> list[str]:
+def write_table(source: Snapshot, table: str, path: Path | None, form: Form, on_progress: ProgressCallback) -> list[str]:
     """Write the rows of a table; return what the file does not keep."""
     columns = source.columns(table, computed=True)
     inexact = source.inexact_values(table)
     with source.rows(table, columns) as rows:
-        return inexact + _write(form, path, columns, rows, table, told)
+        return inexact + _write(form, path, columns, rows, table, on_progress)
 
 
-def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form: Form, told: Told) -> list[str]:
+def write_tables(
+    source: Snapshot, tables: Sequence[str], directory: Path, form: Form, on_progress: ProgressCallback
+) -> list[str]:
     """Write each table to a file of its name, all tables if `tables` is empty; return what is left out."""
     left_out: list[str] = []
     source.must_have(tables)
@@ -155,11 +157,11 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     with_rows = [table for table in tables or _all_tables(source) if kinds.get(table) != "SEQUENCE"]
     files = {table: directory / f"{file_name(table)}.{form.name}" for table in with_rows}
     for table, path in files.items():
-        left_out += write_table(source, table, path, form, told)
+        left_out += write_table(source, table, path, form, on_progress)
     for path in sorted({path for path in directory.iterdir() if path.suffix[1:] in DATA_FORMS} - {*files.values()}):
         left_out.append(f"{path} is not part of this export; delete it, or an import of the directory loads it too")
     with text_output(directory / SCHEMA, replace=form.replace) as out:
-        for text in statements(source, tables or None, rows=False, progress=told, left_out=left_out):
+        for text in statements(source, tables or None, rows=False, progress=on_progress, left_out=left_out):
             out.write(text)
         if form.delimited.delimiter != ("\t" if form.name == "tsv" else ","):
             out.write(f"{DELIMITER_COMMENT}{quote(form.delimited.delimiter)}\n")
@@ -170,7 +172,7 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     return list(dict.fromkeys(left_out))
 
 
-def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Form, told: Told) -> list[str]:
+def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Form, on_progress: ProgressCallback) -> list[str]:
     """Write a sheet for each table, for all tables if `tables` is empty; return what the file does not keep."""
     left_out: list[str] = []
     with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
@@ -178,7 +180,7 @@ def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Fo
             columns = source.columns(table, computed=True)
             left_out += source.inexact_values(table)
             with source.rows(table, columns) as rows:
-                sheet = book.add_sheet(table, columns, _counted(rows, table, told))
+                sheet = book.add_sheet(table, columns, _counted(rows, table, on_progress))
             left_out += [f"the name {table}, which is taken or which no sheet can have; its sheet is {sheet}"] * (sheet != table)
     others = [] if tables else sorted(source.objects().keys() - set(_all_tables(source)))
     return left_out + book.left_out + [f"{name}, which is not a table; name it to export its rows" for name in others]
@@ -194,17 +196,22 @@ def file_name(table: str) -> str:
 
 
 def _write(
-    form: Form, path: Path | None, columns: Sequence[Column], rows: Iterable[Sequence[Any]], name: str, told: Told
+    form: Form,
+    path: Path | None,
+    columns: Sequence[Column],
+    rows: Iterable[Sequence[Any]],
+    name: str,
+    on_progress: ProgressCallback,
 ) -> list[str]:
     if form.name == "xlsx" and path is not None:
         with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
-            book.add_sheet(name, columns, _counted(rows, name, told))
+            book.add_sheet(name, columns, _counted(rows, name, on_progress))
         return book.left_out
     changed: Counter[tuple[str, str]] = Counter()
     if form.name in ("json", "jsonl"):
         rows = _counting_inexact_json(columns, rows, changed)
     with text_output(path, replace=form.replace, encoding=form.encoding) as out:
-        for line in form.lines(columns, _counted(rows, name, told)):
+        for line in form.lines(columns, _counted(rows, name, on_progress)):
             out.write(line)
     return [
         f"{name}.{column}: {what.format(f'{count:,} of its values')}; CSV and SQL keep it"
@@ -240,10 +247,10 @@ def _may_be_json(column: Column, value: str | bytes) -> bool:
     return (column.data_type in _JSON_TYPES or value[:1] in ("{", "[", '"')) and json_lines.is_standard(value)
 
 
-def _counted(rows: Iterable[Sequence[Any]], name: str, told: Told) -> Iterator[Sequence[Any]]:
+def _counted(rows: Iterable[Sequence[Any]], name: str, on_progress: ProgressCallback) -> Iterator[Sequence[Any]]:
     count = 0
     for count, row in enumerate(rows, 1):
         yield row
         if not count % STEP_ROWS:
-            told(name, count)
-    told(name, count)
+            on_progress(name, count)
+    on_progress(name, count)

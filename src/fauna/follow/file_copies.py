@@ -42,10 +42,10 @@ class FileCopies:
         self._directory = directory
         self._busy = threading.Lock()
 
-    def make(self, shard: Shard, told: Callable[[int, int], None]) -> FileCopy:
+    def make(self, shard: Shard, on_progress: Callable[[int, int], None]) -> FileCopy:
         """Return a current copy of the shard's file, which the caller must close.
 
-        Raise CannotCopy if another copy is open, space is lacking or the disk fails. `told` is called often with the bytes
+        Raise CannotCopy if another copy is open, space is lacking or the disk fails. `on_progress` is called often with the bytes
         done and the total, and may raise.
         """
         if not self._busy.acquire(blocking=False):
@@ -53,7 +53,7 @@ class FileCopies:
         try:
             for left in self._directory.glob(f"{_PREFIX}*"):
                 left.unlink(missing_ok=True)  # left by a killed process
-            return FileCopy(self._made(shard, told), self._busy.release)
+            return FileCopy(self._made(shard, on_progress), self._busy.release)
         except (OSError, apsw.Error) as failed:
             self._busy.release()
             raise CannotCopy(f"cannot copy shard {shard.number}: {failed}") from None
@@ -61,11 +61,11 @@ class FileCopies:
             self._busy.release()
             raise
 
-    def _made(self, shard: Shard, told: Callable[[int, int], None]) -> IO[bytes]:
+    def _made(self, shard: Shard, on_progress: Callable[[int, int], None]) -> IO[bytes]:
         must_have_room(shard.path, self._directory)
         path = self._directory / f"{_PREFIX}{shard.number}"
         try:
-            copy_file(shard.path, path, configure, told)
+            copy_file(shard.path, path, configure, on_progress)
             return read_image(path)
         finally:
             remove_image(path)

@@ -48,28 +48,28 @@ def fetch_files(address: Address, cut: Cut, directory: DataDirectory) -> None:
             what = f"copying shard {shard} of {shown(address)}"
             progress(number / len(missing), what)
 
-            def told(done: int, total: int, number: int = number, what: str = what) -> None:
+            def on_progress(done: int, total: int, number: int = number, what: str = what) -> None:
                 progress((number + done / max(total, 1)) / len(missing), f"{what}: {shown_bytes(done)} of {shown_bytes(total)}")
 
             try:
-                _fetch(source, shard, directory.shard_file(shard), told)
+                _fetch(source, shard, directory.shard_file(shard), on_progress)
             except (OSError, apsw.Error) as failed:
                 raise StartError(f"cannot write the copy of shard {shard}: {failed}") from None
     progress.end()
 
 
-def _fetch(source: Source, shard: int, path: Path, told: Callable[[int, int], None]) -> None:
+def _fetch(source: Source, shard: int, path: Path, on_progress: Callable[[int, int], None]) -> None:
     unfinished = path.with_name(path.name + _UNFINISHED)
     remove_database(unfinished)
     with copying.received(unfinished, configure) as file:
-        _receive(source, shard, file, told)
+        _receive(source, shard, file, on_progress)
     copying.drop_transient_state(unfinished)
     copying.complete(unfinished)
     unfinished.rename(path)
     sync_directory(path.parent)
 
 
-def _receive(source: Source, shard: int, file: IO[bytes], told: Callable[[int, int], None]) -> None:
+def _receive(source: Source, shard: int, file: IO[bytes], on_progress: Callable[[int, int], None]) -> None:
     digest, done = sha256(), 0
     unpacker = ZstdUnpacker()
     for part, size, content, whole in source.file(shard):
@@ -84,7 +84,7 @@ def _receive(source: Source, shard: int, file: IO[bytes], told: Callable[[int, i
         digest.update(data)
         file.write(data)
         done += len(data)
-        told(done, size)
+        on_progress(done, size)
     raise unexpected(f"an incomplete file for shard {shard}")
 
 
@@ -98,7 +98,7 @@ def must_be_sealed(directory: DataDirectory, address: Address, now_us: int) -> N
     try:
         report = verify(
             directory.path, configure, Request(now_us=max(now_us, SystemClock().utc_us())), at_rest=True,
-            told=lambda done, what: progress(done, f"verifying the copy: {what}"),
+            on_progress=lambda done, what: progress(done, f"verifying the copy: {what}"),
         )  # fmt: skip
         problem = str(report.findings[0]) if report.findings else ""
     except CannotVerify as failed:

@@ -103,7 +103,7 @@ def with_given_type(column: Column, sql_type: str, given: Conventions, *, formul
     """Give the column the type that the user names: one of `WORDS`, or MySQL's."""
     word = sql_type.strip().lower()
     sql_type = _type_for(word, column, given) if word in WORDS else sql_type
-    plan = replace(_of_type(column, sql_type, given, formulas, told=True), rounds=True)
+    plan = replace(_of_type(column, sql_type, given, formulas, is_explicit=True), rounds=True)
     if word == "date" and sql_type != "DATE":
         return replace(plan, notes=(*plan.notes, f"{column.name}: {sql_type}, because some values have a time of day"))
     return plan
@@ -112,7 +112,7 @@ def with_given_type(column: Column, sql_type: str, given: Conventions, *, formul
 def as_created(plan: ColumnPlan, column: Column, created: ExistingColumn, given: Conventions, *, formulas: bool) -> ColumnPlan:
     """Adapt a plan to the column that the server created, which resolves synonyms such as INT8 and implied attributes."""
     if plan.rounds:
-        resolved = _of_type(column, created.sql_type, given, formulas, told=True)
+        resolved = _of_type(column, created.sql_type, given, formulas, is_explicit=True)
         notes = tuple(dict.fromkeys((*plan.notes, *resolved.notes)))
         plan = replace(plan, literal=resolved.literal, notes=notes, change=resolved.change)
     return replace(plan, for_null=created.for_null)
@@ -129,22 +129,22 @@ def _type_for(word: str, column: Column, given: Conventions) -> str:
     return inference.text_type(column.longest) if word == "text" else word.upper()
 
 
-def into(column: Column, known: ExistingColumn, given: Conventions, *, formulas: bool, told: bool) -> ColumnPlan:
+def into(column: Column, known: ExistingColumn, given: Conventions, *, formulas: bool, is_explicit: bool) -> ColumnPlan:
     """Plan the import into an existing column.  An empty cell becomes an empty string if the column is NOT NULL.
 
-    told  the user specified a type, and so accepts the loss of units and time zones
+    is_explicit  the user specified a type, and so accepts the loss of units and time zones
     """
     if known.computed:
         return replace(without(column), notes=(f"{known.name}: {COMPUTED}",))
     kind = literals.family(known.sql_type)
-    if kind == "number" and not told:
+    if kind == "number" and not is_explicit:
         inference.check_units(column, f"correct them, or drop the units with --type '{column.name}=number'")
-    elif kind == "date" and not told:
+    elif kind == "date" and not is_explicit:
         inference.check_zones(column, f"correct them, or read those without a zone as UTC with --type '{column.name}=date'")
     nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
     if known.required and known.sql_type == "json":
         nothing = "'null'" if given.point else "NULL"  # only a JSON file can mean JSON null
-    found = _of_type(replace(column, is_existing=True), known.sql_type, given, formulas, told=told)
+    found = _of_type(replace(column, is_existing=True), known.sql_type, given, formulas, is_explicit=is_explicit)
     return replace(found, name=known.name, nothing=nothing, for_null=known.for_null)
 
 
@@ -192,7 +192,7 @@ def _key(name: str) -> str:
     return "".join(char for char in unicodedata.normalize("NFKC", name).casefold() if unicodedata.category(char)[0] in "LMN")
 
 
-def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, told: bool = False) -> ColumnPlan:
+def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, is_explicit: bool = False) -> ColumnPlan:
     kind = literals.family(sql_type)
     if kind == "number":
         mark, is_boolean = inference.mark_of(column, given), sql_type.lower().startswith(("bool", "tinyint(1)", "bit(1)"))
@@ -206,7 +206,7 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
         literal = literals.for_times(sql_type)
         notes = [f"read as hours and minutes ({column.no_seconds})"] if column.no_seconds.count else []
     else:
-        literal, notes = literals.for_texts(sql_type, formulas=formulas, decodes=told), list(_text_notes(column, formulas))
+        literal, notes = literals.for_texts(sql_type, formulas=formulas, decodes=is_explicit), list(_text_notes(column, formulas))
         if sql_type.lower().startswith("binary"):
             notes.append(f"{sql_type} pads shorter values with zero bytes")
         elif sql_type.lower().startswith(("enum", "set")) and "?" in sql_type:
@@ -214,7 +214,7 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
         elif sql_type.lower() in ("uuid", "inet4", "inet6"):
             notes.append(f"{RESPELLED} unless they have the standard form of {sql_type}")
         if column.encoded.count and sql_type.lower() == "json":
-            effect = "are decoded" if told else f"stay strings; --type '{column.name}=json' decodes them"
+            effect = "are decoded" if is_explicit else f"stay strings; --type '{column.name}=json' decodes them"
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
     change = literals.change_for(sql_type)
     if kind in ("number", "date", "time"):

@@ -53,14 +53,14 @@ class Format:
 
     backslashes  one of `BACKSLASHES`
     guessed      `backslashes` was detected, so a cell that contradicts it stops the import
-    told         the first line names the delimiter (Excel's `sep=`)
+    has_sep_line  the first line names the delimiter (Excel's `sep=`)
     quotes       False if quotes are ordinary characters
     """
 
     delimiter: str
     backslashes: str = "plain"
     guessed: bool = False
-    told: bool = False
+    has_sep_line: bool = False
     quotes: bool = True
 
 
@@ -75,7 +75,7 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
             yield last, text
 
     numbered = counted()
-    if form.told:
+    if form.has_sep_line:
         next(numbered, None)
     blank = 0  # the first of the blank lines before this one, which count only if a row follows
     is_wide = False
@@ -260,7 +260,7 @@ def recognised(
     sample = list(islice(lines, SAMPLE_LINES))
     first = _SEPARATOR_LINE.match(sample[0]) if sample else None
     if first:
-        return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, backslashes, told=True)
+        return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, backslashes, has_sep_line=True)
     if delimiter is not None and len(delimiter) != 1 and (not delimiter or quotes and any('"' in line for line in sample)):
         raise InterfaceError(0, f"--delimiter must be one character, not {delimiter!r}")
     if delimiter is None and _is_one_column_of_tsv(sample, name):
@@ -297,7 +297,7 @@ def _is_one_column_of_numbers(sample: list[str]) -> bool:
 
 def quotes_all(lines: Iterable[str], form: Format) -> bool:
     """Return whether the file's writer quotes every cell of the first lines, even plain words and NULL."""
-    sample = "".join(islice(lines, form.told, SAMPLE_LINES))
+    sample = "".join(islice(lines, form.has_sep_line, SAMPLE_LINES))
     outside, cut, _ = _QUOTED.sub("\0", sample).partition('"')  # the sample may end inside a cell
     rows = [line.strip(" ").split(form.delimiter) for line in (outside + "\0" * len(cut)).splitlines() if line.strip()]
     if all(len(row) > 1 and not row[-1] for row in rows):  # a delimiter ends every line
@@ -305,9 +305,9 @@ def quotes_all(lines: Iterable[str], form: Format) -> bool:
     return all(cell.strip() == "\0" for row in rows for cell in row) and any(map(_PLAIN_WORDS.fullmatch, _QUOTED.findall(sample)))
 
 
-def _with_backslashes(sample: list[str], form: Format, name: str, given: str | None, *, told: bool = False) -> Format:
+def _with_backslashes(sample: list[str], form: Format, name: str, given: str | None, *, has_sep_line: bool = False) -> Format:
     """Choose the backslash mode.  A backslash escapes a quote only if the rows cannot be parsed otherwise."""
-    form = replace(form, told=told, backslashes=given or "plain")
+    form = replace(form, has_sep_line=has_sep_line, backslashes=given or "plain")
     if given or not any('\\"' in line for line in sample):
         return form
     escaped = replace(form, backslashes="escape", guessed=True)
@@ -317,7 +317,7 @@ def _with_backslashes(sample: list[str], form: Format, name: str, given: str | N
 def _sampled(sample: list[str], form: Format, name: str) -> Iterator[Cells | Malformed]:
     """Yield the rows of a sample, whose last row may be truncated."""
     try:
-        for _, cells in rows(sample, replace(form, told=False, guessed=False), name, Notices()):
+        for _, cells in rows(sample, replace(form, has_sep_line=False, guessed=False), name, Notices()):
             yield cells
     except InterfaceError:
         yield Malformed("")

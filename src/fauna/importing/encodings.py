@@ -60,7 +60,7 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
         return ["cp950", *found], certain
     if found and found[0] in _WIDE:
         return found, certain
-    texts = {sample.decode(codec): codec for codec in reversed((*_NARROW, *_RARE)) if _looks_right(sample, codec)}
+    texts = {sample.decode(codec): codec for codec in reversed((*_NARROW, *_RARE)) if _is_plausible(sample, codec)}
     counts = {codec: misfits(text) for text, codec in reversed(texts.items())}
     own = misfits(sample.decode(found[0])) if found else 1
     better = [codec for codec, count in counts.items() if 2 * count < own and count == min(counts.values())]
@@ -116,14 +116,14 @@ def _common_readings(sample: bytes) -> tuple[list[str], bool]:
 def _narrow_rivals(sample: bytes, words: set[str]) -> list[str]:
     """Return the single-byte sets that read better than the one that gives `words`, which do not look like words."""
     if any(re.search("[A-Za-z]", word) for word in words):
-        return [codec for codec in ("cp1252", _LATIN_9) if _looks_right(sample, codec)]
+        return [codec for codec in ("cp1252", _LATIN_9) if _is_plausible(sample, codec)]
     return [codec for codec in _NARROW if codec not in _LATIN and _reads_as_names(sample, codec)]
 
 
 def _reads_as_names(sample: bytes, codec: str) -> bool:
     """Tell whether all words are in lower case or capitalised, and some capitalised, which a wrong set rarely gives."""
     text = _decoded(sample, codec)
-    if text is None or any(char > "\x7f" and not char.isalpha() for char in text) or not _looks_right(sample, codec):
+    if text is None or any(char > "\x7f" and not char.isalpha() for char in text) or not _is_plausible(sample, codec):
         return False
     words = [word for word in _WORD.findall(text) if not word.isascii()]
     return all(word.islower() or word.istitle() for word in words) and any(word.istitle() and word[2:] for word in words)
@@ -145,7 +145,7 @@ def recognised(sample: bytes) -> str | None:
     if wide:
         best = max(wide.values())
         return _reads_best(sample, [codec for codec, share in wide.items() if share == best])
-    narrow = [codec for codec in _NARROW if _looks_right(sample, codec)]
+    narrow = [codec for codec in _NARROW if _is_plausible(sample, codec)]
     return _reads_best(sample, narrow) if narrow else None
 
 
@@ -167,7 +167,7 @@ def _frequent_share(sample: bytes, codec: str) -> float:
     return sum(bool(found) and found[0] in first_bytes for found in encoded) / len(characters) if characters else 0.0
 
 
-def _looks_right(sample: bytes, codec: str) -> bool:
+def _is_plausible(sample: bytes, codec: str) -> bool:
     text = _decoded(sample, codec)
     if text is None:
         return False

@@ -166,14 +166,14 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         if name in versioned:
             report.left_out.append(f"{name}: the history of its rows; the current rows are imported")
 
-        def told(count: int, done: int = done, name: str = name) -> None:
+        def on_progress(count: int, done: int = done, name: str = name) -> None:
             progress(min((done + count) / total, 1.0), f"{name}: {count:,} rows")
 
         if has_expressions(_create_table(link, old, name, sequences, report)):
             computing.append(name)
         report.left_out += old.unreadable(name) + old.unconvertible(name)
         report.notes += old.empty_members(name)
-        report.tables.append(copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
+        report.tables.append(copy_rows(link, old, name, report, on_progress, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
     collation = value_of(link, "SELECT @@collation_connection") or ""
     computing += bring_programs(link, old, report)

@@ -70,10 +70,10 @@ def _bring(link: Link, file: SqliteFile, schema: Schema, report: Report, progres
     total, done = max(sum(counts), 1), 0
     for table, count in zip(tables, counts, strict=True):
 
-        def told(rows: int, done: int = done, name: str = table.name) -> None:
+        def on_progress(rows: int, done: int = done, name: str = table.name) -> None:
             progress((done + rows) / total, f"{name}: {rows:,} rows")
 
-        rows = _write(link, file, table, told)
+        rows = _write(link, file, table, on_progress)
         report.notes += _respelled_times(file, table)
         report.notes += _negative_zeros(file, table)
         for column in table.columns:

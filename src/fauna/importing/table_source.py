@@ -23,7 +23,7 @@ _SHORT_HEADER: Final = (
     "rows have more cells than the header, whose names go to the first columns; if the first column holds row labels, as R and "
     "pandas can write them, the columns are shifted: add a name for it to the header"
 )
-Told = Callable[[int, str], None]
+ProgressCallback = Callable[[int, str], None]
 Read = Callable[[Notices], Iterator[tuple[int, Cells | Malformed]]]
 
 
@@ -97,7 +97,7 @@ class TableSource:
         note = f"the sheet has values in {self.layout.width} columns and the table has {width}; the others are read as empty"
         return replace(self, layout=replace(self.layout, names=layout.named([None] * width).names), notes=(*self.notes, note))
 
-    def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
+    def rows(self, bad: ProgressCallback, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """Yield the rows that have the table's width, and report the others to `bad`."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced
         header_cells = width
@@ -184,16 +184,18 @@ def _padded(cells: Cells | Malformed, width: int) -> Cells | Malformed:
 def _json(file: TextFile, options: SourceOptions) -> TableSource:
     notes = options.unused("JSON", "--encoding", "--rows")
     records = json_rows.Records(file, options.rows)
-    told = {"form": "JSON"} | ({"rows": records.path} if records.path else {})
+    described = {"form": "JSON"} | ({"rows": records.path} if records.path else {})
     if records.arrays:
-        source = _laid_out(file.name, partial(records.rows, None), told, options, titles=False)
+        source = _laid_out(file.name, partial(records.rows, None), described, options, titles=False)
         if options.header is None and source.layout.header:
             notes += ("the first array is read as the column names; --no-header imports it as a row",)
     else:
         if options.header not in (None, True):
             notes += ("--no-header and --header-line do not apply to JSON objects",)
         names = records.names()
-        source = TableSource(file.name, partial(records.rows, names), layout.named(list(names)), told, skipped=options.skipped)
+        source = TableSource(
+            file.name, partial(records.rows, names), layout.named(list(names)), described, skipped=options.skipped
+        )
     return replace(source, declares=True, is_json=True, sparse=not records.arrays, left_out=tuple(records.left_out), notes=notes)
 
 
@@ -210,8 +212,8 @@ def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
     return replace(source, quotes_all=form.quotes and delimited.quotes_all(file.lines(), form), notes=notes)
 
 
-def _laid_out(name: str, read: Read, told: dict[str, str], options: SourceOptions, *, titles: bool = True) -> TableSource:
+def _laid_out(name: str, read: Read, described: dict[str, str], options: SourceOptions, *, titles: bool = True) -> TableSource:
     rows = (row for row in read(Notices()) if row[0] not in options.skipped)
     found = layout.recognised(list(islice(rows, SAMPLE_ROWS + (options.header or 0))), name, header=options.header, titles=titles)
-    told["header"] = f"line {found.header}" if found.header else "none"
-    return TableSource(name, read, found, told, skipped=options.skipped)
+    described["header"] = f"line {found.header}" if found.header else "none"
+    return TableSource(name, read, found, described, skipped=options.skipped)

@@ -41,7 +41,11 @@ _NEVER_COMMITS: Final = frozenset(
 )  # fmt: skip
 _UNREADABLE: Final = 2027
 _PLUGIN_FAILED: Final = 2061
-_TELLING: Final = ("mysql_clear_password", "dialog", "mysql_old_password")  # authentication methods that reveal the password
+_CLEARTEXT: Final = (
+    "mysql_clear_password",
+    "dialog",
+    "mysql_old_password",
+)  # authentication methods that reveal the password
 _SPEAK_UTF8: Final = "SET character_set_client = utf8mb4, character_set_results = utf8mb4"
 _PS_OUT_PARAMS: Final = 0x1000  # SERVER_PS_OUT_PARAMS: the row holds a procedure's OUT and INOUT parameters
 
@@ -348,7 +352,7 @@ class ServerLink:
         answer.rows = rows = self._reading(read, ended)
         return answer
 
-    def _reading(self, read: Callable[[], tuple[Any, ...] | None], go_on: Callable[[], object]) -> Iterator[tuple[Any, ...]]:
+    def _reading(self, read: Callable[[], tuple[Any, ...] | None], proceed: Callable[[], object]) -> Iterator[tuple[Any, ...]]:
         row: tuple[Any, ...] | None = ()
         try:
             while (row := _next(read)) is not None:
@@ -358,7 +362,7 @@ class ServerLink:
             while row is not None and self.open:
                 row = _next(read)
             if self.open:
-                go_on()
+                proceed()
             self._guard.streaming = False
 
     # ── the connection ─────────────────────────────────────────────────────────────────────────────────────────
@@ -505,7 +509,8 @@ def _connect_with(address: Address, tls: str, unix_socket: str | None = None) ->
     flags |= (CLIENT.FOUND_ROWS if address.found_rows else 0) | (CLIENT.MULTI_STATEMENTS if address.multi_statements else 0)
     connection = pymysql.connections.Connection(
         host=address.host, port=address.port, user=_bytes(address.user), password=_bytes(address.password),
-        database=address.database and _bytes(address.database), auth_plugin_map=dict.fromkeys(_TELLING, _must_be_inside_tls),
+        database=address.database and _bytes(address.database),
+        auth_plugin_map=dict.fromkeys(_CLEARTEXT, _must_be_inside_tls),
         connect_timeout=address.connect_timeout, read_timeout=address.read_timeout,
         charset="utf8mb4", autocommit=True, local_infile=address.local_infile, client_flag=flags, program_name="fauna",
         unix_socket=unix_socket, **options,
@@ -517,7 +522,7 @@ def _connect_with(address: Address, tls: str, unix_socket: str | None = None) ->
 
 
 def _must_be_inside_tls(connection: Any) -> None:
-    """Refuse the `_TELLING` methods outside TLS. PyMySQL calls this as a plugin handler, and uses its own when it returns
+    """Refuse the `_CLEARTEXT` methods outside TLS. PyMySQL calls this as a plugin handler, and uses its own when it returns
     None.
     """
     if not connection._secure:

@@ -16,7 +16,7 @@ typedef struct {
   Row *places[PLACES];
 } Rows;
 
-static void let_go(void *pointer) {
+static void release_resources(void *pointer) {
   Rows *self = pointer;
   for (int i = 0; i < PLACES; i++) free(self->places[i]);
   buffer_free(&self->row);
@@ -94,7 +94,7 @@ static void is_new(sqlite3_context *context, int count, sqlite3_value **argument
     self->doubles += (uint64_t)is_double;
   }
   sqlite3_result_int64(context, !is_double);
-  if (made != NULL) sqlite3_set_auxdata(context, 0, made, let_go);
+  if (made != NULL) sqlite3_set_auxdata(context, 0, made, release_resources);
 }
 
 static PyObject *register_is_new(PyObject *module, PyObject *connection) {

@@ -75,7 +75,7 @@ static int Insert_init(PyObject *object, PyObject *arguments, PyObject *named) {
   return read_columns(self, places, classes);
 }
 
-static void let_go(Insert *self) {
+static void release_resources(Insert *self) {
   if (self->statement != NULL) sqlite3_finalize(self->statement);
   self->statement = NULL;
   Py_CLEAR(self->connection);
@@ -84,7 +84,7 @@ static void let_go(Insert *self) {
 static void Insert_dealloc(PyObject *object) {
   Insert *self = (Insert *)object;
   PyTypeObject *type = Py_TYPE(object);
-  let_go(self);
+  release_resources(self);
   Py_XDECREF(self->table);
   Py_XDECREF(self->inserted);
   free(self->places);
@@ -103,7 +103,7 @@ static PyObject *Insert_close(PyObject *object, PyObject *nothing) {
     PyErr_SetString(PyExc_RuntimeError, "a row is being written");
     return NULL;
   }
-  let_go((Insert *)object);
+  release_resources((Insert *)object);
   Py_RETURN_NONE;
 }
 

@@ -101,7 +101,7 @@ static int Query_init(PyObject *object, PyObject *arguments, PyObject *named) {
 
 static void stop(Query *self);
 
-static void let_go(Query *self) {
+static void release_resources(Query *self) {
   stop(self);
   if (self->statement != NULL) sqlite3_finalize(self->statement);
   self->statement = NULL;
@@ -111,7 +111,7 @@ static void let_go(Query *self) {
 static void Query_dealloc(PyObject *object) {
   Query *self = (Query *)object;
   PyTypeObject *type = Py_TYPE(object);
-  let_go(self);
+  release_resources(self);
   short_result_free(&self->result);
   PyObject_Free(object);
   Py_DECREF(type);
@@ -123,7 +123,7 @@ static PyObject *Query_close(PyObject *object, PyObject *nothing) {
     PyErr_SetString(PyExc_RuntimeError, "the query is running");
     return NULL;
   }
-  let_go((Query *)object);
+  release_resources((Query *)object);
   Py_RETURN_NONE;
 }
 

@@ -29,7 +29,7 @@ static int ReadTransaction_init(PyObject *object, PyObject *arguments, PyObject 
   return 0;
 }
 
-static void let_go(ReadTransaction *self) {
+static void release_resources(ReadTransaction *self) {
   if (self->begin != NULL) sqlite3_finalize(self->begin);
   if (self->commit != NULL) sqlite3_finalize(self->commit);
   self->begin = self->commit = NULL;
@@ -38,14 +38,14 @@ static void let_go(ReadTransaction *self) {
 
 static void ReadTransaction_dealloc(PyObject *object) {
   PyTypeObject *type = Py_TYPE(object);
-  let_go((ReadTransaction *)object);
+  release_resources((ReadTransaction *)object);
   PyObject_Free(object);
   Py_DECREF(type);
 }
 
 static PyObject *ReadTransaction_close(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  let_go((ReadTransaction *)object);
+  release_resources((ReadTransaction *)object);
   Py_RETURN_NONE;
 }
 

@@ -7,7 +7,7 @@
 #include "offloaded_read.h"
 
 enum {
-  LOOKS = 2,  /* progress checks that stop a statement, as on the event loop */
+  CHECKS_MAX = 2,  /* progress checks that stop a statement, as on the event loop */
   NOWHERE = 1 /* an odd generation, which is never current */
 };
 
@@ -26,7 +26,7 @@ typedef struct {
   sqlite3 *database;
   sqlite3_stmt *begin, *commit;
   unsigned long long reads_at; /* the commit generation that the open transaction sees */
-  int looks_left;
+  int checks_left;
   _Atomic int may_last; /* the transaction may stay open between statements */
   /* Written only by the thread: */
   _Atomic long long queried, executed;
@@ -38,10 +38,10 @@ static PyTypeObject *ReadOffloadType;
 
 /* --- reading, with the connection's mutex ------------------------------------------------------------------------------ */
 
-static int look(void *given) { return --((ReaderThread *)given)->looks_left <= 0; }
+static int check_progress(void *given) { return --((ReaderThread *)given)->checks_left <= 0; }
 
 static int run_one(ReaderThread *self, sqlite3_stmt *statement) {
-  self->looks_left = LOOKS;
+  self->checks_left = CHECKS_MAX;
   int done = sqlite3_step(statement) == SQLITE_DONE;
   sqlite3_reset(statement);
   return done;
@@ -65,7 +65,7 @@ static int answer(ReaderThread *self, OffloadedRead *read, const Buffer *command
   sqlite3_mutex *mutex = sqlite3_db_mutex(self->database);
   sqlite3_mutex_enter(mutex);
   int done = see_latest(self);
-  self->looks_left = LOOKS;
+  self->checks_left = CHECKS_MAX;
   done = done && write_reply(read, self->database, command->data, command->size, &self->result, &self->reply);
   if (!done || !self->may_last) end_reading(self);
   sqlite3_mutex_leave(mutex);
@@ -240,7 +240,7 @@ static PyObject *ReaderThread_new(PyTypeObject *type, PyObject *arguments, PyObj
   self->reads_at = NOWHERE;
   self->may_last = 1;
   if (begin_worker(&self->worker, serve, leave) && is_kept(self, "BEGIN", &self->begin) && is_kept(self, "COMMIT", &self->commit))
-    sqlite3_progress_handler(database, steps, look, self);
+    sqlite3_progress_handler(database, steps, check_progress, self);
   else Py_CLEAR(self);
   return (PyObject *)self;
 }

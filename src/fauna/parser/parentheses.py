@@ -8,7 +8,7 @@ from fauna.parser.core import Stream
 from fauna.parser.keywords import RESERVED
 from fauna.parser.lexer import QUOTED, WORD
 
-_QUERY_GOES_ON: Final = frozenset(
+_QUERY_CONTINUES: Final = frozenset(
     {"UNION", "EXCEPT", "INTERSECT", "MINUS", "ORDER", "LIMIT", "OFFSET", "FETCH", "FOR", "LOCK", "INTO"}
 )
 _OPENERS: Final = frozenset({"SELECT", "WITH", "VALUES", "TABLE"})
@@ -33,7 +33,7 @@ def at_query(p: Stream) -> bool:
         if end is None:
             return True  # never closed: an error wherever it is reported
         following = p.tokens[end + 1].key
-        if following != ")" and following not in _QUERY_GOES_ON:
+        if following != ")" and following not in _QUERY_CONTINUES:
             return False
     return True
 
@@ -47,7 +47,7 @@ def _is_values_function(p: Stream, position: int) -> bool:
     while p.peek(ahead + 1).key == ".":
         ahead += 2
     following = p.peek(ahead + 2).key
-    is_rows = following in _QUERY_GOES_ON or following == "," and p.peek(ahead + 3).key == "("
+    is_rows = following in _QUERY_CONTINUES or following == "," and p.peek(ahead + 3).key == "("
     return p.peek(ahead + 1).key == ")" and not is_rows
 
 

@@ -159,9 +159,9 @@ class RouterCommands(CommandPhase):
         if self._attempt is None or not self._attempt[2]:
             self._statements.asked(ASKED)
         if len(payload) > LONG_CHARACTERS:
-            self.reply.work(partial(self._route_of, payload), partial(self._go, payload))
+            self.reply.work(partial(self._route_of, payload), partial(self._send_routed, payload))
         else:
-            self._go(payload, self._route_of(payload))
+            self._send_routed(payload, self._route_of(payload))
 
     def _route_of(self, payload: bytes) -> tuple[Route, str, str]:
         """Return the route, the text to forward, and the client's text."""
@@ -170,7 +170,7 @@ class RouterCommands(CommandPhase):
         route, text = self._statements.routed(sent, several=self._texts.multi_statements, to_any_shard=True)
         return route, text, sent
 
-    def _go(self, payload: bytes, routed: tuple[Route, str, str]) -> None:
+    def _send_routed(self, payload: bytes, routed: tuple[Route, str, str]) -> None:
         route, text, sent = routed
         then = partial(self._send_text, payload, route, sent)
         if len(payload) <= LONG_BYTES and self._statements.direct.is_candidate(route):

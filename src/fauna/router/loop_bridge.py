@@ -13,7 +13,7 @@ from fauna.errors import error
 from fauna.rowstore.steps import Request, Steps, finish
 from fauna.sqltypes import MustMove
 
-_LOOK_S: Final = 0.25
+_POLL_INTERVAL_S: Final = 0.25
 _UNWATCHED_S: Final = 0.05  # the time for which a request with `on_wait` is awaited without a thread
 Given = TypeVar("Given")
 
@@ -48,7 +48,7 @@ class Call(Generic[Given]):
         while not self.is_done:
             if not self._loop.is_running():
                 raise error("SERVER_SHUTDOWN")
-            if not self._running.acquire(timeout=_LOOK_S) and self.on_wait is not None:
+            if not self._running.acquire(timeout=_POLL_INTERVAL_S) and self.on_wait is not None:
                 self.on_wait()
         return self._outcome()
 

@@ -104,7 +104,7 @@ class CommandOffloader:
             return None
         texts = [self._prepared.text_by_number(each[0].number) for each in offloaded if each[0].number]
         texts += [text for text, each in zip(self._texts.values(), found[len(self._numbers) :], strict=True) if each]
-        statements.let_kill_reach_all_shards()  # checking the privileges above may have reset it
+        statements.route_kill_to_all_shards()  # checking the privileges above may have reset it
         relayed, owners = [statement for statement, _ in offloaded], _owners(slots)
         offload = server.offload_socket(socket, generations, relayed, self._connection.offloader.recall, sessions, owners)
         return _Offload(offload, statements, sessions, offloaded, texts, self._adopt) if offload is not None else None

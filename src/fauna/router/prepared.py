@@ -73,7 +73,7 @@ class RouterPrepared:
         reply_with: Callable[[Coroutine[Any, Any, bytes | None], Callable[[], None]], None],
         direct: Callable[[Route, bytes, Start, Then], None],
     ) -> None:
-        self._here = here
+        self._local_statements = here
         self._statements = statements
         self._server = statements.server
         self._charsets = charsets
@@ -120,7 +120,7 @@ class RouterPrepared:
         if route.is_repeatable:
             self._on_shards.add(number, self._context(route))
         self._statements.hand_to_session(LOCAL)
-        self._here.com_stmt_prepare(payload)
+        self._local_statements.com_stmt_prepare(payload)
 
     async def _prepare_on_server(self, command: bytes, statement: _OnServer) -> bytes | None:
         reply = await self._server.whole(command, _PREPARE)
@@ -141,10 +141,10 @@ class RouterPrepared:
     # --- execute ---
 
     def com_stmt_execute(self, payload: bytes) -> None:
-        self._run(payload, self._here.com_stmt_execute)
+        self._run(payload, self._local_statements.com_stmt_execute)
 
     def com_stmt_bulk_execute(self, payload: bytes) -> None:
-        self._run(payload, self._here.com_stmt_bulk_execute)
+        self._run(payload, self._local_statements.com_stmt_bulk_execute)
 
     def _run(self, payload: bytes, here: Callable[[bytes], None]) -> None:
         number = self._number(payload)
@@ -162,7 +162,7 @@ class RouterPrepared:
                 self._when_ready(to_shard[0], to_shard[1], partial(self._execute_on_shard, number, payload, locally))
             return
         self._statements.begin_statement(statement.text)
-        passes = self._passes(statement) and not self._prepared[number].exceeds(self._here.long_bytes_max)
+        passes = self._passes(statement) and not self._prepared[number].exceeds(self._local_statements.long_bytes_max)
         if passes and statement.route.hazards is not Hazard.NONE:
             passes = not has_too_many_groups(
                 statement.route.hazards, statement.text, [payload, *self._prepared[number].pending_long_data]
@@ -193,7 +193,7 @@ class RouterPrepared:
         if statement.is_local:
             execute()
         else:
-            self._here.add(partial(self._prepare_in_session, number, statement), execute)
+            self._local_statements.add(partial(self._prepare_in_session, number, statement), execute)
 
     def _prepare_in_session(self, number: int, statement: _OnServer) -> PreparedStatement:
         session, (home, flags, _, _) = self._statements.session, statement.context
@@ -208,7 +208,7 @@ class RouterPrepared:
         self._on_server[number].is_local = True
         prepared = self._prepared[number]
         for part in prepared.long_data:
-            self._here.com_stmt_send_long_data(_with_number(part, number))
+            self._local_statements.com_stmt_send_long_data(_with_number(part, number))
         here(prepared.for_local_session(payload))
 
     def _execute_on_shard(self, number: int, payload: bytes, locally: Then, found: Forward | None) -> None:
@@ -244,13 +244,13 @@ class RouterPrepared:
     # --- the other commands ---
 
     def com_stmt_fetch(self, payload: bytes) -> None:
-        self._after_execution(payload, _FETCH, self._here.com_stmt_fetch)
+        self._after_execution(payload, _FETCH, self._local_statements.com_stmt_fetch)
 
     def com_stmt_reset(self, payload: bytes) -> None:
         prepared = self._prepared.get(self._number(payload))
         if prepared is not None:
             prepared.long_data.clear()
-        self._after_execution(payload, _RESET, self._here.com_stmt_reset)
+        self._after_execution(payload, _RESET, self._local_statements.com_stmt_reset)
 
     def _after_execution(self, payload: bytes, route: Route, here: Callable[[bytes], None]) -> None:
         """Send a command to where the statement has last run."""
@@ -267,9 +267,9 @@ class RouterPrepared:
         """Handle COM_STMT_SEND_LONG_DATA, which has no reply."""
         number = self._number(payload)
         if number in self._on_server:
-            self._prepared[number].keep_long_data(payload, self._here.long_bytes_max)
+            self._prepared[number].keep_long_data(payload, self._local_statements.long_bytes_max)
         else:
-            self._here.com_stmt_send_long_data(payload)
+            self._local_statements.com_stmt_send_long_data(payload)
 
     def com_stmt_close(self, payload: bytes) -> None:
         """Handle COM_STMT_CLOSE, which has no reply."""
@@ -278,11 +278,11 @@ class RouterPrepared:
         statement = self._on_server.pop(number, None)
         if statement is None:
             self._on_shards.close(number)
-            self._here.com_stmt_close(payload)
+            self._local_statements.com_stmt_close(payload)
             return
         self._server.close_prepared(number)
         if statement.is_local:
-            self._here.com_stmt_close(_with_number(payload, number))
+            self._local_statements.com_stmt_close(_with_number(payload, number))
 
     def _number(self, payload: bytes) -> int:
         if len(payload) < 5:

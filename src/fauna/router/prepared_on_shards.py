@@ -32,7 +32,7 @@ class ShardPrepared:
     """The queries of one client that the local session has prepared, and that may pass through."""
 
     def __init__(self, here: PreparedStatements, statements: RouterSession, charsets: ClientCharsets) -> None:
-        self._here = here
+        self._local_statements = here
         self._statements = statements
         self._charsets = charsets
         self._contexts: dict[int, tuple[Any, ...]] = {}
@@ -52,7 +52,7 @@ class ShardPrepared:
             return None
         prepared = session.prepared.must_get(number, "mysqld_stmt_execute")
         route, text = self._statements.routed_to(prepared.text, partial(only_shard_of_prepared, session, prepared, params))
-        statement = self._here.find(number)
+        statement = self._local_statements.find(number)
         if not route.passes or statement is None or has_too_many_groups(route.hazards, text, (payload,)):
             return None
         self._passed[number] = statement.types, [(sql_type, None) for sql_type, _ in params]
@@ -62,7 +62,7 @@ class ShardPrepared:
         self, number: int, context: tuple[Any, ...], sessions: Sequence[BackendSession | None]
     ) -> tuple[Relayed, Route] | None:
         """Return the form in which a relay thread routes executions like the last one to these sessions."""
-        statement, session = self._here.find(number), self._statements.session
+        statement, session = self._local_statements.find(number), self._statements.session
         if statement is None or number not in self._passed or self._contexts.get(number) != context:
             return None
         (types, params), prepared = self._passed[number], session.prepared.must_get(number, "mysqld_stmt_execute")
@@ -91,7 +91,7 @@ class ShardPrepared:
 
     def _plain_arguments(self, number: int, payload: bytes) -> Params | None:
         """Return the arguments of a short execution without a cursor and without long data."""
-        statement = self._here.find(number)
+        statement = self._local_statements.find(number)
         if statement is None or statement.has_long_data or statement.cursor is not None:
             return None
         if payload[0] != protocol.COM_STMT_EXECUTE or len(payload) > LONG_BYTES or commands.execute_head(payload)[1]:
@@ -100,7 +100,7 @@ class ShardPrepared:
 
     def is_ready_on(self, server: BackendSession, number: int) -> bool:
         """Tell whether the shard has the statement. If so, its next execution there carries the client's latest types."""
-        prepared, statement = server.remembered.prepared.get(number), self._here.find(number)
+        prepared, statement = server.remembered.prepared.get(number), self._local_statements.find(number)
         if prepared is None or statement is None:
             return False
         if prepared.types != statement.types:

@@ -108,7 +108,7 @@ class RouterSession:
         self._forwarded = False
         self.is_synced = False
         server.capabilities = capabilities
-        server.telling = self._telling
+        server.redact_reply = self._redacted_reply
         server.leaving = self._leaving
 
     # --- routing ---
@@ -300,16 +300,16 @@ class RouterSession:
             check_restrictions(session, text, again=False)
         if session.routed is not None:
             session.routed.digest = route.digest
-        self.let_kill_reach(route.shard)
+        self.route_kill_to(route.shard)
         if session.watch.interrupted and not route.controls:
             raise error("QUERY_INTERRUPTED")
         self.count(route, 1, server)
 
-    def let_kill_reach(self, shard: int = 0) -> None:
+    def route_kill_to(self, shard: int = 0) -> None:
         """Direct KILL to the statements that are sent to a shard's primary from now on."""
         self.session.watch.stop_waiting = self._on_shards.stopper(shard) if shard > 0 else self._stop
 
-    def let_kill_reach_all_shards(self) -> None:
+    def route_kill_to_all_shards(self) -> None:
         self.session.watch.stop_waiting = self._stop_everywhere
 
     def _stop_everywhere(self) -> None:
@@ -344,7 +344,7 @@ class RouterSession:
         auto = table.auto_column
         return auto is not None and (route.insert_columns is None or auto.name.lower() in route.insert_columns)
 
-    def _telling(self, reply: bytes, errno: int) -> bytes:
+    def _redacted_reply(self, reply: bytes, errno: int) -> bytes:
         """Remove the names that the client may not see from a reply that ends with this error."""
         granted_privileges = self.session.security.granted_privileges
         return reply if granted_privileges is None else without_hidden_names(reply, errno, granted_privileges)

@@ -45,7 +45,7 @@ class StreamedReply:
             self.is_long = True
             self._became_long(self)
         if last and not self.ended.done():
-            self._go_on()
+            self._proceed()
             self.ended.set_result(None)
 
     def wants_file(self, data: bytes) -> None:
@@ -58,7 +58,7 @@ class StreamedReply:
     def break_off(self) -> None:
         self.fail(error("OUTCOME_UNKNOWN"))
 
-    def _go_on(self) -> None:
+    def _proceed(self) -> None:
         with self._changed:
             resume, self._resume = self._resume, None
         if resume is not None:
@@ -99,5 +99,5 @@ class StreamedReply:
             self._pieces.clear()
             self._size = 0
             if self._resume is not None:
-                self._loop.call_soon_threadsafe(self._go_on)
+                self._loop.call_soon_threadsafe(self._proceed)
         return data

@@ -504,7 +504,7 @@ class RemoteStatements:
             raise
         return Written(count, 0)
 
-    def define_apart(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
+    def define_autonomously(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
         return False  # temporary tables are in the session's own connection, where nobody waits for them
 
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:

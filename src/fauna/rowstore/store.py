@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from fauna.rowstore.engines import Engine, Engines
     from fauna.rowstore.statements import RemoteStatements, Transaction
 
-_LOOK_S: Final = 0.05
+_POLL_INTERVAL_S: Final = 0.05
 
 
 class RunningDdl(Protocol):
@@ -125,7 +125,7 @@ class RowStore:
             reason = self.watch.stop_reason() or (error("LOCK_WAIT_TIMEOUT") if time.monotonic() > deadline_s else None)
             if reason is not None:
                 raise reason
-            self._session.ddl.await_change(_LOOK_S)
+            self._session.ddl.await_change(_POLL_INTERVAL_S)
 
     def await_definition(self, table: Table, wait_s: float) -> None:
         self._session.ddl.await_definition((table.schema, table.name), wait_s, self.watch.stop_reason)

@@ -20,7 +20,7 @@ _SERVED: Final = "initial-sql-served"  # the first node that served clients whil
 _PENDING: Final = b"pending"
 _DONE: Final = b"done"
 _LEASE_S: Final = 15.0
-_LOOK_S: Final = 0.25
+_POLL_INTERVAL_S: Final = 0.25
 _OUTAGE_S_MAX: Final = 60.0
 
 
@@ -55,7 +55,7 @@ class ClusterMark:
             if not told:
                 log.info("waiting for another query node, which is running the initial SQL")
             told = True
-            time.sleep(_LOOK_S)
+            time.sleep(_POLL_INTERVAL_S)
         stored = self._coordinator.read(NAME)
         if stored is None or stored.value != _PENDING:
             return False
@@ -74,7 +74,7 @@ class ClusterMark:
             except (CoordinatorUnreachable, OutcomeUnknown):
                 if time.monotonic() > deadline_s:
                     raise
-                time.sleep(_LOOK_S)
+                time.sleep(_POLL_INTERVAL_S)
 
     def serving_nodes(self) -> list[str]:
         if (served := self._coordinator.read(_SERVED)) is not None:

@@ -22,7 +22,7 @@ class Offloads:
         library = native.compiled()
         self.notifier: Any = library.Notifier() if library is not None else None
         if self.notifier is not None:
-            loop.add_reader(self.notifier.fileno(), self._rung)
+            loop.add_reader(self.notifier.fileno(), self._on_signal)
 
     def add(self, offload: Offload, is_over: Callable[[], None]) -> None:
         """Register an offload. `is_over` is called when it ends, unless it is removed first."""
@@ -31,7 +31,7 @@ class Offloads:
     def remove(self, offload: Offload) -> None:
         del self._open[offload]
 
-    def _rung(self) -> None:
+    def _on_signal(self) -> None:
         self.notifier.acknowledge()  # first, so that an offload ending after this signals again
         for offload in [each for each in self._open if each.is_over()]:
             if offload in self._open:  # an earlier callback may have closed this connection

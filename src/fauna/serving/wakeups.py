@@ -32,7 +32,7 @@ class Wakeups:
         library = native.compiled()
         self._notifier: Any = library.Notifier() if library is not None else None
         if self._notifier is not None:
-            loop.add_reader(self._notifier.fileno(), self._rung)
+            loop.add_reader(self._notifier.fileno(), self._on_signal)
 
     def post(self, callback: Callable[[], None]) -> None:
         self._posted.append(callback)
@@ -49,12 +49,12 @@ class Wakeups:
 
     def when_done(self, ticket: Ticket, callback: Callable[[], None]) -> None:
         """Schedule `callback` for when the ticket is done. Call this from the loop."""
-        if self._notifier is not None and ticket.rings(self._notifier):
+        if self._notifier is not None and ticket.signal_natively(self._notifier):
             self._syncing.append((ticket, callback))
         else:
             ticket.on_done(partial(self.post, callback))
 
-    def _rung(self) -> None:
+    def _on_signal(self) -> None:
         self._notifier.acknowledge()  # first, so that a sync after this signals again
         tickets, self._syncing = self._syncing, []
         for ticket, callback in tickets:

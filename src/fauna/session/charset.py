@@ -37,9 +37,9 @@ class Charset:
         try:
             return text.encode(self.codec)
         except UnicodeEncodeError:
-            return b"".join([self._told(char) for char in text])
+            return b"".join([self._encoded_char(char) for char in text])
 
-    def _told(self, char: str) -> bytes:
+    def _encoded_char(self, char: str) -> bytes:
         try:
             return char.encode(self.codec)
         except UnicodeEncodeError:

@@ -52,7 +52,7 @@ def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
             try:
                 return attempt()
             except Postponed as postponed:
-                postponed.let_go()
+                postponed.release_for_wait()
             except RowsMoved:
                 session.scope_changed()  # slots have moved since the statement began
             session.variables.restore(saved)

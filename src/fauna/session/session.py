@@ -164,7 +164,7 @@ class Session(State):
 
     def _put_off(self, running: Statement) -> None:
         """Mark the statement as retried, so that it is counted only when it runs again."""
-        self.hashes.goes_on = self.hashes.used
+        self.hashes.continues = self.hashes.used
         self.called_again = self.statement.retried = running.retried = True
         self.statement.note = None
         self.watch.stats = None
@@ -174,7 +174,7 @@ class Session(State):
         """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
         statement_timing.finish(self, errno)
 
-    def besides_left(self, *, committed: bool) -> None:
+    def attachments_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE
         hooks.left(self, done if committed else ROLLED_BACK)
 
@@ -186,7 +186,7 @@ class Session(State):
         if self.security.restricted:
             again, self.called_again = self.called_again, False
             check_restrictions(self, text, again=again)
-        if self.hashes.used and not self.hashes.goes_on:
+        if self.hashes.used and not self.hashes.continues:
             self.hashes.forget()
         limit_s = self.variables.values["max_statement_time"]
         watch = self.watch
@@ -318,7 +318,7 @@ class Session(State):
                     lost_temporary_tables.restore(self)
                 return attempt()
             except Postponed as postponed:
-                postponed.let_go()
+                postponed.release_for_wait()
             except (RowsMoved, InterruptedByDdl):
                 self.transactions.statement_failed()
                 self.scope_is_old = True
@@ -494,7 +494,7 @@ class Session(State):
             return run_plans.run(self, plan, args, self.packet_forms)
         except Postponed as postponed:
             self.variables.restore(saved)
-            postponed.let_go()
+            postponed.release_for_wait()
             raise
         except (MustWait, MustMove):
             self.variables.restore(saved)

@@ -314,10 +314,10 @@ class State:
         if self.scope.old_slots:
             self.scope_is_old = True
         self.sequences.transaction_ended()
-        if self.transactions.besides.lines:
-            self.besides_left(committed=committed)
+        if self.transactions.attachments.lines:
+            self.attachments_left(committed=committed)
 
-    def besides_left(self, *, committed: bool) -> None:
+    def attachments_left(self, *, committed: bool) -> None:
         """Handle the audit records that an ended or prepared transaction did not commit."""
         raise NotImplementedError
 

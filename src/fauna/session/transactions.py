@@ -129,7 +129,7 @@ class Transactions:
     within            the number of running function and trigger bodies, whose statements are parts of one statement
     part              that enclosing statement has begun
     gathering         several evaluations form one statement; see `begin_gathering`
-    besides           extra statements that commit with the transaction
+    attachments       extra statements that commit with the transaction
     moved             the plan of an UPDATE or DELETE that has just proved too long for the event loop
     remote            on a query node, the row store that begins the transactions
     """
@@ -143,7 +143,7 @@ class Transactions:
         "_user",
         "_variables",
         "_watch",
-        "besides",
+        "attachments",
         "current",
         "explicit",
         "gathering",
@@ -175,7 +175,7 @@ class Transactions:
         self.savepoints: list[str] = []
         self.next = NextTransaction(variables)
         self._two_phase = False
-        self.besides: CommitAttachments = CommitAttachments()
+        self.attachments: CommitAttachments = CommitAttachments()
         self.last_commit = LastCommit()
         self._ended = ended  # called after every commit or rollback
         self.remote: RowStore | None = None
@@ -399,14 +399,14 @@ class Transactions:
         if self.explicit or self.current is None:
             self.pause()
             return None
-        if self.besides.lines:
-            self.besides.write(self.current)
+        if self.attachments.lines:
+            self.attachments.write(self.current)
         transaction, self.current = self.current, None
         self.next.clear()  # it was for this statement's transaction
         ticket = transaction.commit()
         self.last_commit.note(ticket)
-        if self.besides.lines:
-            self.besides.committed()
+        if self.attachments.lines:
+            self.attachments.committed()
         self._ended(committed=True)
         return ticket
 
@@ -430,7 +430,7 @@ class Transactions:
     def commit(self) -> Ticket | None:
         transaction, ticket = self.current, None
         if transaction is not None and transaction.is_open:
-            ticket = self.besides.commit(transaction)
+            ticket = self.attachments.commit(transaction)
             self.last_commit.note(ticket)
         self._ended(committed=True)
         self._forget()

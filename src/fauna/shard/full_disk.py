@@ -13,7 +13,7 @@ import apsw
 from fauna.errors import SqlError, StartError, error
 from fauna.shard.sqlite_files import NO_SPACE
 
-_SAID_BY_SYSTEM: Final = frozenset({errno.ENOSPC, errno.EDQUOT})
+_FULL_DISK_ERRNOS: Final = frozenset({errno.ENOSPC, errno.EDQUOT})
 _DISK_FULL: Final = error("DISK_FULL", "").errno
 
 
@@ -23,7 +23,7 @@ def means_full(problem: BaseException | None) -> bool:
     while problem is not None and id(problem) not in seen:
         if isinstance(problem, apsw.FullError) or getattr(problem, "extendedresult", 0) in NO_SPACE:
             return True
-        if isinstance(problem, OSError) and problem.errno in _SAID_BY_SYSTEM:
+        if isinstance(problem, OSError) and problem.errno in _FULL_DISK_ERRNOS:
             return True
         if isinstance(problem, SqlError) and problem.errno == _DISK_FULL:
             return True

@@ -11,10 +11,10 @@ from collections.abc import Callable
 class Postponed(Exception):
     """A request to release the write lock once the engine has left the calling statement.
 
-    The code that started the statement then calls `let_go`, which raises MustWait, error 1213, or Postponed again in an outer
-    function.
+    The code that started the statement then calls `release_for_wait`, which raises MustWait, error 1213, or Postponed again
+    in an outer function.
     """
 
-    def __init__(self, let_go: Callable[[], object]) -> None:
+    def __init__(self, release_for_wait: Callable[[], object]) -> None:
         super().__init__("the write lock must be released")
-        self.let_go = let_go
+        self.release_for_wait = release_for_wait

@@ -412,7 +412,7 @@ class Statements(Protocol):
         """Run a DDL script atomically in this transaction. All rows of `tables` count as changed."""
         ...
 
-    def define_apart(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
+    def define_autonomously(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
         """Commit a DDL script on temporary tables apart from this transaction, which then need not keep the write lock.
 
         `new` are the tables that the script creates.  Those of `unused` in which no transaction has rows are dropped too, and
@@ -498,7 +498,7 @@ class Siblings(Hashable, Protocol):
         """
         ...
 
-    def let_go(self, branch: Branch) -> None:
+    def release_for_wait(self, branch: Branch) -> None:
         """Undo the statement on the other branches and let others write there, because `branch` is about to wait for a row."""
         ...
 

@@ -27,10 +27,10 @@ from fauna.sqltypes import MustMove
 
 Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")
-_LOOK_S: Final = 0.02
+_POLL_INTERVAL_S: Final = 0.02
 _GIVEN_BACK_BYTES: Final = 64 << 20
 _IMPORT_FRAMES_MAX: Final = 100  # between a module's code and the import that runs it
-_IDLE_LOOKS: Final = 50  # idle polls after which the thread ends
+_IDLE_POLLS: Final = 50  # idle polls after which the thread ends
 
 
 class _Stop(BaseException):
@@ -144,12 +144,12 @@ class _Supervisor:
     def _supervise(self, used: int) -> None:
         idle = 0
         while True:
-            time.sleep(_LOOK_S)
+            time.sleep(_POLL_INTERVAL_S)
             before, used = used, used_bytes()
             with self._lock:
                 calls = list(self._calls.items())
                 idle = 0 if calls else idle + 1
-                if idle >= _IDLE_LOOKS:
+                if idle >= _IDLE_POLLS:
                     self._is_started = False
                     return
             for thread, call in calls:
@@ -178,7 +178,7 @@ def supervised(watch: Watch, function: Callable[..., Any], arguments: tuple[Any,
 
 def supervised_after(grace_s: float, watch: Watch, function: Callable[..., Any], arguments: tuple[Any, ...], moves: bool) -> Any:
     """Do as `supervised`, but leave a call alone that ends within `grace_s`.  moves: a longer one ends with MustMove."""
-    return _SUPERVISOR.run(_Call(watch, round(grace_s / _LOOK_S), moves), function, arguments)
+    return _SUPERVISOR.run(_Call(watch, round(grace_s / _POLL_INTERVAL_S), moves), function, arguments)
 
 
 def shielded(function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:

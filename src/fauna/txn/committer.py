@@ -414,7 +414,7 @@ class Committer:
         try:
             ticket.check()
         except FaunaError as problem:
-            self._handle_event(committing, two_phase.Refused(shard, _told(problem)))
+            self._handle_event(committing, two_phase.Refused(shard, _commit_error(problem)))
         else:
             self._handle_event(committing, two_phase.Prepared(shard))
 
@@ -422,7 +422,7 @@ class Committer:
         try:
             ticket = self._coordinator.decide(gtrid, decision)
         except FaunaError as problem:
-            self._handle_event(committing, two_phase.DecisionUnknown(_told(problem)))
+            self._handle_event(committing, two_phase.DecisionUnknown(_commit_error(problem)))
         else:
             self._when_durable(ticket, partial(self._recorded, committing, ticket))
 
@@ -435,7 +435,7 @@ class Committer:
         except OutcomeUnknown as problem:
             event = two_phase.DecisionUnknown(problem)
         except FaunaError as problem:
-            event = two_phase.DecisionFailed(_told(problem))
+            event = two_phase.DecisionFailed(_commit_error(problem))
         self._handle_event(committing, event)
 
     def _roll_back(self, committing: _Committing, shard: int) -> None:
@@ -446,7 +446,7 @@ class Committer:
         except FaunaError as problem:
             _LOG.exception("a transaction could not be rolled back; the next start rolls it back")
             if not committing.state.answered:
-                self._answer(committing, _told(problem))
+                self._answer(committing, _commit_error(problem))
         else:
             if committing.state.answered:
                 self._handle_event(committing, two_phase.RolledBack(shard))
@@ -457,7 +457,7 @@ class Committer:
         try:
             ticket.check()
         except FaunaError as problem:
-            self._answer(committing, _told(problem))
+            self._answer(committing, _commit_error(problem))
         else:
             self._handle_event(committing, two_phase.RolledBack(shard))
 
@@ -560,14 +560,14 @@ class Committer:
     def _not_visible(self, committing: _Committing, problem: FaunaError) -> None:
         """Report that a shard cannot apply a decided commit. The branch stays prepared there, holding only its row locks."""
         _LOG.error("a committed transaction is not visible on all shards: the next start finishes it", exc_info=problem)
-        self._answer(committing, error("ERROR_DURING_COMMIT", str(_told(problem))))
+        self._answer(committing, error("ERROR_DURING_COMMIT", str(_commit_error(problem))))
 
     def _committed(self, committing: _Committing, shard: int, ticket: Ticket) -> None:
         try:
             ticket.check()
         except FaunaError as problem:
             if not committing.state.answered:
-                self._answer(committing, _told(problem))
+                self._answer(committing, _commit_error(problem))
             return  # it is durably prepared and decided, so recovery finishes it
         self._handle_event(committing, two_phase.Committed(shard))
 
@@ -599,5 +599,5 @@ def _prepared_as(gtrid: str, shards: Sequence[Shard]) -> dict[int, PreparedBranc
     return {n: shard.prepared.branch(gtrid) for n, shard in enumerate(shards) if gtrid in shard.prepared.gtrids()}
 
 
-def _told(problem: FaunaError) -> SqlError:
+def _commit_error(problem: FaunaError) -> SqlError:
     return problem if isinstance(problem, SqlError) else error("ERROR_DURING_COMMIT", str(problem))

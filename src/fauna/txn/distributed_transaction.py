@@ -156,7 +156,7 @@ class DistributedTransaction:
             if other is not branch:
                 other.waiting.give_place_up()
 
-    def let_go(self, branch: Branch) -> None:
+    def release_for_wait(self, branch: Branch) -> None:
         self.give_places_up(branch)
         for shard, other in self._branches.items():
             if other is branch:

@@ -102,7 +102,7 @@ class RecordedCommits:
                     decision = _decision(commit, {} if written else times)
                     written.append((commit, self._coordinator.decide(commit.gtrid, decision)))
                 except FaunaError as problem:
-                    self._recorded(commit, two_phase.DecisionFailed(_told(problem)))
+                    self._recorded(commit, two_phase.DecisionFailed(_commit_error(problem)))
             outcomes = [_outcome(ticket) for _, ticket in written]
             if not any(isinstance(outcome, two_phase.Decided) for outcome in outcomes):
                 with self._lists:
@@ -123,11 +123,11 @@ def _outcome(ticket: DecisionTicket) -> two_phase.Event:
     except OutcomeUnknown as problem:
         return two_phase.DecisionUnknown(problem)
     except FaunaError as problem:
-        return two_phase.DecisionFailed(_told(problem))
+        return two_phase.DecisionFailed(_commit_error(problem))
     return two_phase.Decided()
 
 
-def _told(problem: FaunaError) -> SqlError:
+def _commit_error(problem: FaunaError) -> SqlError:
     return problem if isinstance(problem, SqlError) else error("ERROR_DURING_COMMIT", str(problem))
 
 

@@ -54,7 +54,7 @@ class Retention:
         self._catalog = catalog
         self._clock = clock
         self._done: set[tuple[int, str]] = set()  # dropped tables whose history is fully pruned
-        self._looked_to = 0  # the latest block that `_have_ended` has examined
+        self._scanned_to = 0  # the latest block that `_have_ended` has examined
 
     def tables(self, *, at_once: bool = True, stop: Callable[[], bool] = lambda: False) -> list[Kept]:
         """Return the tables that have limited retention now.
@@ -85,14 +85,14 @@ class Retention:
         """Return whether a table with a retention was ever dropped or altered, by walking the linked list of DDL blocks."""
         head = first.chain.header(first.height)
         latest = height = head.schema if head is not None else 0
-        while height > self._looked_to:
+        while height > self._scanned_to:
             with first.chain.reading() as reader:
                 for change in reader.changes_at(height):
                     if change.startswith(_ENTRIES, 1) and _ends_retention(decode_change(change)):
                         return True
             before = first.chain.header(height - 1)
             height = before.schema if before is not None else 0
-        self._looked_to = latest
+        self._scanned_to = latest
         return False
 
     def prune(

@@ -144,11 +144,11 @@ class StatisticsGatherer:
             state.waiting.extend([state.tables[name] for name in changed | dict.fromkeys(due) if name in state.tables])
         deadline_s = time.thread_time() + _ROUND_S
         while state.waiting and time.thread_time() < deadline_s and not self._stopping.is_set():
-            self._look_at(shard, state, state.waiting.popleft())
+            self._examine(shard, state, state.waiting.popleft())
         if state.unsaved and not state.waiting:
             self._publish(shard, state, catalog)
 
-    def _look_at(self, shard: ChainedShard, state: _ShardState, table: Table) -> None:
+    def _examine(self, shard: ChainedShard, state: _ShardState, table: Table) -> None:
         name, before = table.physical, state.measured.get(table.physical)
         extent, indexes = shard.statistics.extent(name), table.indexes
         if before is not None and before.indexes == indexes:

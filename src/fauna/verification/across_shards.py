@@ -41,10 +41,10 @@ def check_across(scope: Scope, shards: Mapping[int, ShardResults]) -> None:
             there = shards[other].chain.pairs.get(number, [0] * BUCKETS)
             differ = {i for i, (a, b) in enumerate(zip(buckets, there, strict=True)) if a != b}
             if differ:
-                _apart(scope, shard, other, differ)
+                _check_counterparts(scope, shard, other, differ)
 
 
-def _apart(scope: Scope, shard: ShardResults, other: int, differ: set[int]) -> None:
+def _check_counterparts(scope: Scope, shard: ShardResults, other: int, differ: set[int]) -> None:
     """Check that each transaction in these buckets is on the other shard too, or is about to be."""
     decisions = _coordinator_file(scope).decisions()
     here = scope.fresh(shard.number)

@@ -19,7 +19,7 @@ from fauna.shard.sqlite_files import connect
 from fauna.verification.findings import CannotVerify, Stop, Stopped, never
 
 _BUSY_TIMEOUT_MS: Final = 10_000
-_STEPS_BETWEEN_LOOKS: Final = 10_000  # steps of SQLite's virtual machine: about a millisecond
+_STEPS_PER_CHECK: Final = 10_000  # steps of SQLite's virtual machine: about a millisecond
 _CACHE_KIB: Final = 4 * 1024
 _SHARD_FILE: Final = re.compile(r"shard-(\d+)\.db")
 
@@ -81,14 +81,14 @@ def open_to_read(path: Path, configure: Configure, *, at_rest: bool, stop: Stop 
         register(connection, configure)
         connection.execute("SELECT 1 FROM sqlite_schema").fetchall()
         if stop is not never:
-            connection.set_progress_handler(partial(_look, stop), _STEPS_BETWEEN_LOOKS)
+            connection.set_progress_handler(partial(_check_stop, stop), _STEPS_PER_CHECK)
         return connection
     except BaseException:
         connection.close(True)
         raise
 
 
-def _look(stop: Stop) -> bool:
+def _check_stop(stop: Stop) -> bool:
     if stop():
         raise Stopped
     return False

@@ -12,7 +12,7 @@ FINDINGS_MAX: Final = 1_000
 
 Stop = Callable[[], bool]
 """A callback that returns true when the verification is cancelled."""
-Told = Callable[[float, str], None]
+ProgressCallback = Callable[[float, str], None]
 """A progress callback, which takes the fraction done (0 to 1) and the current activity."""
 
 

@@ -85,7 +85,7 @@ class RowLocator:
             for row, value in self._hashed(suspect, stored(suspect.table)):
                 if value % BUCKETS in suspect.differ:
                     there[row] = there.get(row, 0) + 1
-            yield from self._rows_apart(suspect, there, keys(suspect.table))
+            yield from self._differing_rows(suspect, there, keys(suspect.table))
 
     def rows_beside(
         self, known: RowsOf, stored: RowsOf, keys: Callable[[str], Sequence[int]]
@@ -102,7 +102,7 @@ class RowLocator:
                 for row, value in self._hashed(suspect, rows(suspect.table)):
                     if value % BUCKETS in suspect.differ:
                         counts[row] = counts.get(row, 0) + 1
-            yield from self._rows_apart(suspect, there, keys(suspect.table))
+            yield from self._differing_rows(suspect, there, keys(suspect.table))
 
     def versions(self, stored: RowsOf) -> Iterator[tuple[str, Difference]]:
         """Yield the row versions in `stored` that differ from the chain, with row_start and row_end as their last columns."""
@@ -122,7 +122,7 @@ class RowLocator:
                 encoded = suspect.base.short(encode_row(row[:-2]))
                 if row_hash(suspect.base, encoded) % BUCKETS in suspect.differ and row[-2] != row[-1]:
                     found.setdefault(encoded, []).append([row[-2], row[-1]])
-            yield from self._versions_apart(suspect, found)
+            yield from self._differing_versions(suspect, found)
 
     # -- passes
 
@@ -189,7 +189,9 @@ class RowLocator:
 
     # -- row-by-row comparison
 
-    def _rows_apart(self, suspect: _Suspect, there: dict[bytes, int], keys: Sequence[int]) -> Iterator[tuple[str, Difference]]:
+    def _differing_rows(
+        self, suspect: _Suspect, there: dict[bytes, int], keys: Sequence[int]
+    ) -> Iterator[tuple[str, Difference]]:
         sealed: dict[tuple[Any, ...], tuple[bytes, Place]] = {}
         stored: dict[tuple[Any, ...], bytes] = {}
         for row in {**suspect.rows, **there}:
@@ -206,7 +208,7 @@ class RowLocator:
             whole = suspect.base.whole
             yield suspect.table, Difference(place, whole(was[0]) if was else None, whole(now) if now is not None else None)
 
-    def _versions_apart(self, suspect: _Suspect, found: dict[bytes, list[list[int]]]) -> Iterator[tuple[str, Difference]]:
+    def _differing_versions(self, suspect: _Suspect, found: dict[bytes, list[list[int]]]) -> Iterator[tuple[str, Difference]]:
         for row in {**suspect.spans, **found}:
             wanted = _joined(suspect.spans.get(row, []))
             there = _joined(found.get(row, []))

@@ -19,7 +19,7 @@ from fauna.verification import wal_check
 from fauna.verification.across_shards import check_across, check_decisions
 from fauna.verification.engine_tables import check_engine, check_objects
 from fauna.verification.files import hold_offline, log_of, shard_files
-from fauna.verification.findings import CannotVerify, Finding, Report, Stop, Stopped, Told, never
+from fauna.verification.findings import CannotVerify, Finding, ProgressCallback, Report, Stop, Stopped, never
 from fauna.verification.names import Names, read_catalog
 from fauna.verification.retention import check_retention
 from fauna.verification.row_versions import check_row_versions
@@ -30,7 +30,7 @@ from fauna.verification.tasks import tasks, weight
 from fauna.verification.work import Setup, ShardView, Worker
 from fauna.verification.worker_pool import InProcessPool, SubprocessPool, WorkerPool
 
-_BYTES_HERE_MAX: Final = 8 << 20
+_IN_PROCESS_BYTES_MAX: Final = 8 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ def verify(
     at_rest: bool | None = None,
     processes: int | None = None,
     stop: Stop = never,
-    told: Told = lambda done, what: None,
+    on_progress: ProgressCallback = lambda done, what: None,
 ) -> Report:
     """Check a data directory without changing it. Raise CannotVerify if no check is possible.
 
@@ -70,10 +70,10 @@ def verify(
     """
     started = time.monotonic()
     if at_rest is not None:
-        report = _Verification(directory, configure, request, at_rest, processes, stop, told).run()
+        report = _Verification(directory, configure, request, at_rest, processes, stop, on_progress).run()
     else:
         with hold_offline(directory) as alone:
-            report = _Verification(directory, configure, request, alone, processes, stop, told).run()
+            report = _Verification(directory, configure, request, alone, processes, stop, on_progress).run()
     report.seconds = time.monotonic() - started
     return report
 
@@ -81,23 +81,23 @@ def verify(
 class _Verification:
     def __init__(
         self, directory: Path, configure: Configure, request: Request, at_rest: bool, processes: int | None, stop: Stop,
-        told: Told,
+        on_progress: ProgressCallback,
     ) -> None:  # fmt: skip
         self._directory = directory
         self._request = request
         self._stop = stop
-        self._progress = told
+        self._progress = on_progress
         self._report = Report()
         self._files = shard_files(directory)
         self._setup = Setup(self._files, secrets.token_bytes(32), configure, at_rest)
         self._own = Worker(self._setup, stop)
         size = sum(path.stat().st_size for file in self._files.values() for path in (file, log_of(file)) if path.exists())
         if processes is None:
-            processes = 0 if size < _BYTES_HERE_MAX else os.cpu_count() or 1
+            processes = 0 if size < _IN_PROCESS_BYTES_MAX else os.cpu_count() or 1
         self._processes = processes
 
     def run(self) -> Report:
-        self._told(0.0, "opening the files")
+        self._report_progress(0.0, "opening the files")
         with closing(self._own):
             own = self._own.open()
             scope = self._scope(own)
@@ -117,10 +117,10 @@ class _Verification:
             check_retention(scope, usable, self._request.now_us)
             check_decisions(scope, usable)
         self._report.shards = [shard.report for shard in shards]
-        self._told(1.0, "done")
+        self._report_progress(1.0, "done")
         return self._report
 
-    def _told(self, done: float, what: str) -> None:
+    def _report_progress(self, done: float, what: str) -> None:
         if self._stop():
             raise Stopped
         self._progress(done, what)
@@ -183,14 +183,14 @@ class _Verification:
         for task, answer in pool.run(todo):
             take(scope, shards[task[1][0]], task, answer)
             done += weight(task)
-            self._told(0.95 * done / whole, "reading")
+            self._report_progress(0.95 * done / whole, "reading")
 
     def _conclude(self, scope: Scope, shard: ShardResults) -> None:
         chain, report = shard.chain, shard.report
         self._report.roots.update({(shard.number, height): root for height, root in chain.roots.items()})
         report.changes, report.hash = chain.changes, chain.states[shard.height].hash.hex()
         report.root = (chain.roots[shard.height] if shard.height else EMPTY_ROOT).hex()
-        self._told(0.95 + 0.05 * shard.number / len(self._files), "comparing")
+        self._report_progress(0.95 + 0.05 * shard.number / len(self._files), "comparing")
         check_engine(scope, shard)
         check_objects(scope, shard)
         check_rows(scope, shard)

@@ -103,10 +103,10 @@ def _is_one_byte(head: bytes, page: bytes, running: Sum, order: str, salts: Sum)
     _, _, salt_1, salt_2, sum_1, sum_2 = _FRAME.unpack(head)
     expected = checksum(page, checksum(head[:8], running, order), order)
     if expected == (sum_1, sum_2):
-        return _bytes_apart(struct.pack(">2I", salt_1, salt_2), struct.pack(">2I", *salts)) == 1
+        return _differing_bytes(struct.pack(">2I", salt_1, salt_2), struct.pack(">2I", *salts)) == 1
     if (salt_1, salt_2) != salts:
         return False
-    if _bytes_apart(struct.pack(">2I", sum_1, sum_2), struct.pack(">2I", *expected)) == 1:
+    if _differing_bytes(struct.pack(">2I", sum_1, sum_2), struct.pack(">2I", *expected)) == 1:
         return True
     missing_0, missing_1 = (sum_1 - expected[0]) & _MASK, (sum_2 - expected[1]) & _MASK
     data = head[:8] + page
@@ -121,5 +121,5 @@ def _is_one_byte(head: bytes, page: bytes, running: Sum, order: str, salts: Sum)
     return False
 
 
-def _bytes_apart(a: bytes, b: bytes) -> int:
+def _differing_bytes(a: bytes, b: bytes) -> int:
     return sum(x != y for x, y in zip(a, b, strict=True))

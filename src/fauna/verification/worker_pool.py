@@ -19,7 +19,7 @@ from fauna.verification.work import Setup, ShardView, Worker
 
 Task = tuple[str, tuple[Any, ...]]
 _END_S: Final = 10.0
-_LOOK_S: Final = 0.2  # interval for polling `stop` while waiting for a result
+_POLL_INTERVAL_S: Final = 0.2  # interval for polling `stop` while waiting for a result
 _SECRETS: Final = frozenset({  # which no worker needs
     "FAUNADB_ROOT_PASSWORD", "FAUNADB_PASSWORD", "FAUNADB_ENCRYPT_KEY", "FAUNADB_BACKUP_PASSPHRASE",
 })  # fmt: skip
@@ -80,7 +80,7 @@ class SubprocessPool:
     def _has_answered(self, process: subprocess.Popen[bytes]) -> bool:
         """Wait until a result can be read and return True. Raise Stopped if `stop` returns true first."""
         assert process.stdout is not None
-        while not readable([process.stdout.fileno()], _LOOK_S):
+        while not readable([process.stdout.fileno()], _POLL_INTERVAL_S):
             if self._stop():
                 raise Stopped
         return True
@@ -104,7 +104,7 @@ class SubprocessPool:
     def _next(self, answers: queue.SimpleQueue[tuple[Task, Any]]) -> tuple[Task, Any]:
         while not self._stop():
             try:
-                return answers.get(timeout=_LOOK_S)
+                return answers.get(timeout=_POLL_INTERVAL_S)
             except queue.Empty:
                 pass
         raise Stopped

@@ -124,7 +124,7 @@ class _Feed:
         self._reader: ChangeReader | None = None
         self._using = threading.Lock()
         self._ended = threading.Event()
-        self._told = ""  # the last position sent to the client
+        self._sent_position = ""  # the last position sent to the client
 
     def open(self) -> bytes:
         """Open the reader and return the first output: the position from which the client can resume before any change
@@ -144,7 +144,7 @@ class _Feed:
                 events = reader.fetch(EVENTS_MAX)
                 self._must_read()  # checked after the fetch: the privilege may have been revoked before these events
                 if events:
-                    self._told = events[-1].position
+                    self._sent_position = events[-1].position
                     return b"".join(map(change_event, events))
                 left = deadline - time.monotonic()
                 if left <= 0:
@@ -155,9 +155,9 @@ class _Feed:
     def _heartbeat(self, reader: ChangeReader) -> bytes:
         """Return a comment line, plus the position if it has advanced; a browser records that without firing an event."""
         position = reader.position
-        if position == self._told:
+        if position == self._sent_position:
             return b":\n\n"
-        self._told = position
+        self._sent_position = position
         return f":\nid: {_checked(position)}\n\n".encode()
 
     def end(self) -> None:

@@ -158,10 +158,10 @@ class _Lines:
         self._rows += count
         if count < BATCH_ROWS and not full:
             self.ended = True
-            lines.append(_line({"done": self._told()}))
+            lines.append(_line({"done": self._summary()}))
         return "".join(lines).encode("utf-8", "replace")
 
-    def _told(self) -> dict[str, object]:
+    def _summary(self) -> dict[str, object]:
         result = self._result
         if result.columns is not None:
             return {"rows": self._rows, "warnings": result.final_warnings(), "more": result.then is not None}

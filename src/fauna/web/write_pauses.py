@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from fauna.metrics.endpoints import Health, Monitor
 
-LOOK_S: Final = 0.1
+POLL_INTERVAL_S: Final = 0.1
 KEPT_MAX: Final = 100
 
 
@@ -36,5 +36,5 @@ class WritePauses:
 
     async def _until(self, *, healthy: bool) -> Health:
         while ((health := self.monitor.health()).status == Health().status) != healthy:
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
         return health

@@ -3,7 +3,7 @@
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_caching_sha2_authentication_exchanges.html
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_connection_phase_authentication_methods_native_password_authentication.html
 
-An exchange is a generator that yields steps (`Send` a packet and await the reply, `Tell` the client something, run a slow
+An exchange is a generator that yields steps (`Send` a packet and await the reply, `SendOnly` the client something, run a slow
 `Verify` in a worker thread) and returns whether the client is authenticated. It uses no socket and no thread, so every path
 can be tested without them.
 
@@ -96,7 +96,7 @@ class Send:
 
 
 @dataclass(frozen=True, slots=True)
-class Tell:
+class SendOnly:
     """An exchange step: send this payload, and resume at once with None."""
 
     payload: bytes
@@ -116,7 +116,7 @@ class Wait:
     seconds: float
 
 
-Exchange = Generator[Send | Tell | Verify | Wait, Any, bool]
+Exchange = Generator[Send | SendOnly | Verify | Wait, Any, bool]
 
 
 @dataclass(slots=True)
@@ -266,7 +266,7 @@ class Authenticator:
     def _caching_sha2(self, attempt: Attempt, account: Account) -> Exchange:
         known = [each for each in self._known.each_of(account) if each is not None]
         if any(caching_sha2_matches(each.sha2, attempt.response, attempt.nonce) for each in known):
-            yield Tell(_FAST_AUTH_SUCCESS)
+            yield SendOnly(_FAST_AUTH_SUCCESS)
             return True
         if self._scramble_decides(account):
             return False  # fail now, so that a client that will not send its password without TLS also gets 1045

@@ -67,7 +67,7 @@ class Execution:
                 self.infile.start(result)
             else:
                 assert isinstance(result, RowStream)
-                self._rows.go_on(result)
+                self._rows.proceed(result)
             return
         reply = self._reply
         if result.durable is not None:

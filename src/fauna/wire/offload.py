@@ -21,14 +21,14 @@ from fauna.wire.layers import Layers
 
 STREAK_MIN: Final = 8
 STREAK_MAX: Final = 2048
-WORTH_IT: Final = 32
+BREAK_EVEN: Final = 32
 """The number of statements that make an offload worth its cost."""
 Offloaded = TypeVar("Offloaded", bound=Offload)
 
 
 def next_streak(streak: int, answered: int) -> int:
     """Return the streak required for the next offload, given the last requirement and the commands that offload served."""
-    return STREAK_MIN if answered >= WORTH_IT else min(streak * 4, STREAK_MAX)
+    return STREAK_MIN if answered >= BREAK_EVEN else min(streak * 4, STREAK_MAX)
 
 
 def _none() -> int:

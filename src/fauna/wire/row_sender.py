@@ -62,14 +62,14 @@ class RowSender:
         reply.when_writable(self._take, stream)
 
     def begun(self, result: Result, columns: tuple[ResultColumn, ...], formats: Formats) -> RowStream:
-        """Start a stream and fetch its first batch for `go_on`. This runs in a worker thread."""
+        """Start a stream and fetch its first batch for `proceed`. This runs in a worker thread."""
         result_format = formats.of(columns)
         head, sequence = self._head(result, result_format, len(columns))
         stream = self._reply.stream = RowStream(result, result_format, sequence, head)
         stream.first = stream.take()
         return stream
 
-    def go_on(self, stream: RowStream) -> None:
+    def proceed(self, stream: RowStream) -> None:
         first, stream.first = stream.first, b""
         self._deliver(stream, first)
 

@@ -120,17 +120,17 @@ class TestPowerLoss:
 
 class TestSync:
     def test_nothing_is_acknowledged_before_the_sync(self, open_shard: OpenShard) -> None:
-        go_on, syncs = threading.Event(), []
+        proceed, syncs = threading.Event(), []
 
         def sync(descriptor: int) -> None:
-            go_on.wait(10)
+            proceed.wait(10)
             syncs.append(descriptor)
             os.fdatasync(descriptor)
 
-        go_on.set()
+        proceed.set()
         shard = open_shard(sync=sync)
         make_tables(shard)
-        go_on.clear()
+        proceed.clear()
         tickets, called = [], threading.Event()
         for value in range(20):
             actor = Actor(shard, RC)
@@ -141,7 +141,7 @@ class TestSync:
         time.sleep(0.02)
         assert not any(ticket.done() for ticket in tickets)
         before = len(syncs)
-        go_on.set()
+        proceed.set()
         assert called.wait(5)
         assert all(ticket.done() for ticket in tickets)
         assert len(syncs) - before == 1

@@ -50,7 +50,7 @@ def test_bank(shard: SqliteShard, level: Isolation) -> None:
     began = time.monotonic()
     done, tried, failures = [0] * 64, [0] * 64, []
 
-    def goes_on() -> bool:
+    def continues() -> bool:
         """Return True for two seconds, and on a busy machine until there is enough progress to check."""
         passed_s = time.monotonic() - began
         return passed_s < 2 or (passed_s < 60 and (sum(done) <= 50 or min(tried) < 1))
@@ -58,7 +58,7 @@ def test_bank(shard: SqliteShard, level: Isolation) -> None:
     def work(number: int) -> None:
         chance = random.Random(number)
         try:
-            while goes_on():
+            while continues():
                 tried[number] += 1
                 if number % 8 == 0:
                     actor = Actor(shard, Isolation.REPEATABLE_READ, read_only=True)
@@ -183,12 +183,12 @@ def test_reader_never_waits_for_a_writer(shard: SqliteShard) -> None:
 def test_no_commit_is_lost_when_the_lock_is_taken_that_very_moment(shard: SqliteShard) -> None:
     """A transaction that pauses offers its write lock; whoever takes it undoes what it wrote, in a thread of its own.  A COMMIT
     that comes in the middle of that must wait for its end, or it would find nothing to commit."""
-    undoing, go_on = threading.Event(), threading.Event()
+    undoing, proceed = threading.Event(), threading.Event()
 
     def look(cursor: object, sql: str, bindings: object) -> bool:
         if "table_xinfo" in sql and not undoing.is_set():
             undoing.set()
-            assert go_on.wait(10)
+            assert proceed.wait(10)
         return True
 
     actor = Actor(shard, Isolation.READ_COMMITTED)
@@ -203,7 +203,7 @@ def test_no_commit_is_lost_when_the_lock_is_taken_that_very_moment(shard: Sqlite
     committing = threading.Thread(target=lambda: waiting(actor.branch.commit))
     committing.start()
     committing.join(0.2)
-    go_on.set()
+    proceed.set()
     taking.join()
     writer.handle.connection.exec_trace = None
     shard.queue.release()

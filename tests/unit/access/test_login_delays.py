@@ -2,7 +2,15 @@
 
 from __future__ import annotations
 
-from fauna.access.login_delays import FORGOTTEN_AFTER_S, FREE, FREE_IN_ALL, LONGEST_S, TOLD_AT_ONCE, TOLD_LATEST_S, LoginDelays
+from fauna.access.login_delays import (
+    FORGOTTEN_AFTER_S,
+    FREE,
+    FREE_IN_ALL,
+    LONGEST_S,
+    REPLY_DELAY_MAX_S,
+    UNDELAYED_FAILURES,
+    LoginDelays,
+)
 
 
 class Tries:
@@ -69,11 +77,11 @@ def test_nobody_is_refused_unheard() -> None:
 
 def test_failures_are_told_one_after_the_other() -> None:
     tries = Tries()
-    assert max(tries.delays.refusal_delay_s() for _ in range(TOLD_AT_ONCE)) < 0.001
+    assert max(tries.delays.refusal_delay_s() for _ in range(UNDELAYED_FAILURES)) < 0.001
     assert 0.04 < tries.delays.refusal_delay_s() < 0.06
-    assert max(tries.delays.refusal_delay_s() for _ in range(1000)) == TOLD_LATEST_S
-    assert tries.delays.refusal_delay_s(waited_s=4.0) == TOLD_LATEST_S - 4
-    tries.now_s += TOLD_LATEST_S
+    assert max(tries.delays.refusal_delay_s() for _ in range(1000)) == REPLY_DELAY_MAX_S
+    assert tries.delays.refusal_delay_s(waited_s=4.0) == REPLY_DELAY_MAX_S - 4
+    tries.now_s += REPLY_DELAY_MAX_S
     assert 0.0 < tries.delays.refusal_delay_s() < 0.1
     tries.now_s += 10
     assert tries.delays.refusal_delay_s() == 0.0

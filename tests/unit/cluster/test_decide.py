@@ -26,7 +26,7 @@ def test_nobody_stands_while_somebody_leads_or_automation_is_paused() -> None:
     replica = Server(follows="a")
     assert decide(View("b", OPEN, replica, holder="a"), 0) == WAIT
     assert decide(View("b", OPEN, replica), 0).do is Do.ACQUIRE_LEASE
-    assert decide(View("b", OPEN, replica, rests_until_s=1), 0) == WAIT
+    assert decide(View("b", OPEN, replica, backoff_until_s=1), 0) == WAIT
     assert decide(View("b", Group("id", 3, State.OPEN, "a", members=MEMBERS, paused=True), replica), 0) == WAIT
 
 

@@ -25,14 +25,14 @@ class Disk:
     def __init__(self) -> None:
         self.syncs = 0
         self.failing = False
-        self.go_on = threading.Event()
-        self.go_on.set()
+        self.proceed = threading.Event()
+        self.proceed.set()
         self.reached = threading.Event()
         self.at_sync: Callable[[], None] = lambda: None
 
     def __call__(self, descriptor: int) -> None:
         self.reached.set()
-        assert self.go_on.wait(60)
+        assert self.proceed.wait(60)
         self.at_sync()
         if self.failing:
             raise OSError(5, "Input/output error")
@@ -58,7 +58,7 @@ def test_one_sync_for_all_that_wait(tmp_path: Path, disk: Disk) -> None:
 def test_those_that_come_during_a_sync_share_the_next(tmp_path: Path, disk: Disk) -> None:
     coordinator = LocalCoordinator(tmp_path, sync=disk)
     before = disk.syncs
-    disk.go_on.clear()
+    disk.proceed.clear()
     disk.reached.clear()
     first = coordinator.decide("first", COMMIT)
     threads = [threading.Thread(target=first.wait)]
@@ -69,7 +69,7 @@ def test_those_that_come_during_a_sync_share_the_next(tmp_path: Path, disk: Disk
     for thread in threads[1:]:
         thread.start()
     assert not any(ticket.done() for ticket in (first, *others))
-    disk.go_on.set()
+    disk.proceed.set()
     for thread in threads:
         thread.join()
     assert disk.syncs == before + 2
@@ -79,18 +79,18 @@ def test_those_that_come_during_a_sync_share_the_next(tmp_path: Path, disk: Disk
 def test_nothing_can_be_read_before_it_is_durable(tmp_path: Path, disk: Disk) -> None:
     """A reader acts on a decision, so a power failure must not undo it."""
     coordinator = LocalCoordinator(tmp_path, sync=disk)
-    disk.go_on.clear()
+    disk.proceed.clear()
     disk.reached.clear()
     ticket = coordinator.decide("g1", COMMIT)
     writer = threading.Thread(target=ticket.wait)
     writer.start()
     assert disk.reached.wait(60)
     found: list[tuple[bool, bool]] = []
-    reader = threading.Thread(target=lambda: found.append(("g1" in coordinator.decisions(), disk.go_on.is_set())))
+    reader = threading.Thread(target=lambda: found.append(("g1" in coordinator.decisions(), disk.proceed.is_set())))
     reader.start()
     reader.join(0.05)
     assert found == []
-    disk.go_on.set()
+    disk.proceed.set()
     reader.join()
     writer.join()
     assert found == [(True, True)]

@@ -19,7 +19,7 @@ def test_what_was_taken_is_taken_again() -> None:
     assert [own.take() for _ in range(4)] == [5, 6, 7, 8]
     own.given(50)
     own.given(-7)
-    own.go_back(mark)
+    own.rewind_to(mark)
     assert counter.next == 5 and own.take() == 5
 
 
@@ -32,5 +32,5 @@ def test_what_others_have_taken_meanwhile_is_theirs() -> None:
             if number == place:
                 taken.append(numbers(counter).take())
             own.take()
-        own.go_back(mark)
+        own.rewind_to(mark)
         assert own.take() not in taken

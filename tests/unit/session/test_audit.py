@@ -200,7 +200,7 @@ def test_old_records_go(session: Session) -> None:
     session.instance.audit.table._retention = "1 second"
     session.instance.audit._journal.flush()
     time.sleep(1.1)
-    session.instance.audit._tend()
+    session.instance.audit._maintain()
     assert told(session, "INSERT%") == []
     time.sleep(1.1)
     pruned = rows(session, "CALL fauna.prune()")
@@ -236,7 +236,7 @@ def test_records_after_a_commit_that_failed(session: Session) -> None:
     run_on(session, "INSERT INTO t VALUES (1, 'lost')")
     transaction = session.transactions.current
     assert transaction is not None
-    session.transactions.besides.write(transaction)  # and then its commit fails
+    session.transactions.attachments.write(transaction)  # and then its commit fails
     run_on(session, "ROLLBACK")
     run_on(session, "BEGIN")
     run_on(session, "INSERT INTO t VALUES (1, 'kept')")

@@ -32,7 +32,7 @@ def test_the_budget_of_an_earlier_statement_leaves_no_old_snapshot(session: Sess
         shard.lasting_reads.see_latest(handle)
         handle.guard.start(None, inline=False)
         handle.execute("SELECT 1 FROM sqlite_schema LIMIT 1").fetchall()
-        handle.guard.looks_left, handle.reads_at, handle.has_versions = 1, NOWHERE, has_versions
+        handle.guard.checks_left, handle.reads_at, handle.has_versions = 1, NOWHERE, has_versions
         shard.lasting_reads.see_latest(handle)
         assert not handle.connection.txn_state("main")
     handle.has_versions = False
@@ -43,7 +43,7 @@ def test_an_interrupted_begin_leaves_no_unknown_transaction(session: Session) ->
     shard = session.storage.shards[0]
     handle = shard.pool.take()
     for _ in range(20_000):
-        handle.guard.looks_left = 1
+        handle.guard.checks_left = 1
         shard.lasting_reads.see_latest(handle)
         handle.guard.start(None, inline=False)
         handle.end_reading()

@@ -50,7 +50,7 @@ def sealed(shard: SqliteShard, script: str, stamp: Stamp, *, in_c: bool) -> tupl
     try:
         for sql in script.split("; "):
             writer.write(sql, (), None, inline=False, mode=Mode.FIRST_WRITE)
-        writer.change_capture.pretending = True
+        writer.change_capture.suspended = True
         is_done = in_c and sealer._seal_in_c(stamp, sealer.captured.images)
         if not is_done:
             rows, sealer.rows = sealer.rows, None
@@ -59,7 +59,7 @@ def sealed(shard: SqliteShard, script: str, stamp: Stamp, *, in_c: bool) -> tupl
         tables = [writer.handle.execute(f"SELECT * FROM fauna_{name}").fetchall() for name in ("blocks", "transactions")]
         return is_done, (tables, sealer.latest, sealer.previous())
     finally:
-        writer.change_capture.pretending = False
+        writer.change_capture.suspended = False
         branch.rollback()
 
 

@@ -140,9 +140,9 @@ def test_a_granted_write_lock_is_released_if_the_retry_waits_for_something_else(
     first, second, waiting = WriteQueue(timer=False), WriteQueue(timer=False), Waiting(None)
     assert first.try_acquire("other") and second.try_acquire("other")
     with pytest.raises(MustWait):
-        waiting.go_on(first.enqueue(50, "mine"))
+        waiting.proceed(first.enqueue(50, "mine"))
     first.release()
     assert first.held
     with pytest.raises(MustWait):
-        waiting.go_on(second.enqueue(50, "mine"))
+        waiting.proceed(second.enqueue(50, "mine"))
     assert not first.held

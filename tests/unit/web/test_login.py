@@ -55,11 +55,11 @@ def test_credentials_may_hold_colons_and_any_letter() -> None:
 def test_logins_that_wait_are_bounded_and_known_ones_go_past_them(start_web: StartWeb) -> None:
     web = start_web()
     assert web.get("/changes", user=("root", "secret")).status == LOGGED_IN
-    go_on, loop_thread = threading.Event(), web.thread
+    proceed, loop_thread = threading.Event(), web.thread
 
     def held_in_the_hashing_thread() -> None:
         if threading.current_thread() is not loop_thread:
-            go_on.wait(20)
+            proceed.wait(20)
 
     web.backend.looked_up = held_in_the_hashing_thread
     with ThreadPoolExecutor(WAITING_MAX) as clients:
@@ -69,6 +69,6 @@ def test_logins_that_wait_are_bounded_and_known_ones_go_past_them(start_web: Sta
         assert (one_more.status, one_more.errno, one_more.headers["Retry-After"]) == (503, 1040, "1")
         assert web.get("/changes", user=("root", "secret")).status == LOGGED_IN
         assert web.get("/health").status == 200
-        go_on.set()
+        proceed.set()
         assert {each.result().status for each in waiting} == {401}
     assert web.get("/changes", user=("old", "sécret:2")).status == LOGGED_IN

@@ -48,7 +48,7 @@ _KNOWN_MAX: Final = 10_000
 _MOVED: Final = b"moved"
 _WRAPPED_AT_ONCE: Final = 500
 _TIME_BYTES: Final = 7
-_LOOK_AGAIN_S: Final = 1.0
+_RECHECK_S: Final = 1.0
 
 
 def _new_number() -> bytes:
@@ -95,7 +95,7 @@ class ColumnSecrets:
         self._fold_of = fold_of
         self._path = directory / FILE
         self._find_master = find_master
-        self._looked_s = time.monotonic()
+        self._checked_s = time.monotonic()
         self._master = find_master()
         if self._master is not None:
             keyring.register_encrypted_columns(directory)
@@ -165,8 +165,8 @@ class ColumnSecrets:
                 return master
         if known is None:
             raise error("CANNOT_FIND_MASTER_KEY")
-        if former is None and time.monotonic() - self._looked_s > _LOOK_AGAIN_S:
-            self._looked_s = time.monotonic()
+        if former is None and time.monotonic() - self._checked_s > _RECHECK_S:
+            self._checked_s = time.monotonic()
             try:
                 found = self._find_master()  # the source has rotated its key; the new key may be available here too
             except StartError as problem:

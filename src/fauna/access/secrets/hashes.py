@@ -86,12 +86,12 @@ class Hashing:
     def begin(self, work: Sequence[Callable[[], None]], stopped: Callable[[], SqlError | None]) -> Batch:
         batch = Batch(work, stopped)
         for _ in range(min(self._threads, len(work))):
-            self._pool.submit(self._go_on, batch)
+            self._pool.submit(self._proceed, batch)
         return batch
 
-    def _go_on(self, batch: Batch) -> None:
+    def _proceed(self, batch: Batch) -> None:
         if batch.step():
-            self._pool.submit(self._go_on, batch)
+            self._pool.submit(self._proceed, batch)
 
     def close(self) -> None:
         self._pool.shutdown(cancel_futures=True)
@@ -101,12 +101,12 @@ class Hashes:
     """The hash results of a session's current statement, discarded when it ends.  Texts are keyed only by their digest.
 
     used      some results are stored
-    goes_on   the statement was interrupted to be rerun; true until it ends
+    continues   the statement was interrupted to be rerun; true until it ends
     alone     the statement cannot be rerun, so its own thread hashes
     """
 
     __slots__ = (
-        "_ahead", "_asked", "_batch", "_hashing", "_made", "_may_take_long", "_same", "_taken", "_wanted", "alone", "goes_on",
+        "_ahead", "_asked", "_batch", "_hashing", "_made", "_may_take_long", "_same", "_taken", "_wanted", "alone", "continues",
         "_rounds", "_unsure", "used",
     )  # fmt: skip
 
@@ -119,7 +119,7 @@ class Hashes:
 
     def forget(self) -> None:
         """Discard all results at the end of the statement."""
-        self.used = self.goes_on = False
+        self.used = self.continues = False
         self._made: dict[bytes, list[str]] = {}
         self._taken: dict[bytes, int] = {}
         self._same: dict[tuple[str, bytes], bool] = {}
@@ -189,7 +189,7 @@ class Hashes:
 
     def of(self, text: str) -> str:
         """Return a hash of the text that no other row has."""
-        self._go_on()
+        self._proceed()
         key = _digest(text)
         number = self._taken.get(key, 0)
         self._taken[key] = number + 1
@@ -213,7 +213,7 @@ class Hashes:
             return None
         if not is_hash(stored):
             return None  # plaintext from before the column was converted: `<>` must not hold either
-        self._go_on()
+        self._proceed()
         pair = stored, _digest(text)
         known = self._same.get(pair)
         if known is not None:
@@ -230,7 +230,7 @@ class Hashes:
         self._same[pair] = same = is_of(stored, text)
         return same
 
-    def _go_on(self) -> None:
+    def _proceed(self) -> None:
         self.used = True
         if self._batch is not None and self._batch.problem is not None:
             raise self._batch.problem

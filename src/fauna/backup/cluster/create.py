@@ -44,7 +44,7 @@ class CannotWrite(BackupError):
 
 
 @contextlib.contextmanager
-def _here(path: Path) -> Iterator[None]:
+def _disk_errors(path: Path) -> Iterator[None]:
     """Report an OSError as a failure of the backup's disk rather than of the connection."""
     try:
         yield
@@ -58,9 +58,9 @@ class Given:
     def __init__(self, node: str, line: IO[bytes]) -> None:
         self.node = node
         self._line = line
-        self.head = self._told()
+        self.head = self._read_status()
 
-    def _told(self) -> dict[str, Any]:
+    def _read_status(self) -> dict[str, Any]:
         found = json.loads(next(iter(pieces(self._line)), b"null"))
         if not isinstance(found, dict):
             raise BackupError(f"'{self.node}' sent no description of its backup: its FaunaDB may be older")
@@ -71,7 +71,7 @@ class Given:
 
     def end(self) -> str:
         """Return the GTID at which the stream ends. All files must have been read."""
-        return str(self._told()["gtid"])
+        return str(self._read_status()["gtid"])
 
 
 class Backup:
@@ -151,7 +151,7 @@ class Backup:
     def _saved(self, backup: GroupBackup, before: GroupBackup, key: Key | None) -> GroupBackup:
         try:
             self._groups()  # a shard that was added meanwhile may have taken rows away
-            with _here(self._target):
+            with _disk_errors(self._target):
                 write(self._target, backup, key)
         except BaseException:
             self._discard(backup, before)
@@ -223,29 +223,29 @@ class Backup:
     def _written(self, given: Given, number: int, since: str, epoch: int, key: Key | None) -> Taken:
         kind = CHANGES if since else FULL
         directory = self._target / f"{kind}-{number}"
-        with _here(directory):
+        with _disk_errors(directory):
             directory.mkdir(mode=0o700, exist_ok=True)
         files = []
         for name in given.head["files"]:
             header = {"format": manifests.FORMAT, "kind": kind, "number": number, "name": str(name)}
             files.append(self._write(given.file(), directory / f"{Path(str(name)).name}{SUFFIX}", header, key))
         gtid, at_us = given.end(), time.time_ns() // 1000
-        with _here(directory):
+        with _disk_errors(directory):
             sync_directory(directory)
             sync_directory(self._target)
         versions = str(given.head["mariadb"]), str(given.head["faunadb"])
         return Taken(number, kind, at_us, given.node, epoch, since, gtid, *versions, tuple(files))
 
     def _write(self, content: Iterator[bytes], path: Path, header: dict[str, Any], key: Key | None) -> File:
-        with _here(path):
+        with _disk_errors(path):
             writer, size = FileWriter(path, header, key), 0
         try:
             for piece in content:
-                with _here(path):
+                with _disk_errors(path):
                     writer.write(piece)
                     size += len(piece)
                     self._watcher(Step(f"copying {header['name']}", size, 0))
-            with _here(path):
+            with _disk_errors(path):
                 digest = writer.finish()
         except BaseException:
             writer.abandon()

@@ -22,7 +22,7 @@ from fauna.cluster.failover.gtid import position_of
 
 _MAGIC_BYTES: Final = 4
 _DURING_DDL: Final = "a DDL statement or resharding was running at that time; choose a time before or after it"
-_APART: Final = "a transaction near that time has no common commit time on its shards; choose another time"
+_NO_COMMON_TIME: Final = "a transaction near that time has no common commit time on its shards; choose another time"
 
 
 def _events(files: Iterable[Path], start: str) -> Iterator[Event]:
@@ -69,7 +69,7 @@ class Moment:
         for place, time_us in in_time_order([each.number for each in groups], [each.stamp for each in groups], self._floor_us):
             group, self._floor_us = groups[place], time_us
             if (gap := group.gap(time_us)) is not None and gap[0] <= self._at_us < gap[1]:
-                raise BackupError(_APART)
+                raise BackupError(_NO_COMMON_TIME)
             others = [item for item in window.items(group) if isinstance(item, (bytes, Query))]
             if time_us > self._at_us:
                 self._unwanted.append((group, not others))

@@ -317,7 +317,7 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
 def with_entries(catalog: Catalog, entries: Iterable[Entry]) -> Catalog:
     """Apply changed entries, in any order.  Unchanged objects keep their identity, and the version stays."""
     version = catalog.version
-    for kind, schema, name, definition in sorted(entries, key=_turn):
+    for kind, schema, name, definition in sorted(entries, key=_save_order):
         saved = _parsed(kind, schema, name, definition) if definition is not None else None
         database = catalog.database(schema)
         if kind == "slots":
@@ -337,7 +337,7 @@ def with_entries(catalog: Catalog, entries: Iterable[Entry]) -> Catalog:
     return replace(catalog, version=version)
 
 
-def _turn(entry: Entry) -> tuple[bool, bool]:
+def _save_order(entry: Entry) -> tuple[bool, bool]:
     """Sort deletions first, and databases before their objects."""
     return entry[3] is not None, entry[0] != "database"
 

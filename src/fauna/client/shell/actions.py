@@ -69,12 +69,12 @@ def _print(shell: Shell, argument: str) -> None:
 
 def _warnings(shell: Shell, argument: str) -> None:
     shell.options.warnings = True
-    _tell(shell, "Show warnings enabled.")
+    _print_notice(shell, "Show warnings enabled.")
 
 
 def _no_warnings(shell: Shell, argument: str) -> None:
     shell.options.warnings = False
-    _tell(shell, "Show warnings disabled.")
+    _print_notice(shell, "Show warnings disabled.")
 
 
 def _pager(shell: Shell, argument: str) -> None:
@@ -83,12 +83,12 @@ def _pager(shell: Shell, argument: str) -> None:
         if argument:
             _outside_sandbox(shell)
         shell.output.pager = argument or default_pager()
-        _tell(shell, f"PAGER set to '{shell.output.pager or 'stdout'}'")
+        _print_notice(shell, f"PAGER set to '{shell.output.pager or 'stdout'}'")
 
 
 def _no_pager(shell: Shell, argument: str) -> None:
     shell.output.pager = ""
-    _tell(shell, "PAGER set to stdout")
+    _print_notice(shell, "PAGER set to stdout")
 
 
 def _tee(shell: Shell, argument: str) -> None:
@@ -101,12 +101,12 @@ def _tee(shell: Shell, argument: str) -> None:
         shell.output.tee(unquoted(argument))
     except OSError as problem:
         raise Failed(f"cannot write to '{argument}': {problem.strerror}") from None
-    _tell(shell, f"Logging to file '{unquoted(argument)}'")
+    _print_notice(shell, f"Logging to file '{unquoted(argument)}'")
 
 
 def _no_tee(shell: Shell, argument: str) -> None:
     shell.output.no_tee()
-    _tell(shell, "Outfile disabled.")
+    _print_notice(shell, "Outfile disabled.")
 
 
 def _connect(shell: Shell, argument: str) -> None:
@@ -116,7 +116,7 @@ def _connect(shell: Shell, argument: str) -> None:
     shell.connect_again()
     if name:
         shell.use(unquoted(name))
-    _tell(shell, f"Connected again.  Current database: {shell.database or '*** NONE ***'}")
+    _print_notice(shell, f"Connected again.  Current database: {shell.database or '*** NONE ***'}")
 
 
 def _charset(shell: Shell, argument: str) -> None:
@@ -124,7 +124,7 @@ def _charset(shell: Shell, argument: str) -> None:
     if not name:
         raise Failed("Usage: \\C NAME | charset NAME")
     shell.link.run_bytes(f"SET NAMES '{name.replace(chr(39), chr(39) * 2)}'".encode("utf-8", "surrogateescape"))
-    _tell(shell, "Charset changed")
+    _print_notice(shell, "Charset changed")
 
 
 def _rehash(shell: Shell, argument: str) -> None:
@@ -151,7 +151,7 @@ def _outside_sandbox(shell: Shell) -> None:
         raise Failed("Not allowed in the sandbox mode")
 
 
-def _tell(shell: Shell, text: str) -> None:
+def _print_notice(shell: Shell, text: str) -> None:
     if shell.options.chatty:
         shell.output.say(text)
 

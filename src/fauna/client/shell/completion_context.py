@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Final
 
-LOOKED_AT_MAX: Final = 20_000  # characters around the cursor
+SCANNED_MAX: Final = 20_000  # characters around the cursor
 _NAME: Final = r"(?:`[^`]*`|[\w$]+)"
 _TYPED: Final = re.compile(rf"((?:{_NAME}\.)*)(`[^`]*|[\w$]*)\Z")
 _HIDDEN: Final = re.compile(r"'(?:[^'\\]|\\.|'')*'|\"(?:[^\"\\]|\\.|\"\")*\"|/\*.*?\*/|(?:--\s|#)[^\n]*", re.DOTALL)
@@ -15,12 +15,12 @@ _TABLES: Final = re.compile(
     rf"natural|straight_join|order|group|limit|using|values?|select|for|having|union)\b)({_NAME}))?",
     re.IGNORECASE,
 )
-_TABLE_COMES: Final = re.compile(
+_BEFORE_TABLE: Final = re.compile(
     rf"\b(?:from|join|into|update|table|truncate|describe|desc|(?:from|table|tables)\s+{_NAME}(?:\s+{_NAME})?\s*,)\s*\Z",
     re.IGNORECASE,
 )
-_DATABASE_COMES: Final = re.compile(r"(?:^\s*|\\)u(?:se)?\s+\Z|\b(?:database|schema)\s+\Z", re.IGNORECASE)
-_FILE_COMES: Final = re.compile(r"\s*(?:source|tee|\\\.|\\T|\\import)\s+(\S*)\Z")
+_BEFORE_DATABASE: Final = re.compile(r"(?:^\s*|\\)u(?:se)?\s+\Z|\b(?:database|schema)\s+\Z", re.IGNORECASE)
+_BEFORE_FILE: Final = re.compile(r"\s*(?:source|tee|\\\.|\\T|\\import)\s+(\S*)\Z")
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,8 +41,8 @@ class Wanted:
 
 def wanted(before: str, after: str = "") -> Wanted:
     """Return the context of a cursor between `before` and `after`."""
-    before = before[-LOOKED_AT_MAX:]
-    file = _FILE_COMES.match(before)
+    before = before[-SCANNED_MAX:]
+    file = _BEFORE_FILE.match(before)
     if file:
         return Wanted("file", start=file[1])
     seen = _HIDDEN.sub(" ", before).rpartition(";")[2]
@@ -52,11 +52,11 @@ def wanted(before: str, after: str = "") -> Wanted:
     names = tuple(name.strip("`") for name in re.findall(_NAME, typed[1]))
     words = seen[: typed.start()]
     start = typed[2]
-    if _DATABASE_COMES.search(words):
+    if _BEFORE_DATABASE.search(words):
         return Wanted("database", names, start)
-    if _TABLE_COMES.search(words):
+    if _BEFORE_TABLE.search(words):
         return Wanted("table", names, start)
-    rest = _HIDDEN.sub(" ", after[:LOOKED_AT_MAX]).partition(";")[0]
+    rest = _HIDDEN.sub(" ", after[:SCANNED_MAX]).partition(";")[0]
     return Wanted("column", names, start, _tables_of(words + start + rest))
 
 

@@ -27,13 +27,13 @@ def speak(stream: TextIO, encoding: str | None = None) -> None:
         stream.reconfigure(encoding=encoding, errors=_AS_THEY_CAME)
 
 
-def _as_it_came(problem: UnicodeError) -> tuple[bytes, int]:
+def _original_bytes(problem: UnicodeError) -> tuple[bytes, int]:
     assert isinstance(problem, UnicodeEncodeError)
     there = problem.object[problem.start]
     return bytes([ord(there) - 0xDC00]) if "\udc80" <= there <= "\udcff" else b"?", problem.start + 1
 
 
-codecs.register_error(_AS_THEY_CAME, _as_it_came)
+codecs.register_error(_AS_THEY_CAME, _original_bytes)
 
 
 class Output:

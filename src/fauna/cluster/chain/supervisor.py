@@ -24,7 +24,7 @@ from fauna.cluster.topology import Group
 from fauna.errors import FaunaError
 
 log = logging.getLogger("fauna")
-_LOOK_S: Final = 0.5
+_POLL_INTERVAL_S: Final = 0.5
 _RESTART_S: Final = 5.0
 _HUNG_S: Final = 120.0
 _PURGE_S: Final = 60.0
@@ -62,7 +62,7 @@ class LedgerSupervisor:
             process.wait()
 
     def _run(self) -> None:
-        while not self._stopping.wait(_LOOK_S):
+        while not self._stopping.wait(_POLL_INTERVAL_S):
             group = self._group()
             if group is None or self._name not in group.members:
                 continue

@@ -21,7 +21,7 @@ CATCH_UP_S_MAX: Final = 0.4
 _PAUSE_S_MAX: Final = 1  # the server closes the pausing connection after this idle time, which resumes commits
 _IDLE_S_MAX: Final = 150  # and a snapshot's connection after this time, plus that allowed for checksums
 _CONNECTIONS_MAX: Final = 6
-_LOOK_S: Final = 0.2
+_POLL_INTERVAL_S: Final = 0.2
 _BLOCKED: Final = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock' LIMIT 1"
 
 
@@ -160,7 +160,7 @@ class Inspector:
 
         def watch() -> None:
             with contextlib.suppress(ServerFailed):
-                while not done.wait(_LOOK_S):
+                while not done.wait(_POLL_INTERVAL_S):
                     if self._sql.run(_BLOCKED):
                         self._sql.run(f"KILL QUERY {connection.number}")
 

@@ -64,7 +64,7 @@ class View:
     fenced         the positions of the voters fenced under that lease, including this node
     attached       the epoch in which this node told the others to replicate from it
     began          the epoch in which a replica acknowledged this node's first commit
-    rests_until_s  no lease is requested before this time, after a failure, a confirmation of a primary or a start
+    backoff_until_s  no lease is requested before this time, after a failure, a confirmation of a primary or a start
     down_since_s   when the server ended while the agent was running
     free_since_s   when the lease became free
     alone_since_s  when the last acknowledging replica was lost; infinite while there is one
@@ -80,7 +80,7 @@ class View:
     fenced: Mapping[str, int] = field(default_factory=dict)
     attached: int = 0
     began: int = 0
-    rests_until_s: float = float("-inf")
+    backoff_until_s: float = float("-inf")
     down_since_s: float = float("-inf")
     free_since_s: float = float("-inf")
     alone_since_s: float = float("inf")
@@ -224,7 +224,7 @@ def is_complete(group: Group, fenced: Mapping[str, int]) -> bool:
 
 def _may_acquire_lease(view: View, now_s: float) -> bool:
     group, server = view.group, view.server
-    if view.holder not in (None, view.me) or view.reader or now_s < view.rests_until_s:
+    if view.holder not in (None, view.me) or view.reader or now_s < view.backoff_until_s:
         return False
     if group is None:
         return True

@@ -40,7 +40,7 @@ class Observer:
     fenced         this node's epoch, and the positions of the voters fenced under it
     attached       the epoch in which this node told the others to replicate from it
     began          the epoch in which a replica acknowledged this node's first commit
-    rests_until_s  no lease is requested before this time
+    backoff_until_s  no lease is requested before this time
     """
 
     def __init__(
@@ -50,12 +50,12 @@ class Observer:
         self.fenced: tuple[int, dict[str, int]] = (0, {})
         self.attached = 0
         self.began = 0
-        self.rests_until_s = 0.0
+        self.backoff_until_s = 0.0
         self._node = node
         self._server = server
         self._watcher = watcher
         self._promises = promises
-        self._lives = lives
+        self._is_alive = lives
         self._own_lookup = look_up(host_and_port(node.member.address)[0])
         self._seen: Seen = None, None
         self._began_s = boottime_s()
@@ -99,7 +99,7 @@ class Observer:
         """Publish the group while resigning, and ignore a failure."""
         self._watcher.publish(self._seen, group)
 
-    def look(self) -> ServerView:
+    def observe(self) -> ServerView:
         asked = self._watcher.holder != ""  # read before the state that the coordinator reported
         self._seen = self._watcher.seen
         group = self.group
@@ -108,7 +108,7 @@ class Observer:
         elif asked:
             self._node.node_identity.must_be_new()
         names = {host_and_port(member.replication): name for name, member in group.members.items()} if group is not None else {}
-        server = self._server.look(names)
+        server = self._server.observe(names)
         if self._was_running and not server.running:
             self._down_since_s = boottime_s()
         self._was_running = server.running
@@ -130,7 +130,7 @@ class Observer:
         if self.group is None or not self._server.writable or boottime_s() < self._alone_since_s + CUT_OFF_S:
             return False
         try:
-            return all(self._lives(name) for name, _ in self.others())
+            return all(self._is_alive(name) for name, _ in self.others())
         except FaunaError:
             return False
 
@@ -141,4 +141,4 @@ class Observer:
         once.
         """
         unknown = self.group is not None and self.group.primary != self._node.name
-        return max(self.rests_until_s, self._promises.until_s, self._began_s + LEASE_S if unknown else 0.0)
+        return max(self.backoff_until_s, self._promises.until_s, self._began_s + LEASE_S if unknown else 0.0)

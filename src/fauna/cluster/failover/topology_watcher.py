@@ -35,9 +35,9 @@ class TopologyWatcher:
         self._coordinator = coordinator
         self._changed = changed
         self._lock = threading.Lock()  # guards changes to `seen`
-        self._look = threading.Event()
+        self._wakeup = threading.Event()
         self._closed = False
-        threading.Thread(target=self._looking, name="topology-watcher", daemon=True).start()
+        threading.Thread(target=self._watch_loop, name="topology-watcher", daemon=True).start()
 
     def publish(self, before: Seen, group: Group) -> bool:
         """Replace the group `before`. Return False if it has changed since, or the outcome is unknown."""
@@ -48,12 +48,12 @@ class TopologyWatcher:
             return False
         if stored is not None:
             self._take(stored)
-        self._look.set()
+        self._wakeup.set()
         return stored is not None
 
     def close(self) -> None:
         self._closed = True
-        self._look.set()
+        self._wakeup.set()
 
     def _take(self, stored: Versioned | None) -> None:
         """Record a stored group unless the other thread has already recorded a newer one."""
@@ -62,15 +62,15 @@ class TopologyWatcher:
             if stored is not None and (known is None or stored.version > known.version):
                 self.seen = Group.stored_in(stored), stored
 
-    def _looking(self) -> None:
+    def _watch_loop(self) -> None:
         end_watch: Callable[[], None] | None = None
-        told: tuple[Group | None, str | None] = None, ""
+        reported: tuple[Group | None, str | None] = None, ""
         while not self._closed:
-            self._look.clear()
+            self._wakeup.clear()
             idle_s = _IDLE_S
             try:
                 if end_watch is None:
-                    end_watch = self._coordinator.watch(self._key, self._look.set)
+                    end_watch = self._coordinator.watch(self._key, self._wakeup.set)
                 self._take(self._coordinator.read(self._key))
                 lease = self._coordinator.lease(self._key)
                 if lease is None and self.holder is not None:
@@ -82,10 +82,10 @@ class TopologyWatcher:
                 self.holder = self.holder or ""  # do not request the lease while the coordinator is unreachable
                 idle_s = _RETRY_S
             group = self.seen[0]
-            if (group, self.holder) != told:
-                told = group, self.holder
+            if (group, self.holder) != reported:
+                reported = group, self.holder
                 self._changed()
             closed = group is None or group.state is not State.OPEN or self.holder is None
-            self._look.wait(_BUSY_S if closed else idle_s)
+            self._wakeup.wait(_BUSY_S if closed else idle_s)
         if end_watch is not None:
             end_watch()

@@ -12,7 +12,7 @@ from fauna.cluster.local.processes import Process, read_processes, server_of_age
 from fauna.errors import FaunaError
 
 _BACK_S_MAX: Final = 120.0
-_LOOK_S: Final = 0.1
+_POLL_INTERVAL_S: Final = 0.1
 
 
 def kill(cluster: LocalCluster, name: str, *, machine: bool) -> list[int]:
@@ -38,7 +38,7 @@ def restart_query_nodes(cluster: LocalCluster) -> list[str]:
             ends_s = time.monotonic() + _BACK_S_MAX
             processes[program.name].wait_end(_BACK_S_MAX)
             while is_free(program.port) and time.monotonic() < ends_s:
-                time.sleep(_LOOK_S)
+                time.sleep(_POLL_INTERVAL_S)
             back += [] if is_free(program.port) else [program.name]
     return back
 

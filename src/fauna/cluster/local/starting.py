@@ -20,10 +20,10 @@ _UP_S_MAX: Final = 120.0
 _SHARD_S_MAX: Final = 60.0  # for each further shard
 _DOWN_S_MAX: Final = 90.0
 
-Tell = Callable[[str], None]
+StepCallback = Callable[[str], None]
 
 
-def start(cluster: LocalCluster, password: str, tell: Tell) -> None:
+def start(cluster: LocalCluster, password: str, tell: StepCallback) -> None:
     """Start the programs that are not running, and return once a client can write.
 
     `password` is root's password for a cluster without accounts. `tell` is called with a message for each step.

@@ -36,12 +36,12 @@ _CANNOT_COMMIT: Final = f"its server has not completed a test commit for {STALLE
 
 
 class Server:
-    """A managed MariaDB server. The agent's loop and peer requests hold the lock `hands` to change how it runs."""
+    """A managed MariaDB server. The agent's loop and peer requests hold the lock `control_lock` to change how it runs."""
 
     def __init__(self, place: Place) -> None:
         self.process = ServerProcess(place)
         self.sql = ServerSql(lambda: self.process.socket)
-        self.hands = threading.RLock()
+        self.control_lock = threading.RLock()
         self.writable = False
         self.failed = False
         self.failure = "its history prevents it from replicating"  # why it has `failed`, as a clause for the log
@@ -56,12 +56,12 @@ class Server:
 
     def start(self, *, is_primary: bool) -> None:
         """Start the server. On return it responds, is read-only and has applied its relay logs."""
-        with self.hands:
+        with self.control_lock:
             self.writable = False
             refuse_downgrade(self.process)
             self.process.start(is_primary=is_primary)
             try:
-                self._wait_until_it_is_whole()
+                self._wait_until_ready()
             except FaunaError as problem:
                 self.failure = f"its server could not be started: {problem}"
                 # If it kept running it would be told to replicate, which deletes the unapplied relay logs.
@@ -69,7 +69,7 @@ class Server:
                 self.failed = True
                 raise
 
-    def _wait_until_it_is_whole(self) -> None:
+    def _wait_until_ready(self) -> None:
         end_s = time.monotonic() + START_S_MAX
         while not self.sql.answers():
             if not self.process.running or time.monotonic() > end_s:
@@ -112,7 +112,7 @@ class Server:
             file.unlink()
 
     def shut(self) -> None:
-        """Stop all writes within half a second, without waiting for the lock `hands`."""
+        """Stop all writes within half a second, without waiting for the lock `control_lock`."""
         if self.writable and self.process.running:
             too_late = threading.Timer(SHUT_S_MAX, self.process.kill)
             too_late.start()
@@ -135,7 +135,7 @@ class Server:
         installed = self.process.is_installed
         return decide.Server(installed, running=False, able=not installed or room, failed=self.failed, problem=self.failure)
 
-    def look(self, names: dict[tuple[str, int], str]) -> decide.Server:
+    def observe(self, names: dict[tuple[str, int], str]) -> decide.Server:
         """Return the server's state. `names` maps server addresses to member names."""
         if self.process.running and not self.process.is_installed:
             self.process.kill()  # its files were deleted, so it would fail on the next one that it opens
@@ -207,7 +207,7 @@ class Server:
         """Replicate from `address`. Return False if the server already does."""
         there = host_and_port(address)
         numeric = numeric_address(there)
-        with self.hands:
+        with self.control_lock:
             place = self.process.place
             certificates = self.process.run_as.seen(place.readable_certificates) if place.certificates is not None else ""
             status = self.sql.replication()

@@ -47,6 +47,7 @@ def session_fills(old: Table, new: Table, changed_settings: Mapping[str, str], e
         settings = tuple([f"{name} = {value}" for name, value in changed_settings.items() if SETTINGS[name] & words])
         if settings or any(map(_reads_session, walk(expr))):
             constant = replaced(expr, lambda node: _constant(*evaluate(node)) if _reads_session(node) else None)
+            assert isinstance(constant, ast.Expr)
             fills[column.number] = Fill(deparse(constant), settings)
     return fills
 

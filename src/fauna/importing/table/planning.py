@@ -92,12 +92,12 @@ def _conventions(source: TableSource, options: TableOptions) -> Iterator[Convent
 
 
 def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[ColumnPlan]:
-    told = {name.lower(): sql_type for name, sql_type in options.types.items()}
+    explicit = {name.lower(): sql_type for name, sql_type in options.types.items()}
     if options.skipped_columns.issuperset(column.name.lower() for column in columns):
         raise AmbiguousInput("no columns to import: every column is skipped")
     found = []
     for column in columns:
-        sql_type = column_plans.SKIP if column.is_margin else told.get(column.name.lower())
+        sql_type = column_plans.SKIP if column.is_margin else explicit.get(column.name.lower())
         if sql_type is None:
             found.append(column_plans.inferred(column, given, formulas=options.formulas))
         elif sql_type == column_plans.SKIP:
@@ -107,8 +107,8 @@ def _new_columns(columns: list[Column], options: TableOptions, given: Convention
     return found
 
 
-def _require_columns(columns: list[Column], told: Iterable[str]) -> None:
-    unknown = set(told) - {column.name.lower() for column in columns}
+def _require_columns(columns: list[Column], explicit: Iterable[str]) -> None:
+    unknown = set(explicit) - {column.name.lower() for column in columns}
     if unknown:
         raise AmbiguousInput(
             f"there is no column {unknown.pop()!r}; the columns are {', '.join(column.name for column in columns)}"
@@ -127,7 +127,7 @@ def _known_columns(
     columns: list[Column], known: list[column_plans.ExistingColumn], options: TableOptions, given: Conventions
 ) -> tuple[list[ColumnPlan], list[str]]:
     """Match the file's columns to an existing table; also return notes on columns that only one side has."""
-    told = {name.lower() for name in options.types}
+    explicit = {name.lower() for name in options.types}
     skipped = options.skipped_columns | {column.name for column in columns if column.is_margin}
     places = column_plans.places([column.name for column in columns if column.name.lower() not in skipped], known)
     taken = [each.name for each in places.values()]
@@ -156,7 +156,9 @@ def _known_columns(
     notes += column_plans.inexact_matches(places)
     notes += column_plans.unused_types(places, options.types)
     return [
-        column_plans.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
+        column_plans.into(
+            column, places[column.name], given, formulas=options.formulas, is_explicit=column.name.lower() in explicit
+        )
         if column.name in places
         else column_plans.without(column)
         for column in columns

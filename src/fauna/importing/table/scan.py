@@ -17,7 +17,7 @@ from fauna.link.exceptions import InterfaceError
 _SUM: Final = re.compile(
     r"(?:grand |sub)?totals?\b|sum\b|gesamt|ergebnis\b|summe\b|total |totale?\b|итого|合计|总计|總計|合計", re.IGNORECASE
 )
-Told = Callable[[int, str], None]
+ProgressCallback = Callable[[int, str], None]
 
 
 @dataclass(slots=True)
@@ -26,7 +26,9 @@ class Scan:
     rows: int
 
 
-def scan_rows(source: TableSource, options: TableOptions, bad: Told, notices: Notices, progress: Callable[[int], None]) -> Scan:
+def scan_rows(
+    source: TableSource, options: TableOptions, bad: ProgressCallback, notices: Notices, progress: Callable[[int], None]
+) -> Scan:
     """Collect the column statistics, and check for a first row of units and a last row of totals."""
     columns = [
         Column(unescaped_name(name, source, options), is_unnamed=not written.strip())

@@ -76,7 +76,7 @@ class Comparison:
         if len(self._findings) <= _FINDINGS_MAX:
             self._findings.append((height, table, key, what))
 
-    def _go_on(self) -> None:
+    def _proceed(self) -> None:
         if self._is_abandoned():
             raise FaunaError("the verification was stopped")
 
@@ -103,7 +103,7 @@ class Comparison:
         node, deadline_s = self._node, time.monotonic() + _CATCH_UP_S_MAX
         began_us = time.time_ns() // 1000
         while not (node.has_sealed(position) or node.has_read(position) and node.behind_us > began_us):
-            self._go_on()
+            self._proceed()
             if time.monotonic() > deadline_s:
                 raise FaunaError(node.problem or "the ledger is behind")
             time.sleep(0.02)
@@ -131,14 +131,14 @@ class Comparison:
                     self._found(0, _name(form.table), form.key_text(row), what)
         except FaunaError as problem:
             for _ in raws:
-                self._go_on()
+                self._proceed()
             return str(problem)
         return ""
 
     def _differences(self, form: LedgerTable, raws: Iterator[list[bytes | None]]) -> Iterator[tuple[Any, str]]:
         self._scratch.execute("DELETE FROM seen")
         for raw in raws:
-            self._go_on()
+            self._proceed()
             self._rows += 1
             row = form.stored(form.decoded(raw))
             found = self._ledger.execute(form.query_by_key, form.key_in(row)).fetchall()
@@ -161,7 +161,7 @@ class Comparison:
             for height, block in enumerate(blocks.blocks(1, last), 1):
                 header, frontier = block.decoded(), Frontier()
                 for data in blocks.changes(block):
-                    self._go_on()
+                    self._proceed()
                     change = decode_change(data)
                     frontier.add(data[-32:] if change.kind == encoding.PRUNED else leaf_hash(data))
                     if change.table in forms:
@@ -187,7 +187,7 @@ class Comparison:
     def _compare_with_chain(self, form: LedgerTable) -> None:
         name, layout = form.table.physical, self._layout(form)
         for rowid, *row in self._ledger.execute(f"SELECT rowid, * FROM {name}"):
-            self._go_on()
+            self._proceed()
             take = "DELETE FROM sealed WHERE name = ? AND id = ? RETURNING width, hash"
             found = self._scratch.execute(take, (name, rowid)).fetchall()
             if leaf_hash(encode_row(row[: found[0][0]])) != found[0][1] if found else name not in self._pruned:

@@ -20,7 +20,7 @@ from fauna.ledger.node.row_changes import RowChanges
 from fauna.ledger.node.store import ALL_TABLES, Store
 
 _INCOMPLETE: Final = "the transaction also changed a table that has no history"
-_APART: Final = "a transaction has no common commit time on its shards; check the clocks and releases of the nodes"
+_NO_COMMON_TIME: Final = "a transaction has no common commit time on its shards; check the clocks and releases of the nodes"
 
 
 class WindowSealer:
@@ -37,7 +37,7 @@ class WindowSealer:
             if state.phase == MOVING:
                 stamp = stamp._replace(user=RESHARDING)
             if (gap := group.gap(time_us)) is not None:
-                store.add_gap(ALL_TABLES, gap[0], _APART, gap[1])
+                store.add_gap(ALL_TABLES, gap[0], _NO_COMMON_TIME, gap[1])
             self._apply(window.items(group), stamp)
             state.done += 1
             store.commit(stamp if store.shard.height else CommitStamp(time_us))

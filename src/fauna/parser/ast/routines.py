@@ -64,7 +64,7 @@ class DeclareCursor:
 
 @dataclass(frozen=True, slots=True)
 class DeclareHandler:
-    goes_on: bool  # CONTINUE, else EXIT
+    continues: bool  # CONTINUE, else EXIT
     conditions: tuple[Condition, ...]
     body: Statement
 

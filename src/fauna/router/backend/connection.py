@@ -225,7 +225,7 @@ class BackendConnection(asyncio.Protocol):
         """Return the socket and its TLS state if a relay thread can take them and no output is pending."""
         return idle_socket(self.transport)
 
-    def go_on(self, unsent: bytes, reply: bytes) -> None:
+    def proceed(self, unsent: bytes, reply: bytes) -> None:
         """Resume after a relay thread: write its `unsent` bytes, and process the `reply` bytes that it has read."""
         socket = beneath(self.transport)
         if self.open and not socket.is_closing():

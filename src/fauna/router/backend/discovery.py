@@ -13,7 +13,7 @@ from fauna.cluster.topology import Group, group_key
 from fauna.coordinator.protocol import Coordinator
 
 log = logging.getLogger("fauna")
-LOOK_S: Final = 3.0  # poll even without a notification: a watch may lag
+POLL_INTERVAL_S: Final = 3.0  # poll even without a notification: a watch may lag
 
 
 class Primary:
@@ -30,12 +30,12 @@ class Primary:
         self._loop = asyncio.get_running_loop()
         self._read_s = time.monotonic()
         self._changed = asyncio.Event()
-        self._told = asyncio.Event()
+        self._notified = asyncio.Event()
         self._watching: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
         """Start watching, and return after the first read, even if there is no group yet."""
-        self._end_watch = await asyncio.to_thread(self._coordinator.watch, group_key(self.shard), self._tell)
+        self._end_watch = await asyncio.to_thread(self._coordinator.watch, group_key(self.shard), self._notify)
         await self._read()
         self._watching = background.start_task(self._watch(), "topology watcher")
 
@@ -52,7 +52,7 @@ class Primary:
 
     @property
     def reaches_coordinator(self) -> bool:
-        return time.monotonic() - self._read_s < 5 * LOOK_S
+        return time.monotonic() - self._read_s < 5 * POLL_INTERVAL_S
 
     async def changed(self, timeout_s: float) -> None:
         """Wait until the group changes or the timeout expires."""
@@ -65,20 +65,20 @@ class Primary:
 
     def look(self) -> None:
         """Read the group again now, after a backend connection has failed."""
-        self._told.set()
+        self._notified.set()
 
-    def _tell(self) -> None:
+    def _notify(self) -> None:
         with contextlib.suppress(RuntimeError):  # the coordinator's watch outlives the event loop of a node that failed to start
-            self._loop.call_soon_threadsafe(self._told.set)
+            self._loop.call_soon_threadsafe(self._notified.set)
 
     async def _watch(self) -> None:
         while True:
             try:
-                async with asyncio.timeout(LOOK_S):
-                    await self._told.wait()
+                async with asyncio.timeout(POLL_INTERVAL_S):
+                    await self._notified.wait()
             except TimeoutError:
                 pass
-            self._told.clear()
+            self._notified.clear()
             await self._read()
 
     async def _read(self) -> None:

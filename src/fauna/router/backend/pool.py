@@ -35,7 +35,7 @@ _COM_RESET_CONNECTION: Final = b"\x1f"
 _NO_SUCH_DATABASE: Final = frozenset({1044, 1049, 1102})  # access denied, unknown, invalid name
 _ALL_IN_USE: Final = "all connections are in use"
 _NO_PRIMARY: Final = "no primary has been elected yet"
-_LOOK_S: Final = 60.0
+_POLL_INTERVAL_S: Final = 60.0
 _IDLE_S: Final = 10.0
 _AGAIN_S: Final = 0.2  # between attempts to connect to a primary that refuses
 _STALLED_S: Final = 0.2  # the pool grows when long statements have occupied all shared connections for this long
@@ -109,9 +109,9 @@ class Pool:
         """Return whether this node has any open connection to the primary."""
         return bool(self._made)
 
-    def has_spare(self, besides: BackendSession) -> bool:
+    def has_spare(self, attachments: BackendSession) -> bool:
         owners = self._backends.values()
-        return self._has_room() or any(owner is None or owner is not besides and self._can_spare(owner) for owner in owners)
+        return self._has_room() or any(owner is None or owner is not attachments and self._can_spare(owner) for owner in owners)
 
     def _can_spare(self, owner: BackendSession) -> bool:
         """Return whether the session would give up its connection. Prepared statements keep one only if the server has plenty."""
@@ -161,7 +161,7 @@ class Pool:
         except Exception as problem:  # noqa: BLE001 (the client is told)
             session.refused(problem)
         else:
-            session.go_on(backend)
+            session.proceed(backend)
 
     async def _backend_for(self, session: BackendSession) -> BackendConnection:
         if session.writes:
@@ -257,11 +257,11 @@ class Pool:
                 await self._again_current.wait()
 
     def hold(self) -> None:
-        """Block all commands until `go_on`."""
+        """Block all commands until `proceed`."""
         self.current = False
         self._again_current.clear()
 
-    def go_on(self) -> None:
+    def proceed(self) -> None:
         self.current = True
         self._again_current.set()
 
@@ -344,7 +344,7 @@ class Pool:
         attempt = self._loop.create_task(BackendConnection.connect(address, self._tls, hello))
         try:
             while not attempt.done() and self._primary.group is not None and self._primary.group.epoch == epoch:
-                changed = self._loop.create_task(self._primary.changed(_LOOK_S))
+                changed = self._loop.create_task(self._primary.changed(_POLL_INTERVAL_S))
                 await asyncio.wait((attempt, changed), return_when=asyncio.FIRST_COMPLETED)
                 changed.cancel()
             if not attempt.done():
@@ -356,7 +356,7 @@ class Pool:
     async def close_former_primary(self) -> None:
         """Close connections to a former primary, which may be frozen and never close them; waiting sessions are notified."""
         while True:
-            await self._primary.changed(_LOOK_S)
+            await self._primary.changed(_POLL_INTERVAL_S)
             self._recall()
             address = self._primary.address
             for backend in [each for each in self._made if address not in (None, each.address)]:

@@ -26,7 +26,7 @@ from fauna.router.backend.discovery import Primary
 
 log = logging.getLogger("fauna")
 CUT_OFF_S: Final = LEASE_S + 1  # by then a dead primary has lost its lease, and a failover replaces it
-_LOOK_S: Final = 1.0
+_POLL_INTERVAL_S: Final = 1.0
 _ANSWER_S_MAX: Final = 2.0
 _SWITCHOVER_S_MAX: Final = 15.0
 
@@ -55,7 +55,7 @@ class Reachability:
         """Watch until cancelled."""
         epoch, reached_s = 0, time.monotonic()
         while True:
-            await asyncio.sleep(_LOOK_S)
+            await asyncio.sleep(_POLL_INTERVAL_S)
             group = self._primary.group
             try:
                 if group is None or group.leader is None or group.epoch != epoch or self._is_connected():

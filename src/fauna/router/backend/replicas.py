@@ -75,9 +75,9 @@ class ReplicaSession(BackendSession):
         self.position = position
         return True
 
-    def go_on(self, backend: BackendConnection) -> None:
+    def proceed(self, backend: BackendConnection) -> None:
         self.position = ""
-        super().go_on(backend)
+        super().proceed(backend)
 
     def _run_again(self) -> None:
         if self._is_waiting:
@@ -98,14 +98,14 @@ class Replicas:
     def __init__(self, primary: Primary, pool: Pool, control: ControlConnection, node: str, tls: ssl.SSLContext | None) -> None:
         self._pool = pool
         self._control = control
-        self._there = Pool(AnyReplica(primary), node, tls, pool.shared_max, WAIT_S)
+        self._replica_pool = Pool(AnyReplica(primary), node, tls, pool.shared_max, WAIT_S)
         self._position = ""
         self._written = -1
-        self._reclaiming = asyncio.create_task(self._there.reclaim_idle())
+        self._reclaiming = asyncio.create_task(self._replica_pool.reclaim_idle())
 
     def session(self, of: BackendSession) -> BackendSession:
         """Return a replica session with the current state of `of`."""
-        found = ReplicaSession(self._there, of)
+        found = ReplicaSession(self._replica_pool, of)
         mine = of.remembered
         found.remembered = BackendSessionState(mine.database, dict(mine.settings))
         return found
@@ -129,7 +129,7 @@ class Replicas:
     async def _kill_query(self, backend: BackendConnection) -> None:
         try:
             async with asyncio.timeout(2 * WAIT_S):
-                other = await self._there.connect(0, backend.address)
+                other = await self._replica_pool.connect(0, backend.address)
                 try:
                     if backend.open:  # a server that has restarted uses the same ids again
                         await other.ask(kill_read(backend.connection_id))
@@ -148,7 +148,7 @@ class Replicas:
 
     async def close(self) -> None:
         self._reclaiming.cancel()
-        await self._there.close()
+        await self._replica_pool.close()
 
 
 def kill_read(connection: int) -> str:

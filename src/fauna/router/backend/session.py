@@ -93,7 +93,7 @@ class BackendSource(Protocol):
     catalog: CatalogVersion
 
     def have(self, session: BackendSession) -> None:
-        """Obtain a connection with the session's state restored, then call its `go_on` or `refused`."""
+        """Obtain a connection with the session's state restored, then call its `proceed` or `refused`."""
         ...
 
     def give_back(self, backend: BackendConnection) -> None: ...
@@ -118,7 +118,7 @@ class BackendSource(Protocol):
         """Return the sessions that are waiting for a connection."""
         ...
 
-    def has_spare(self, besides: BackendSession) -> bool:
+    def has_spare(self, attachments: BackendSession) -> bool:
         """Return whether another session could get a connection now without taking this one's."""
         ...
 
@@ -137,7 +137,7 @@ class BackendSession:
     killed      that command was killed on the server
     position    on a replica, the position that it has waited for
     pace        the time that its writes have taken, for the throttle
-    telling     rewrites an error that names tables for the client
+    redact_reply  rewrites an error that names tables for the client
     author      the account that its commits are stamped with, and `next_tag` the source of their tags
     aborts      the number of rolled-back transactions that have been reported
     unread      the flags of the `outcome` that is still on the connection
@@ -156,7 +156,7 @@ class BackendSession:
         self._needs_stamp = False  # the open transaction has written
         self._is_stamping = False  # the reply that is being read precedes the command's own
         self.pace = WritePace()
-        self.telling: Callable[[bytes, int], bytes] = _everything
+        self.redact_reply: Callable[[bytes, int], bytes] = _everything
         self.aborts = self.unread = 0
         self.leaving: Callable[[BackendSession, BackendConnection | None], None] = _unheard
         self.catalog = backends.catalog
@@ -292,7 +292,7 @@ class BackendSession:
             lost, self._state_lost = self._state_lost, {}
             self.refused(error("SESSION_LOST", ", ".join(lost)))
 
-    def go_on(self, backend: BackendConnection) -> None:
+    def proceed(self, backend: BackendConnection) -> None:
         """Continue with the connection that the pool has provided."""
         if self._ended:
             self._backends.give_back(backend)
@@ -520,9 +520,9 @@ class BackendSession:
             backend.end.status, backend.end.warnings = left.status, left.warnings
             backend.end.insert_id = left.insert_id or backend.end.insert_id
         if left is not None and self.running:  # deliver the reply from the loop as usual, not inside the caller of `recall`
-            asyncio.get_running_loop().call_soon(backend.go_on, left.unsent_there, left.reply)
+            asyncio.get_running_loop().call_soon(backend.proceed, left.unsent_there, left.reply)
         else:
-            backend.go_on(b"", b"")
+            backend.proceed(b"", b"")
 
     # --- the reply -----------------------------------------------------------------------------------------------------
 
@@ -571,7 +571,7 @@ class BackendSession:
             return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
         if backend.end.error == _TRANS_CACHE_FULL and b"max_binlog_cache_size" in reply:
             return with_last(reply, reply.rindex(b"\xff\xad\x04#"), error("TRANSACTION_TOO_LARGE"))
-        return self.telling(reply, backend.end.error) if backend.end.error in _NAMING else reply
+        return self.redact_reply(reply, backend.end.error) if backend.end.error in _NAMING else reply
 
     def _run_elsewhere(self, backend: BackendConnection) -> None:
         """Retry on another connection: the proxy is closing and has not forwarded the command."""

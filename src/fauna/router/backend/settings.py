@@ -16,7 +16,7 @@ from fauna.session.variable_definitions import VARIABLES
 NAMES: Final = "names"
 """The pseudo-variable for the client's character sets and collation, which are set together."""
 UTF8MB4: Final = "NAMES utf8mb4 COLLATE utf8mb4_general_ci"
-_NAMES_THERE: Final = {"transaction_isolation": "tx_isolation", "transaction_read_only": "tx_read_only"}
+_SERVER_NAMES: Final = {"transaction_isolation": "tx_isolation", "transaction_read_only": "tx_read_only"}
 # Variables that MariaDB lacks, or that affect only statements of the local session.
 _LOCAL: Final = STEERING | {
     "read_from", "max_execution_time", "show_compatibility_56", "idle_transaction_timeout", "innodb_strict_mode", "wait_timeout",
@@ -91,7 +91,7 @@ def _between_transactions(autocommit: object, isolation: object) -> Mapping[str,
 
 
 def _assignment(name: str, value: str) -> str:
-    return f"{_NAMES_THERE.get(name, name)}={value}"
+    return f"{_SERVER_NAMES.get(name, name)}={value}"
 
 
 def _written(value: object) -> str:

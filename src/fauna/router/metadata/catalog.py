@@ -44,8 +44,8 @@ from fauna.session.state import State
 log = logging.getLogger("fauna")
 _IMPORT_WAIT_S: Final = 3600.0  # for another query node's import
 _AWAIT_S: Final = 0.02
-_TEND_S: Final = 0.5
-_TEND_AGAIN_S: Final = 5.0
+_MAINTENANCE_S: Final = 0.5
+_MAINTENANCE_RETRY_S: Final = 5.0
 
 
 class GroupCatalog:
@@ -112,7 +112,7 @@ class GroupCatalog:
                 self.cache.refresh()
                 if not self.cache.loaded.header.format:
                     self._import(runner)
-        self._tend()
+        self._maintain()
         self._instance.cluster = self
         self._instance.event_runs.claim = partial(claim_run, self.cache, self._ask)
 
@@ -124,10 +124,10 @@ class GroupCatalog:
                 self._instance.event_runs.changed()
             header = self.cache.loaded.header
             is_outdated = self.publisher.is_needed and await asyncio.to_thread(self.publisher.is_outdated)
-            is_done = not (header.intent or is_outdated) and header.old_log is None or await asyncio.to_thread(self._tend)
-            await asyncio.sleep(_TEND_S if is_done else _TEND_AGAIN_S)
+            is_done = not (header.intent or is_outdated) and header.old_log is None or await asyncio.to_thread(self._maintain)
+            await asyncio.sleep(_MAINTENANCE_S if is_done else _MAINTENANCE_RETRY_S)
 
-    def _tend(self) -> bool:
+    def _maintain(self) -> bool:
         """Do that work unless a DDL statement is running; return False after a failure."""
         is_locked = False
         try:

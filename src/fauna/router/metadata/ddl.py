@@ -138,7 +138,7 @@ class ClusterDdl:
             if is_trusted and self._needs_server(statement):
                 raise unsupported("a function or collation that only MariaDB has")
         except SqlError as problem:
-            if not is_trusted or problem.errno not in native_ddl.UNKNOWN_HERE:
+            if not is_trusted or problem.errno not in native_ddl.UNSUPPORTED_LOCALLY:
                 raise
             return self._native(session, statement, plan, change, problem)._replace(seen=seen)
         change.after = planned.catalog

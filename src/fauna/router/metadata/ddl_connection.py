@@ -22,7 +22,7 @@ from fauna.router.metadata.connection import ControlConnection
 from fauna.wire.framing import Reader
 
 LOCK: Final = f"'{SHARED}.ddl'"
-_LOOK_S: Final = 0.1
+_POLL_INTERVAL_S: Final = 0.1
 _LOCK_WAIT_S: Final = 3600
 Stop = Callable[[], SqlError | None]
 """A function that returns the reason why a statement must stop, if there is one."""
@@ -66,7 +66,7 @@ class DdlConnection:
     def locked(self, wait_s: float, stop: Stop = lambda: None) -> Iterator[Runner]:
         """Hold the DDL lock; raise error 1205 after `wait_s`."""
         deadline = time.monotonic() + wait_s
-        while not self._turn.acquire(timeout=min(_LOOK_S, wait_s)):
+        while not self._turn.acquire(timeout=min(_POLL_INTERVAL_S, wait_s)):
             _check_cancelled(deadline, stop)
         try:
             self._lock(deadline, stop)
@@ -104,7 +104,7 @@ class DdlConnection:
         reason = None
         while True:
             try:
-                reply = pending.result(_LOOK_S if stop is not None else None)
+                reply = pending.result(_POLL_INTERVAL_S if stop is not None else None)
                 break
             except TimeoutError:
                 if stop is not None and (reason := stop()) is not None:

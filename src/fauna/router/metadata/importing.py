@@ -26,7 +26,7 @@ from fauna.parser.deparse import deparse_query
 from fauna.parser.lexer import AS_SENT
 from fauna.parser.trees import rebuilt
 from fauna.router.metadata.intents import Ask, show_create, view_facts
-from fauna.router.metadata.native_ddl import UNKNOWN_HERE
+from fauna.router.metadata.native_ddl import UNSUPPORTED_LOCALLY
 from fauna.router.metadata.probed_values import ProbedValues
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.ddl_context import columns_in, ddl_context
@@ -204,7 +204,7 @@ class Importer:
         try:
             statement = parse(found[2])
             assert isinstance(statement, ast.QueryStatement)
-            own, is_native = deparse_query(statement.query), problem.errno in UNKNOWN_HERE
+            own, is_native = deparse_query(statement.query), problem.errno in UNSUPPORTED_LOCALLY
         except SqlError:
             own, is_native = UNREADABLE_VIEW, True
         changes: dict[str, Any] = {"algorithm": found[1], "check_option": found[3] or ""}

@@ -26,7 +26,7 @@ from fauna.session.instance.process_list import Sessions
 log = logging.getLogger("fauna")
 IDS_PER_NODE: Final = 1 << 20
 _NODES_MAX: Final = 4095
-_LOOK_S: Final = 0.2
+_POLL_INTERVAL_S: Final = 0.2
 _ANSWER_S_MAX: Final = 3.0
 _NODES: Final = f"{SHARED}.query_nodes"
 KILLS: Final = f"{SHARED}.kills"
@@ -72,8 +72,8 @@ class Kills:
         id_ = secrets.randbits(62)
         await ask(f"INSERT INTO {KILLS} VALUES ({id_}, {connection}, {int(query_only)}, {who}, '')")
         answer: str | None = ""
-        for _ in range(int(_ANSWER_S_MAX / _LOOK_S)):
-            await asyncio.sleep(_LOOK_S)
+        for _ in range(int(_ANSWER_S_MAX / _POLL_INTERVAL_S)):
+            await asyncio.sleep(_POLL_INTERVAL_S)
             answer = (await ask(f"SELECT answer FROM {KILLS} WHERE id = {id_}"))[0][0]
             if answer:
                 break

@@ -27,7 +27,7 @@ from fauna.sql.bind.functions import is_native
 from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import CHARS
 
-UNKNOWN_HERE: Final = frozenset({1115, 1193, 1235, 1273, 1305, 1901, 4161})
+UNSUPPORTED_LOCALLY: Final = frozenset({1115, 1193, 1235, 1273, 1305, 1901, 4161})
 """The errors for a character set, variable, feature, collation, function or type that FaunaDB lacks."""
 Planner = Callable[[ast.Statement, Catalog], DdlPlan]
 _OF_OTHER_TABLES: Final = (ast.RenameTableTo, ExchangePartition, PartitionToTable, TableToPartition)

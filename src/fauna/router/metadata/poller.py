@@ -55,7 +55,7 @@ class Watch:
                 if version > self._catalog.loaded.header.version:
                     await self._catalog.reload()
                 stale.cancel()
-                self._pool.go_on()
+                self._pool.proceed()
                 self._pool.threads.allow(began + STALE_S - self._loop.time())
                 await self._settings.take(settings)
                 if kills:

@@ -40,11 +40,11 @@ log = logging.getLogger("fauna")
 SHARED_MAX: Final = 64
 WAIT_S: Final = 30.0
 _IDLE_LINKS_MAX: Final = 16
-_TEND_S: Final = 1.0
+_MAINTENANCE_S: Final = 1.0
 _DECISIONS_S: Final = 0.1
 _ANNOUNCE_S: Final = 1.0
 # The idle timeout frees the barrier of a query node that has stalled.
-_ASIDE: Final = {
+_SYSTEM_SESSION: Final = {
     NAMES: UTF8MB4, "autocommit": "autocommit=1", "transaction_isolation": "tx_isolation='READ-UNCOMMITTED'",
     "innodb_snapshot_isolation": "innodb_snapshot_isolation=0", "idle_transaction_timeout": "idle_transaction_timeout=60",
 }  # fmt: skip
@@ -141,9 +141,9 @@ class ShardGroups:
         count, before, self._in_use = self.count, self._in_use, self.count
         while count < before and len(self.groups) > count:
             await self.groups.pop().close()
-        for group in [group for group in self.groups[:count] if self._needs_tending and not group.is_tended]:
+        for group in [group for group in self.groups[:count] if self._needs_maintenance and not group.is_tended]:
             group.is_tended = True
-            group.run(self._tend(group))
+            group.run(self._maintain(group))
             group.run(self._hold_xa(group))
         raising = [group.pool.catalog.raise_to(version) for group in self.groups[1:count]]
         await asyncio.gather(*[asyncio.wait_for(each, _ANNOUNCE_S) for each in raising], return_exceptions=True)
@@ -182,7 +182,7 @@ class ShardGroups:
         try:
             return self.groups[shard].idle.pop()
         except IndexError:
-            return Link(self.groups[shard].target, _ASIDE)
+            return Link(self.groups[shard].target, _SYSTEM_SESSION)
 
     @contextlib.contextmanager
     def aside(self, shard: int) -> Iterator[Link]:
@@ -221,24 +221,24 @@ class ShardGroups:
         return self.bridge.loop.run_in_executor(self._threads, work)
 
     @property
-    def _needs_tending(self) -> bool:
+    def _needs_maintenance(self) -> bool:
         return self.count > 1 or self.coordination.xa.mode.is_on
 
     async def _hold_xa(self, group: ShardGroup) -> None:
         """Keep this node's prepared XA branches on the shard alive, and end those that are decided, until cancelled."""
         xa = self.coordination.xa
         for work in itertools.cycle([xa.keep_alive, *[xa.end_decided] * 9]):
-            await asyncio.sleep(_DECISIONS_S if xa.mode.is_on else _TEND_S)
+            await asyncio.sleep(_DECISIONS_S if xa.mode.is_on else _MAINTENANCE_S)
             if xa.holds_any(group.shard):
-                with contextlib.suppress(FaunaError):  # `_tend` reports a shard that is down
+                with contextlib.suppress(FaunaError):  # `_maintain` reports a shard that is down
                     await self.in_thread(partial(work, group.shard))
 
-    async def _tend(self, group: ShardGroup) -> None:
+    async def _maintain(self, group: ShardGroup) -> None:
         """Complete the shard's orphans and delete its old decisions, until cancelled.  This also keeps a connection open."""
         failing = False
         while True:
             try:
-                if self._needs_tending:
+                if self._needs_maintenance:
                     await group.control.ask("DO 0")  # waits for a primary without occupying a thread
                     await self.in_thread(partial(self._recover, group.shard))
                 failing = False
@@ -247,7 +247,7 @@ class ShardGroups:
                     logging.DEBUG if failing else logging.WARNING, "Recovery on shard %d has to wait: %s", group.shard, problem
                 )
                 failing = True
-            await group.primary.changed(_TEND_S)
+            await group.primary.changed(_MAINTENANCE_S)
 
     def _recover(self, shard: int) -> None:
         recovery = self.coordination.recovery

@@ -47,7 +47,7 @@ _CREATE: Final = (
 )
 _NO_SUCH_TABLE: Final = 1146
 _UNSUPPORTED: Final = 1235
-_LOOK_S: Final = 1.0
+_POLL_INTERVAL_S: Final = 1.0
 _PAUSE_S: Final = 0.4  # the aim for one batch
 _FIRST_BATCH_ROWS: Final = 500
 _BATCH_ROWS_MAX: Final = 50_000
@@ -143,7 +143,7 @@ class ClusterMover:
                 self._is_wanted = False
                 self._working = self._shards.in_thread(self._work)
                 await asyncio.shield(self._working)
-            await asyncio.sleep(_LOOK_S / 4)
+            await asyncio.sleep(_POLL_INTERVAL_S / 4)
 
     async def close(self) -> None:
         self._closing.set()
@@ -163,7 +163,7 @@ class ClusterMover:
             self._is_wanted = True
             if has_turn and not self._closing.is_set():
                 self._report_problem(problem)
-            self._closing.wait(_LOOK_S)
+            self._closing.wait(_POLL_INTERVAL_S)
 
     def _report_problem(self, problem: Exception) -> None:
         """Record why a step has failed. An unsupported row ends the resharding, because each attempt blocks all tables."""
@@ -179,7 +179,7 @@ class ClusterMover:
 
     def _step(self) -> bool:
         """Do the next piece of work; return False if there is none."""
-        with self._locked(_LOOK_S) as changes:
+        with self._locked(_POLL_INTERVAL_S) as changes:
             stored, catalog = self._read(), self._shards.cache.loaded.catalog
             goal, now = stored.goal, catalog.slots
             if stored.token != self._token or not now.moving:

@@ -99,7 +99,7 @@ class DirectWrites:
         current: object = transactions.current
         if current is not None and not (isinstance(current, ShardedTransaction) and transactions.explicit and current.is_open):
             return False
-        if transactions.is_xa or transactions.besides.lines or session.instance.audit.rules.on or session.security.restricted:
+        if transactions.is_xa or transactions.attachments.lines or session.instance.audit.rules.on or session.security.restricted:
             return False
         values = session.variables.values
         is_unusual = values["plan_all_statements"] or values["max_statement_time"] or self._store.holds_table_locks

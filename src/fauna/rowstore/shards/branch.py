@@ -288,7 +288,7 @@ class Branch(LoggedTransaction):
         others = self.whole.locking_connections(besides=self.shard)
         if others:
             self._label = Label(self.whole.age, next(_requests), others)
-            self.server.on_wait = self._look_for_deadlock
+            self.server.on_wait = self._detect_deadlock
             prefix = f"{_SET}{self._label.comment()} {prefix.removeprefix(_SET)}"
         try:
             yield prefix
@@ -297,7 +297,7 @@ class Branch(LoggedTransaction):
             if self._is_victim:
                 raise self.whole.abort(error("LOCK_DEADLOCK"))
 
-    def _look_for_deadlock(self) -> None:
+    def _detect_deadlock(self) -> None:
         assert self._label is not None
         if self._is_victim or is_victim(self._label, self.whole.node.waits.current()):
             self._is_victim = True

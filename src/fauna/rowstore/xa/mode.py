@@ -19,7 +19,7 @@ from fauna.rowstore.shards.schema import SHARD_STATE, VERSION, XA_MODE, XA_RECOR
 Stop = Callable[[], SqlError | None]
 GENERATION_IF_ON: Final = f"SELECT generation FROM {SHARD_STATE} WHERE EXISTS (SELECT 1 FROM {XA_MODE})"
 _IDLE_S: Final = 60
-_LOOK_S: Final = 0.02
+_POLL_INTERVAL_S: Final = 0.02
 _NEXT_VERSION: Final = f"UPDATE {VERSION} SET version = version + 1"
 _RUNNING_WRITES: Final = (
     "SELECT id, query_id FROM information_schema.PROCESSLIST WHERE command IN ('Query', 'Execute', 'Bulk_execute') "
@@ -34,7 +34,7 @@ def await_end(is_going_on: Callable[[], object], wait_s: float, stop: Stop) -> N
         reason = stop() or (error("LOCK_WAIT_TIMEOUT") if time.monotonic() > deadline_s else None)
         if reason is not None:
             raise reason
-        time.sleep(_LOOK_S)
+        time.sleep(_POLL_INTERVAL_S)
 
 
 class XaMode:

@@ -33,7 +33,7 @@ def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> Non
     changed(accounts.acl)  # raise errors and hash passwords before the shard is locked
     record = hooks.line(session) if session.remote is None else None
     by = f"{session.client.user}@{session.client.host}"
-    accounts.change(changed, by=by, besides=() if record is None else (record,))
+    accounts.change(changed, by=by, attachments=() if record is None else (record,))
     if session.remote is not None:
         hooks.committed_on_cluster(session)
 
@@ -49,7 +49,7 @@ def cannot(operation: str, names: Iterable[Name]) -> SqlError:
     return error("CANNOT_USER", operation, ",".join(map(str, names)))
 
 
-def told(session: State, notes: Iterable[SqlError]) -> Result:
+def done_with_notes(session: State, notes: Iterable[SqlError]) -> Result:
     for note in notes:
         session.diagnostics.context.warn_error(note, "Note")
     return session.done()

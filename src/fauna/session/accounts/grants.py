@@ -305,8 +305,8 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     if not lacked and lacking.columns:
         column = next(each for each in lacking.columns if granted_privileges.lacks(lacking._replace(columns=(each,))))
         raise error("COLUMNACCESS_DENIED", lacking.privilege, client.user, client.host, column, table)
-    told = [_shown(name) for name in lacked if name != DECRYPT] or [lacking.privilege]
-    raise error("TABLEACCESS_DENIED", ", ".join(told), client.user, client.host, level.database, table)
+    done_with_notes = [_shown(name) for name in lacked if name != DECRYPT] or [lacking.privilege]
+    raise error("TABLEACCESS_DENIED", ", ".join(done_with_notes), client.user, client.host, level.database, table)
 
 
 def _shown(privilege: str) -> str:

@@ -17,7 +17,7 @@ from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.accounts.changed_accounts import change
-from fauna.session.accounts.names import ROOT_EVERYWHERE, ROOT_HERE
+from fauna.session.accounts.names import LOCAL_ROOT, ROOT_EVERYWHERE
 from fauna.session.accounts.policy_grantees import must_be_unnamed
 from fauna.session.audit import hooks
 from fauna.session.evaluation import queried
@@ -68,15 +68,15 @@ def _delete(session: State, table: str, statement: ast.Delete) -> Result:
         for row in found:
             left = DELETED[table](left, row)
         if ROOT_EVERYWHERE in acl.accounts and not left.of_user(ROOT):
-            root = replace(acl.accounts[ROOT_EVERYWHERE], host=ROOT_HERE.host)
+            root = replace(acl.accounts[ROOT_EVERYWHERE], host=LOCAL_ROOT.host)
             left = left.with_account(root)
-            notes[:] = [error("ROOT_STAYS", ROOT_EVERYWHERE, ROOT_HERE)]
+            notes[:] = [error("ROOT_STAYS", ROOT_EVERYWHERE, LOCAL_ROOT)]
         return left
 
     if found and table in DELETED:
         _change(session, "DELETE", changed)
     if notes:
-        session.instance.sessions.renamed(ROOT_EVERYWHERE, ROOT_HERE)
+        session.instance.sessions.renamed(ROOT_EVERYWHERE, LOCAL_ROOT)
     for note in notes:
         session.diagnostics.context.warn_error(note, "Note")
     return session.done(affected=len(found))

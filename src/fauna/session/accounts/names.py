@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 ROOT_EVERYWHERE: Final = Name(ROOT, "%")
-ROOT_HERE: Final = Name(ROOT, "localhost")
+LOCAL_ROOT: Final = Name(ROOT, "localhost")
 
 
 def current_account(session: State) -> Name:
@@ -31,7 +31,7 @@ def account_of(session: State, name: AccountName) -> Name:
 def existing(session: State, account: Name) -> Name:
     """Resolve an account that must already exist: a missing `root`@`localhost`, which tutorials use, means `root`@`%`."""
     accounts = session.instance.accounts.acl.accounts
-    return ROOT_EVERYWHERE if account == ROOT_HERE and ROOT_HERE not in accounts and ROOT_EVERYWHERE in accounts else account
+    return ROOT_EVERYWHERE if account == LOCAL_ROOT and LOCAL_ROOT not in accounts and ROOT_EVERYWHERE in accounts else account
 
 
 def account_or_role(session: State, acl: AclSnapshot, name: AccountName) -> Name:

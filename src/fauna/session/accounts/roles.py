@@ -19,7 +19,7 @@ from fauna.parser.ast.accounts import (
     SetRole,
 )
 from fauna.result import Result
-from fauna.session.accounts.changed_accounts import cannot, change, told
+from fauna.session.accounts.changed_accounts import cannot, change, done_with_notes
 from fauna.session.accounts.names import account_of, account_or_role, lacks
 from fauna.session.accounts.policy_grantees import must_be_unnamed
 from fauna.session.privileges.definers import act_as
@@ -56,7 +56,7 @@ def create_role(session: State, statement: CreateRole) -> Result:
         return acl
 
     change(session, changed)
-    return told(session, notes)
+    return done_with_notes(session, notes)
 
 
 def must_be_short(text: str, what: str, most: int) -> None:
@@ -78,7 +78,7 @@ def drop_role(session: State, statement: DropRole) -> Result:
         return acl.without_roles([role for role in statement.roles if role not in missing])
 
     change(session, changed)
-    return told(session, notes)
+    return done_with_notes(session, notes)
 
 
 def grant_role(session: State, statement: GrantRole) -> Result:

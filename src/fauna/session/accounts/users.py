@@ -16,7 +16,7 @@ from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.ast.accounts import UNSAID, AccountSpec, AlterUser, Authentication, CreateUser, DropUser, RenameUser
 from fauna.result import Result
-from fauna.session.accounts.changed_accounts import cannot, change, must_administer, told
+from fauna.session.accounts.changed_accounts import cannot, change, done_with_notes, must_administer
 from fauna.session.accounts.names import account_of, current_account, existing, lacks
 from fauna.session.accounts.new_passwords import NewPasswords
 from fauna.session.accounts.policy_grantees import following, must_be_unnamed
@@ -51,7 +51,7 @@ def create_user(session: State, statement: CreateUser) -> Result:
 
     change(session, changed)
     passwords.remember()
-    return told(session, notes)
+    return done_with_notes(session, notes)
 
 
 def _made(passwords: NewPasswords, name: Name, spec: AccountSpec, options: Mapping[str, Option]) -> StoredAccount:
@@ -116,7 +116,7 @@ def alter_user(session: State, statement: AlterUser) -> Result:
     passwords.remember()
     for name in specs:
         session.instance.accounts.blocked.forget(name)
-    return told(session, notes)
+    return done_with_notes(session, notes)
 
 
 def _must_know(session: State, account: StoredAccount, current: str | None) -> None:
@@ -155,7 +155,7 @@ def drop_user(session: State, statement: DropUser) -> Result:
         return acl.without_accounts(names)
 
     change(session, changed)
-    return told(session, notes)
+    return done_with_notes(session, notes)
 
 
 def rename_user(session: State, statement: RenameUser) -> Result:
@@ -178,7 +178,7 @@ def rename_user(session: State, statement: RenameUser) -> Result:
         change(session, changed)
     for before, after in pairs:
         session.instance.sessions.renamed(before, after)
-    return told(session, ())
+    return done_with_notes(session, ())
 
 
 def _check_name(name: Name) -> None:

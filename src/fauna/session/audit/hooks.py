@@ -40,7 +40,7 @@ _ACCOUNT_STATEMENTS: Final = (
 )  # fmt: skip
 _WRITES_OF_ACCOUNTS: Final = (ast.Insert, ast.Update, ast.Delete)
 """Statements that have a plan unless they write the account tables of `mysql`."""
-_RULING: Final = frozenset({
+_PRIVILEGED_PROCEDURES: Final = frozenset({
     "fauna.shred", "fauna.rotate_master_key", "fauna.prune", "fauna.backup", "fauna.shard_file", "fauna.shards_add",
     "fauna.shards_move", "fauna.shards_split", "fauna.create_token", "fauna.revoke_token",
 })  # fmt: skip
@@ -188,7 +188,7 @@ def _event_of(statement: ast.Statement) -> str:
         return DDL
     if isinstance(statement, ast.SetStatement) and any(getattr(item, "scope", "") == "GLOBAL" for item in statement.items):
         return DCL
-    if isinstance(statement, ast.CallProcedure) and ".".join(statement.name).lower() in _RULING:
+    if isinstance(statement, ast.CallProcedure) and ".".join(statement.name).lower() in _PRIVILEGED_PROCEDURES:
         return DCL
     return DML if isinstance(statement, (ast.FlashbackTable, ast.FlashbackTransaction)) else OTHER
 
@@ -261,9 +261,9 @@ def sealed(session: State) -> None:
     """Add the record to the transaction, after the running statement has changed data."""
     found = line(session)
     if found is not None:
-        besides = session.transactions.besides
-        besides.lines.append(found)
-        besides.placed = session.instance.audit.table.placed
+        attachments = session.transactions.attachments
+        attachments.lines.append(found)
+        attachments.placed = session.instance.audit.table.placed
 
 
 def committed_on_cluster(session: State) -> None:
@@ -325,7 +325,7 @@ def left(session: State, outcome: str) -> None:
     The transaction was rolled back, or is prepared and may still be, or changed nothing on the records' shard.
     """
     note = session.statement.note
-    rows = [row for _, row in session.transactions.besides.take()]
+    rows = [row for _, row in session.transactions.attachments.take()]
     if isinstance(note, Note) and any(row is note.row for row in rows):
         rows = [row for row in rows if row is not note.row]
         note.row = None

@@ -17,7 +17,7 @@ TOGETHER_S: Final = 0.5
 WAITING_MAX: Final = 10_000
 CHARACTERS_MAX: Final = 16 << 20  # total text of queued records
 COUNTED_MAX: Final = 1_000
-_TEND_S: Final = 600.0
+_MAINTENANCE_S: Final = 600.0
 _LOG: Final = logging.getLogger(__name__)
 
 
@@ -30,7 +30,7 @@ class Journal:
     def __init__(self, write: Callable[[Sequence[Record]], None], tend: Callable[[], None]) -> None:
         """Create the queue.  `write` stores all records durably or raises; `tend` is called every ten minutes."""
         self._write = write
-        self._tend = tend
+        self._maintain = tend
         self._changing = threading.Lock()
         self._waiting: list[Record] = []
         self._characters = 0
@@ -107,13 +107,13 @@ class Journal:
             self._added.clear()
             self._closing.wait(TOGETHER_S)
             self._try(self.flush)
-            if time.monotonic() - tended_s >= _TEND_S:
+            if time.monotonic() - tended_s >= _MAINTENANCE_S:
                 tended_s = time.monotonic()
-                self._try(self._tend)
+                self._try(self._maintain)
 
     def _rest_s(self, tended_s: float) -> float:
         due_s = self._floods.due_s
-        until_s = tended_s + _TEND_S if due_s is None else min(tended_s + _TEND_S, due_s)
+        until_s = tended_s + _MAINTENANCE_S if due_s is None else min(tended_s + _MAINTENANCE_S, due_s)
         if self._failed:
             return TOGETHER_S
         return max(until_s - time.monotonic(), 0.0)

@@ -34,7 +34,7 @@ class Trail:
         self.table: table.AuditTable = table.LocalAuditTable(storage, retention)
         self._changed = changed
         self.rules: Rules = NOTHING
-        self._journal = Journal(self._write, self._tend)
+        self._journal = Journal(self._write, self._maintain)
 
     def follow(self, values: Mapping[str, Any]) -> None:
         """Apply the rules in the global variables.  The first activation is slow."""
@@ -116,6 +116,6 @@ class Trail:
             return
         self.table.write(records)
 
-    def _tend(self) -> None:
+    def _maintain(self) -> None:
         if not self._storage.read_only:
             self.table.remove_old()

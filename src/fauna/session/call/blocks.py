@@ -93,13 +93,13 @@ def shard_file(session: State, shard: int) -> Result:
     if found is None:
         raise error("UNKNOWN_ERROR", f"There is no shard {shard}")
 
-    def told(done: int, total: int) -> None:
+    def on_progress(done: int, total: int) -> None:
         reason = session.watch.stop_reason()
         if reason is not None:
             raise reason
 
     try:
-        copy = chain.copies.make(found, told)
+        copy = chain.copies.make(found, on_progress)
     except CannotCopy as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
     return Result(_FILE_COLUMNS, copy.parts(), status=session.status, close=copy.close)

@@ -131,7 +131,7 @@ class ProcedureCall:
             hooks.paused(session)
             raise
         if result is not None:
-            result.then = self.go_on
+            result.then = self.proceed
             return result
         row = self._give_back()
         if not row:
@@ -162,7 +162,7 @@ class ProcedureCall:
             done.warnings = 0
         return done
 
-    def go_on(self, *, inline: bool) -> Result:
+    def proceed(self, *, inline: bool) -> Result:
         """Run `step` after the previous rows are sent; a failure ends the statement as in `execute`."""
         try:
             return self.step(inline=inline)

@@ -365,7 +365,7 @@ def _fill_committed(session: State, plan: DdlPlan) -> tuple[int, int]:
         return _fill(session, waited(partial(_locked_for_filling, session)), plan)
     except Postponed as postponed:
         try:
-            postponed.let_go()
+            postponed.release_for_wait()
         except MustWait as waiting:
             waiting.ticket.wait()
             waiting.ticket.check()

@@ -35,7 +35,9 @@ def define(session: State, statement: ast.Statement, plan: DdlPlan, transaction:
     left, sessions.temporaries_left = sessions.temporaries_left, []
     unused = [table.physical for table in left]
     try:
-        return transaction.writer(SINGLE_SHARD).define_apart(script, [each.physical for each in _new(session, plan)], unused)
+        return transaction.writer(SINGLE_SHARD).define_autonomously(
+            script, [each.physical for each in _new(session, plan)], unused
+        )
     except EngineError as problem:
         raise problem.sql_error() from None
     finally:

@@ -262,7 +262,7 @@ def explain(session: State, statement: ast.Explain) -> Result:
     if isinstance(plan, InsertPlan) and plan.selected is None:
         if statement.format == "JSON":
             return _text(session, explain_json.inserted(plan.table, times), analyzed=statement.analyze)
-        return _told(session, statement, [insert_row(plan.table)], context.tables)
+        return _explain_result(session, statement, [insert_row(plan.table)], context.tables)
     reads = plan.selected if isinstance(plan, InsertPlan) else plan
     source = getattr(reads, "statement", None) or getattr(reads, "select", None)
     distribution: Distribution | None = getattr(reads, "distribution", None)
@@ -283,10 +283,10 @@ def explain(session: State, statement: ast.Explain) -> Result:
             rows = noted(rows, _where((step.shard,)))
         elif isinstance(plan, (UpdatePlan, DeletePlan)) and plan.spread:
             rows = noted(rows, _where(to_write(plan, (), session.supply, shards).shards))
-    return _told(session, statement, rows, context.tables)
+    return _explain_result(session, statement, rows, context.tables)
 
 
-def _told(session: State, statement: ast.Explain, rows: Sequence[Row], tables: Tables) -> Result:
+def _explain_result(session: State, statement: ast.Explain, rows: Sequence[Row], tables: Tables) -> Result:
     columns: tuple[ResultColumn, ...] = EXPLAIN_COLUMNS
     if statement.extended:
         columns = (*columns[:-1], _FILTERED, columns[-1])

@@ -109,7 +109,7 @@ def is_alone(session: State) -> bool:
         return False
     if transactions.next.is_read_only:
         return False
-    if session.instance.is_read_only or session.hashes.used or session.sequences.moved or transactions.besides.lines:
+    if session.instance.is_read_only or session.hashes.used or session.sequences.moved or transactions.attachments.lines:
         return False
     values = session.variables.values
     return bool(values["autocommit"]) and not (values["insert_id"] or statement.past_states or statement.note is not None)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 CHARACTERS_MIN: Final = 1_000
 """The minimum statement length at which this path pays off."""
 INLINE_CHARACTERS_MAX: Final = 4_096
-_LASTING: Final = frozenset({"now", "utc_now", "timestamp"})
+_STATEMENT_CONSTANTS: Final = frozenset({"now", "utc_now", "timestamp"})
 """The session values that are constant for all rows of a statement."""
 _FRAME_CHARACTERS_MAX: Final = 65_536
 
@@ -141,7 +141,9 @@ def stored_fields(
     computed: list[int] = []
     for column, source in zip(plan.columns, row.nodes, strict=True):
         place = at.pop(column.name, -1)
-        constant = source if type(source) is Const or type(source) is SessionValue and source.name in _LASTING else None
+        constant = (
+            source if type(source) is Const or type(source) is SessionValue and source.name in _STATEMENT_CONSTANTS else None
+        )
         if place < 0 and constant is None:
             if not leftovers or row.assigns or plan.requirements.calls:
                 return None

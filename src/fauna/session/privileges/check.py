@@ -109,10 +109,10 @@ def may_name(session: State, requirements: RequiredPrivileges) -> None:
 def must_hold(session: State, requirements: Sequence[RequiredPrivilege]) -> None:
     """Raise the error for the first privilege that the session lacks."""
     if session.security.granted_privileges is not None:
-        denied_errors.must_hold(session.security.granted_privileges, requirements, _who(session))
+        denied_errors.must_hold(session.security.granted_privileges, requirements, _denied_account(session))
 
 
-def _who(session: State) -> Who:
+def _denied_account(session: State) -> Who:
     if session.security.definer:
         user, _, host = session.security.definer.rpartition("@")
         return Who(Name(user, host), host)

@@ -14,7 +14,7 @@ from fauna.catalog.lineage import Fate, present_table
 from fauna.catalog.schema import Table
 from fauna.changes import event as events
 from fauna.changes.later_secrets import masked_since, with_masks
-from fauna.changes.transaction_events import Told
+from fauna.changes.transaction_events import PendingEvent
 from fauna.errors import CONDITIONS, SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import run_plans
@@ -76,7 +76,7 @@ class RowVisibility:
         finally:
             statement.inline = inline
 
-    def told(self, event: Told) -> Told | None:
+    def told(self, event: PendingEvent) -> PendingEvent | None:
         """Return the visible part of an event: a row that becomes visible is an insert, and one that becomes hidden is a
         delete.
         """

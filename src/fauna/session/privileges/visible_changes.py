@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from fauna.access.acl import AclSnapshot, Name
 from fauna.changes.reader import ChangeReader, ChangeSource
-from fauna.changes.transaction_events import Told
+from fauna.changes.transaction_events import PendingEvent
 from fauna.session.client_info import ClientInfo
 from fauna.session.privileges.row_visibility import RowVisibility
 from fauna.session.session import Session
@@ -39,7 +39,7 @@ class _VisibilityFilter:
         self._rows: RowVisibility | None = None
         self._acl: AclSnapshot | None = None
 
-    def told(self, event: Told) -> Told | None:
+    def told(self, event: PendingEvent) -> PendingEvent | None:
         if self._session is None or self._rows is None:
             account = self._instance.accounts.find(self._user, self._host)
             name = account.name if account is not None else Name(self._user, self._host)

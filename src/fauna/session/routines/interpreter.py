@@ -35,7 +35,7 @@ from fauna.sqltypes import MustMove, MustWait, SqlType, Ticket
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_LOOK_INSTRUCTIONS: Final = 0x3F  # instructions between two checks for interruption
+_INSTRUCTIONS_PER_CHECK: Final = 0x3F  # instructions between two checks for interruption
 _LOCK_ERRORS: Final = frozenset({1020, 1205, 1213})
 _DYNAMIC: Final = (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate)
 FRAMES_MAX: Final = 256
@@ -141,7 +141,7 @@ class Running:
             bodies.frame = frame
             instructions = frame.code.instructions
             self._looks += 1
-            if not self._looks & _LOOK_INSTRUCTIONS:
+            if not self._looks & _INSTRUCTIONS_PER_CHECK:
                 stopped = self.session.watch.stop_reason()
                 if stopped is not None:
                     raise stopped
@@ -222,10 +222,10 @@ class Running:
         if handler is None:
             return False
         handled = frame.handled
-        while not handler.goes_on and handled and handler.entry < handled[-1].entry < handler.block_end:
+        while not handler.continues and handled and handler.entry < handled[-1].entry < handler.block_end:
             handled.pop()  # an EXIT handler abandons the running handlers of the block that it ends
-        goes_on = (instruction.after_error or frame.at + 1) if handler.goes_on else handler.block_end
-        handled.append(Handling(goes_on, caught, handler.entry, tuple(self.session.diagnostics.context.warnings)))
+        continues = (instruction.after_error or frame.at + 1) if handler.continues else handler.block_end
+        handled.append(Handling(continues, caught, handler.entry, tuple(self.session.diagnostics.context.warnings)))
         frame.at = handler.entry
         self.answered = self.session.diagnostics.context
         self.session.diagnostics.reusable = None
@@ -547,7 +547,7 @@ def _close(run: Running, frame: Frame, it: code.Close) -> None:
 def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
     ended = frame.handled.pop()
     signals.forget_handled(run.session, ended)
-    return ended.goes_on
+    return ended.continues
 
 
 def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:

@@ -29,7 +29,7 @@ _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # explicit, so
 _BITS: Final = SqlType(Kind.VARBINARY, 8, collation="binary")
 _SHOWN: Final = varchar(64)
 _BYTES: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB])
-_AS_IT_IS: Final = BYTES | CHARS
+_UNCONVERTED: Final = BYTES | CHARS
 
 
 class RoutineEnvironment(NamedTuple):
@@ -101,7 +101,7 @@ class Linked:
     def _converted(self, source: SqlType, target: SqlType, name: str, value: Stored) -> Stored:
         word = word_of_variable(target)
         if word:
-            return checked(word, StoreLabel("", "", name))(value if source.kind in _AS_IT_IS else text_of(source)(value))
+            return checked(word, StoreLabel("", "", name))(value if source.kind in _UNCONVERTED else text_of(source)(value))
         if target.kind in BYTES and (word := word_of_variable(source)) in TEXTUAL:
             source, value = _BYTES, bytes_of(value, word)
         elif target.kind is Kind.BIT and source.kind in CHARS:

@@ -198,7 +198,7 @@ class _Load:
             try:
                 counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
             except Postponed as postponed:
-                postponed.let_go()
+                postponed.release_for_wait()
                 raise
         run_plans.keep_generated_id(session, session.diagnostics.context, counts)
         session.status_counters.count("Innodb_rows_inserted", counts.records - (0 if replacing else counts.duplicates))

@@ -183,7 +183,7 @@ def _held_for_later_results(session: State, held: set[str], result: Result) -> R
         return result
     then, inside = result.then, {name: session.variables.values[name] for name in held}
 
-    def go_on(*, inline: bool) -> Result:
+    def proceed(*, inline: bool) -> Result:
         outside = {name: session.variables.values[name] for name in held}
         session.variables.values.update(inside)
         session.scope_changed()
@@ -194,7 +194,7 @@ def _held_for_later_results(session: State, held: set[str], result: Result) -> R
             session.variables.values.update(outside)
             session.scope_changed()
 
-    result.then = go_on
+    result.then = proceed
     return result
 
 

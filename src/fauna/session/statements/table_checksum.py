@@ -35,7 +35,7 @@ def checksum_tables(session: State, statement: ast.AdminTables) -> Result:
             # QUICK reports only a stored checksum, which InnoDB does not keep.
             counted = None if "QUICK" in statement.options else _checksum(session, relation)
         except SqlError as problem:
-            if problem.errno not in _TOLD:
+            if problem.errno not in _REPORTED_ERRORS:
                 raise
             session.diagnostics.context.warn_error(problem, "Error")
             counted = None
@@ -44,7 +44,7 @@ def checksum_tables(session: State, statement: ast.AdminTables) -> Result:
     return Result(_COLUMNS, iter(rows), warnings=warnings, status=session.status, ready=True)
 
 
-_TOLD = frozenset({1146, 1347})
+_REPORTED_ERRORS = frozenset({1146, 1347})
 
 
 def _checksum(session: State, table: Table) -> int:

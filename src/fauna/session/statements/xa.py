@@ -157,7 +157,7 @@ class XaTransactions(Transactions):
         """Commit like an ordinary COMMIT; also used for a prepared transaction that has only read."""
         transaction, ticket = self.current, None
         if transaction is not None and transaction.is_open:
-            ticket = self.besides.commit(transaction)
+            ticket = self.attachments.commit(transaction)
         self.current = None
         self._ended(committed=True)
         self._claim.forget()

@@ -18,7 +18,7 @@ from fauna.session.status.session_counters import shown
 
 def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
     """Return the status rows.  Clients of a query node share backend connections, so the primary has no per-client counters."""
-    rows, of_primary = _counted_here(session, scope), session.instance.sessions.counters.of_primary
+    rows, of_primary = _local_counters(session, scope), session.instance.sessions.counters.of_primary
     if of_primary is None:
         return rows
     sees_stats = scope != "SESSION" and session.watch.counts_stats
@@ -26,7 +26,7 @@ def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
     return [row for row in rows if not row[0].startswith(OF_ENGINE)] + told
 
 
-def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
+def _local_counters(session: State, scope: str) -> list[tuple[str, str]]:
     """Return this server's own counters.  Ssl_… describes the session in every scope."""
     instance, sessions = session.instance, session.instance.sessions
     counters = sessions.counters

@@ -173,20 +173,20 @@ class SqliteBranch:
     def keep_snapshot(self) -> None:
         self.snapshot.remember_everything()
 
-    def go_on(self, ticket: LockTicket | RowTicket) -> None:
+    def proceed(self, ticket: LockTicket | RowTicket) -> None:
         """Return if the ticket is granted; otherwise raise MustWait or the ticket's error. A deadlock aborts the transaction."""
         try:
-            self.waiting.go_on(ticket)
+            self.waiting.proceed(ticket)
         except SqlError as failed:
             if failed.errno == _DEADLOCK:
                 self._not_in_a_function(self.deadlock)
                 self.rollback()
             raise
 
-    def _not_in_a_function(self, let_go: Callable[[], object]) -> None:
+    def _not_in_a_function(self, release_for_wait: Callable[[], object]) -> None:
         watch = self.terms.watch
         if watch is not None and watch.functions:
-            raise Postponed(let_go)
+            raise Postponed(release_for_wait)
 
     # -- the write lock
 
@@ -204,12 +204,12 @@ class SqliteBranch:
             raise
         ticket, queue = waiting.ticket, self._shard.queue
         if isinstance(ticket, RowTicket):
-            self.go_on(ticket)
+            self.proceed(ticket)
             ticket = None
         if ticket is None and not queue.try_acquire(self.rows.owner):
             ticket = self._queue_up()
         if ticket is not None:
-            self.go_on(ticket)
+            self.proceed(ticket)
         try:
             self._shard.check_writable()  # again: the sync may have failed while we waited
             work.begin()
@@ -239,11 +239,11 @@ class SqliteBranch:
         ticket = queue.enqueue(timeout_s, self.rows.owner)
         if not _closes_circle(ticket):
             return ticket
-        siblings.let_go(self)
+        siblings.release_for_wait(self)
         ticket = self.waiting.ticket = queue.enqueue(timeout_s, self.rows.owner)
         if _closes_circle(ticket):
             return ticket
-        self.go_on(ticket)
+        self.proceed(ticket)
         self.waiting.ticket = ticket  # granted already, but the siblings have undone their part of the statement
         raise MustWait(ticket)
 
@@ -333,7 +333,7 @@ class SqliteBranch:
         self._not_in_a_function(self.restart_on_writer)
         work = self.work
         if self.siblings is not None:
-            self.siblings.let_go(self)
+            self.siblings.release_for_wait(self)
         self.results.detach_from(work.writer.handle)
         try:
             work.undo_statement()
@@ -389,7 +389,7 @@ class SqliteBranch:
         if not undone and not (work.base == 0 and self.may_wait_for_rows):
             self.deadlock()
         if self.siblings is not None:
-            self.siblings.let_go(self)
+            self.siblings.release_for_wait(self)
         # A transaction of one statement reads everything again, so its reads need not stay valid.
         if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
             snapshot.open_all(())  # no other commit is possible now, so the reads are still valid
@@ -406,7 +406,7 @@ class SqliteBranch:
         except SqlError:
             self.rollback()
             raise
-        self.go_on(ticket)
+        self.proceed(ticket)
         raise MustWait(ticket)
 
     def queue_for(self, key: Key, *, shared: bool = False) -> RowTicket:

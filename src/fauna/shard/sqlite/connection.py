@@ -42,9 +42,9 @@ _INLINE_VALUE_BYTES: Final = 1024 * 1024
 _BUSY_TIMEOUT_MS: Final = 10_000
 # Progress checks that an inline statement survives. Two, because SQLite's step count carries over between runs of a cached
 # statement, so the first check may come after a single step.
-_INLINE_LOOKS: Final = 2
+_INLINE_CHECKS: Final = 2
 # The same for the timed checks, which come every 20 ms regardless of steps: the first may come at once.
-_INLINE_TIMED_LOOKS: Final = 4
+_INLINE_TIMED_CHECKS: Final = 4
 # CPU time in which a LATER_WRITE may still end by itself.  A write of one row has no journal, so it cannot be undone alone.
 _WRITE_GRACE_S: Final = 0.05
 
@@ -77,8 +77,8 @@ class Guard:
 
     __slots__ = (
         "indexing",
-        "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_looks", "_value_bytes", "inline", "interrupted",
-        "looks_left", "mode", "outgrown", "overran", "pace", "replaying", "stop", "timed", "watch",
+        "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_checks", "_value_bytes", "inline", "interrupted",
+        "checks_left", "mode", "outgrown", "overran", "pace", "replaying", "stop", "timed", "watch",
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
@@ -88,14 +88,14 @@ class Guard:
         self.pace = work_meter_of(connection) if connection is not None else WorkMeter()
         self.inline = False
         self.watch: Watch | None = None
-        self.looks_left = 0
+        self.checks_left = 0
         self.mode = Mode.READ
         self.overran = self.outgrown = False
         self.timed = False  # timed checks count; they also fire in the engine's own short statements
         self.replaying = False  # earlier changes are being replayed
         self.indexing = False  # see sorted_index.py
         self._ticked = False
-        self._timed_looks = 0
+        self._timed_checks = 0
         self._pending: Exception | None = None
         self.interrupted = False
         self.stop: Exception | None = None
@@ -106,14 +106,14 @@ class Guard:
         self.watch = self.pace.watch = watch
         self.pace.spent = 0
         self.timed = watch is not None
-        self.looks_left = _INLINE_LOOKS if inline else 0
+        self.checks_left = _INLINE_CHECKS if inline else 0
         if inline is not self.inline:
             self.inline = self.pace.inline = inline
             if self._limit is not None:
                 self._limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES if inline else self._value_bytes)
         self.mode = mode
         self._ticked = False
-        self._timed_looks = 0
+        self._timed_checks = 0
         self._pending = self.stop = None
         self.interrupted = self.outgrown = False
 
@@ -135,7 +135,7 @@ class Guard:
         reason: Exception | None = watch.stop_reason() if watch is not None else None
         if by_clock and not self.timed:
             return False
-        if reason is None and self.looks_left and self._uses_up_budget(by_clock):
+        if reason is None and self.checks_left and self._uses_up_budget(by_clock):
             if self._ticked or self.mode is not Mode.LATER_WRITE:
                 reason = MustMove()
             else:
@@ -157,12 +157,12 @@ class Guard:
 
     def _uses_up_budget(self, by_clock: bool) -> bool:
         if by_clock:
-            self._timed_looks += 1
-            if self._timed_looks >= _INLINE_TIMED_LOOKS:
-                self.looks_left = 0
+            self._timed_checks += 1
+            if self._timed_checks >= _INLINE_TIMED_CHECKS:
+                self.checks_left = 0
         else:
-            self.looks_left -= 1
-        return not self.looks_left
+            self.checks_left -= 1
+        return not self.checks_left
 
     def worked(self, stats: StatementStats) -> None:
         if self.watch is not None:

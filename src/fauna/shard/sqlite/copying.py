@@ -28,8 +28,8 @@ from fauna.sqltypes import INT64_MAX
 _PAGES_AT_ONCE: Final = 1024
 _FREE_BYTES_MIN: Final = 64 << 20
 _RECEIVED: Final = ".image"
-_STEPS_BETWEEN_LOOKS: Final = 200_000
-Told = Callable[[int, int], None]
+_STEPS_PER_CHECK: Final = 200_000
+ProgressCallback = Callable[[int, int], None]
 """A progress callback, called often with the bytes done and the total. It may raise."""
 
 
@@ -41,7 +41,7 @@ def must_have_room(path: Path, directory: Path) -> None:
         raise OSError(f"'{directory}' has {free >> 20:,} MiB free, but {needed >> 20:,} MiB are needed")
 
 
-def copy_file(path: Path, copy: Path, configure: Configure, told: Told) -> None:
+def copy_file(path: Path, copy: Path, configure: Configure, on_progress: ProgressCallback) -> None:
     """Make a consistent image of a shard's file, readable only by its owner. Raise apsw.Error on an I/O failure.
 
     `configure` registers the functions and collations that definitions use.
@@ -50,15 +50,15 @@ def copy_file(path: Path, copy: Path, configure: Configure, told: Told) -> None:
     handle = open_connection(path, configure, EngineSettings(), writer=False)
     try:
         if is_image(copy):
-            rewrite_file(handle.connection, copy, told)
+            rewrite_file(handle.connection, copy, on_progress)
         else:
             handle.execute("BEGIN")  # so that all steps see one snapshot
-            _copy_pages(handle.connection, copy, told)
+            _copy_pages(handle.connection, copy, on_progress)
     finally:
         handle.close()
 
 
-def _copy_pages(connection: apsw.Connection, copy: Path, told: Told) -> None:
+def _copy_pages(connection: apsw.Connection, copy: Path, on_progress: ProgressCallback) -> None:
     target = connect(copy)
     try:
         for pragma in ("journal_mode = OFF", "synchronous = OFF", "locking_mode = EXCLUSIVE"):
@@ -68,26 +68,26 @@ def _copy_pages(connection: apsw.Connection, copy: Path, told: Told) -> None:
         with target.backup("main", connection, "main") as pages:
             while not pages.done:
                 pages.step(_PAGES_AT_ONCE)
-                told((pages.page_count - pages.remaining) * size, pages.page_count * size)
+                on_progress((pages.page_count - pages.remaining) * size, pages.page_count * size)
     finally:
         target.close(True)
 
 
-def rewrite_file(connection: apsw.Connection, path: Path, told: Told) -> None:
+def rewrite_file(connection: apsw.Connection, path: Path, on_progress: ProgressCallback) -> None:
     """Write a connection's snapshot to a new file with the encryption of its directory, where pages have another format."""
     (pages,) = connection.execute("PRAGMA page_count").fetchall()[0]
     (size,) = connection.execute("PRAGMA page_size").fetchall()[0]
     assert isinstance(pages, int) and isinstance(size, int)
 
     def look() -> bool:
-        told(min(path.stat().st_size if path.exists() else 0, pages * size), pages * size)
+        on_progress(min(path.stat().st_size if path.exists() else 0, pages * size), pages * size)
         return False
 
-    connection.set_progress_handler(look, _STEPS_BETWEEN_LOOKS)
+    connection.set_progress_handler(look, _STEPS_PER_CHECK)
     connection.execute("PRAGMA query_only = OFF")
     connection.execute("VACUUM INTO ?", (uri_to_make(path),))
     connection.set_progress_handler(None)
-    told(pages * size, pages * size)
+    on_progress(pages * size, pages * size)
 
 
 @contextmanager

@@ -30,7 +30,7 @@ _UNIQUE: Final = frozenset(
     }
 )
 # What SQLite finds only when it prepares or runs a statement.
-_SAID_WHEN_RUN: Final = (
+_RUNTIME_MESSAGES: Final = (
     ("argument of ntile must be", "INVALID_NTILE_ARGUMENT"),
     ("misuse of window function", "WRONG_PLACEMENT_OF_WINDOW_FUNCTION"),
     ("misuse of aggregate", "INVALID_GROUP_FUNC_USE"),
@@ -102,7 +102,7 @@ def _unique(text: str, subject: str, *, primary: bool) -> UniqueViolation:
 
 
 def _sql(text: str) -> FaunaError:
-    for words, condition in _SAID_WHEN_RUN:
+    for words, condition in _RUNTIME_MESSAGES:
         if words in text:
             return error(condition)
     if text.startswith("circular reference"):

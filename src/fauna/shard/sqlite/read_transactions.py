@@ -39,7 +39,7 @@ class ReadTransactions:
         if handle.reads_at == position and not committing or handle.read_transaction is None:
             return
         # The previous statement's limits must not interrupt COMMIT or BEGIN.
-        handle.guard.watch, handle.guard.looks_left = None, 0
+        handle.guard.watch, handle.guard.checks_left = None, 0
         if not handle.has_versions and handle.read_transaction.begin() and not handle.connection.txn_state("main"):
             handle.reads_at = position
         else:

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 # write_many checks for cancellation after this many rows.
-_LOOK_ROWS: Final = 64
+_ROWS_PER_CHECK: Final = 64
 # Between finding a free row and locking it, another transaction may take it by rowid, which needs no write lock.
 _TAKE_TRIES_MAX: Final = 100
 _NOBODY: Final = "an owner without locks"
@@ -335,7 +335,7 @@ class SqliteStatements:
         shard.check_writable()
         key = (table, rowid)
         if ticket is not None:
-            branch.go_on(ticket)
+            branch.proceed(ticket)
         if not rows.locks.take_one(rows.owner, key) and rows.locks.take(rows.owner, (key,)) is not None:
             self._wait_for_row(key)
             return None
@@ -359,7 +359,7 @@ class SqliteStatements:
         branch.waiting.give_place_up()  # the row's holder needs the write lock to finish
         try:
             if siblings is not None:
-                siblings.let_go(branch)
+                siblings.release_for_wait(branch)
             ticket = branch.queue_for(blocked)
         except SqlError:
             branch.rollback()
@@ -368,7 +368,7 @@ class SqliteStatements:
             # The siblings have undone the statement, so it must be rerun although the lock is granted.
             branch.waiting.ticket = ticket
             raise MustWait(ticket)
-        branch.go_on(ticket)
+        branch.proceed(ticket)
 
     def write_row(self, op: str, table: str, rowid: int, sql: str, params: Params) -> None:
         self.branch.work.add((table, op, rowid, rowid, sql, params))
@@ -489,7 +489,7 @@ class SqliteStatements:
         if not branch.is_open:
             raise has_ended()
         if isinstance(ticket, RowTicket):
-            branch.go_on(ticket)
+            branch.proceed(ticket)
         blocked = rows.locks.take(rows.owner, keys)
         while blocked is not None:
             if branch.work.locked and not branch.keeps_lock:  # the key's holder needs the write lock to commit
@@ -550,7 +550,7 @@ class SqliteStatements:
                     if params is MORE:
                         continue
                 else:
-                    if done % _LOOK_ROWS == 0:
+                    if done % _ROWS_PER_CHECK == 0:
                         self._stop_between_rows()
                     params = next(given, None)
                 if params is None:
@@ -631,7 +631,7 @@ class SqliteStatements:
         writer.change_capture.whole.add(SOMETHING)
         writer.change_capture.whole.update(tables)
 
-    def define_apart(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
+    def define_autonomously(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
         branch = self.branch
         branch.lock()
         work, rows, has_snapshot = branch.work, branch.rows, branch.snapshot.reader is not None
@@ -667,7 +667,7 @@ class SqliteStatements:
             branch.rows.keep_whole(tables)
             guard.replaying = True
             for done, (sql, params) in enumerate(script):
-                if done % _LOOK_ROWS == 0:
+                if done % _ROWS_PER_CHECK == 0:
                     self._stop_between_rows()
                 changes += self._write(sql, params, None, inline=False).changes
         except BaseException:

@@ -92,7 +92,7 @@ class SqliteStatistics:
         branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=lock_wait_s, alone=True))
         try:
             lock_now(branch)
-            writer.keep_house(_replacing(writer.handle.connection, tables))
+            writer.write_uncaptured(_replacing(writer.handle.connection, tables))
             branch.commit()
         except BaseException:
             branch.rollback()

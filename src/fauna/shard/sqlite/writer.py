@@ -85,7 +85,7 @@ class Writer:
         self._change_capture: Any = None
         if library is not None and sealer is not None:
             self._change_capture = library.ChangeCapture(self._take_many, self._note, apsw.no_change)
-        self._captured_here = 0  # rows of this statement captured in Python
+        self._captured_in_python = 0  # rows of this statement captured in Python
         self._overran: set[str] = set()
         self.is_defining = False
         self.prebuilt: Callable[[str], bool] | None = None  # stands in for DDL statements; see shadow_table.py
@@ -210,15 +210,15 @@ class Writer:
         else:
             self._again(sql, params)
 
-    def keep_house(self, script: Iterable[Statement]) -> None:
+    def write_uncaptured(self, script: Iterable[Statement]) -> None:
         """Change the engine's own tables in the open transaction, without capturing or sealing the changes."""
         self.uncaptured += 1
-        self.change_capture.pretending = True
+        self.change_capture.suspended = True
         try:
             for sql, params in script:
                 self.run_own(sql, params)
         finally:
-            self.change_capture.pretending = False
+            self.change_capture.suspended = False
 
     def run_own(self, sql: str, params: Params) -> None:
         """Run a statement on the engine's own tables."""
@@ -232,13 +232,13 @@ class Writer:
         """Do most of a large commit's work in advance, so that `commit`, for which others may wait, is short."""
         if self.sealer is None or not self.sealer.is_large:
             return
-        self.change_capture.pretending = True
+        self.change_capture.suspended = True
         try:
             self.sealer.seal_ahead()
         except apsw.Error as raised:
             raise translate(raised) from None
         finally:
-            self.change_capture.pretending = False
+            self.change_capture.suspended = False
 
     @property
     def is_large(self) -> bool:
@@ -259,14 +259,14 @@ class Writer:
                 self.write_ahead()  # history queries wait while `showing` is held
             with self.showing:
                 if sealer is not None:
-                    change_capture.pretending = True
+                    change_capture.suspended = True
                     sealer.seal(stamp)
-                    change_capture.pretending = False
+                    change_capture.suspended = False
                 self._run_prepared("COMMIT")
                 if sealer is not None:
                     sealer.committed()  # so that threads waiting for `showing` see the block
         except BaseException as failed:
-            change_capture.pretending = False
+            change_capture.suspended = False
             recent_commits.give_up_commit()
             self.rollback()
             if isinstance(failed, apsw.Error):
@@ -342,7 +342,7 @@ class Writer:
     def replaying(self, begins: bool) -> None:
         """Start or end a replay, during which changes are not captured, and triggers and CHECK constraints do nothing."""
         self.uncaptured += 1
-        self.change_capture.pretending = self.handle.guard.replaying = begins
+        self.change_capture.suspended = self.handle.guard.replaying = begins
         self.handle.guard.start(None, inline=False)
         self._connection.execute(f"PRAGMA ignore_check_constraints = {int(begins)}", can_cache=False)
         if begins:
@@ -441,7 +441,7 @@ class Writer:
     def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
         """Run an UPDATE or DELETE. After the first few rows, `fauna.native` captures the changes."""
         kept = False
-        self._captured_here, self._many_images = 0, images_max - _MANY_FROM
+        self._captured_in_python, self._many_images = 0, images_max - _MANY_FROM
         self._connection.preupdate_hook(self._change_capture.note)
         try:
             rows = _rows_of(self.handle.execute(sql, params), is_padded)
@@ -454,13 +454,13 @@ class Writer:
     def _note(self, update: apsw.PreUpdate) -> None:
         """Capture a row that `fauna.native` has not handled."""
         self.change_capture.note(update)
-        self._captured_here += 1
-        if self._captured_here == _MANY_FROM:
+        self._captured_in_python += 1
+        if self._captured_in_python == _MANY_FROM:
             assert self.sealer is not None
             name = self.sealer.captured.plain_name(update.table_name)
             if name:
                 self._change_capture.begin(update.table_name, name, self._many_images)
-        elif self._captured_here == 2 * _MANY_FROM:
+        elif self._captured_in_python == 2 * _MANY_FROM:
             self._change_capture.end(True)  # rows of several tables change in turn
 
     def _take_many(self, table: str, changes: list[Change], encoded: bytes, first: int, last: int, ordered: int) -> None:

@@ -74,7 +74,7 @@ def _full_name(node: ast.Name, scope: Scope) -> ast.Name:
     column = None
     while found is not None and column is None:
         try:
-            column = found.lookup_here(node.parts)
+            column = found.lookup_local(node.parts)
         except SqlError:  # ambiguous among the tables, but the binder has read it as an alias or in VALUES()
             return node
         found = found.parent

@@ -78,7 +78,7 @@ def _is_expression_of(binder: Binder, node: ast.Expr, source: ScopeSource, colum
         if isinstance(part, ast.Literal):
             binder.pin(part)  # also if it differs: the plan for the indexed literal must be another one
     for name in (part for part in walk(node) if isinstance(part, ast.Name)):
-        found = binder.scope.lookup_here(name.parts)
+        found = binder.scope.lookup_local(name.parts)
         # A TIMESTAMP was indexed as the time zone of its definition shows it.
         if not isinstance(found, ColumnRef) or found.source != source.alias or found.type.kind is Kind.TIMESTAMP:
             return False

@@ -217,7 +217,7 @@ def stored_hash(context: BindContext, node: Typed, table: Table, column: Column,
     name = f"{quote_name(table.name)}.{quote_name(column.name)}"
     text = plain(_with_hashes(node))
     if isinstance(text, Const):
-        text = SessionValue(text.type, text.nullable, "null", (partial(_as_said, text.value),))
+        text = SessionValue(text.type, text.nullable, "null", (partial(_first_argument, text.value),))
     if isinstance(text, (Slot, SessionValue)) and not each_row:
         return replace(text, type=column.sql_type, convert=(*text.convert, partial(_hashed, name, loads)))
     return Op(
@@ -225,7 +225,7 @@ def stored_hash(context: BindContext, node: Typed, table: Table, column: Column,
     )
 
 
-def _as_said(value: Stored, nothing: Stored) -> Stored:
+def _first_argument(value: Stored, nothing: Stored) -> Stored:
     return value
 
 

@@ -65,7 +65,7 @@ def _locks(context: BindContext, select: BoundSelect, locking: ast.Locking) -> l
     """Plan the locks of one subquery in isolation.  A correlated one locks every row that it could find for any outer row."""
     check_names(select, locking.of)
     whole = _with_ctes(context, select)
-    if not _looks_outside(whole):
+    if not _is_correlated(whole):
         search = whole if has_untraceable_rows(whole, locking.of) else repeatable_search(context, whole, locking)
         if search is not None:
             return [_lock(context, search, locking)]
@@ -74,7 +74,7 @@ def _locks(context: BindContext, select: BoundSelect, locking: ast.Locking) -> l
 
 
 def _candidates(table: TableSource, terms: list[Typed]) -> BoundSelect:
-    own = [term for term in terms if not _looks_outside(BoundSelect((), table, term)) and _is_of(table, term)]
+    own = [term for term in terms if not _is_correlated(BoundSelect((), table, term)) and _is_of(table, term)]
     return BoundSelect((), table, all_of(own) if own else None)
 
 
@@ -98,7 +98,7 @@ def _ctes_missed(query: BoundQuery) -> set[str]:
     return {part.cte for part in parts if isinstance(part, CteSource)} - own
 
 
-def _looks_outside(select: BoundSelect) -> bool:
+def _is_correlated(select: BoundSelect) -> bool:
     parts = list(everything(select))
     own = {part.alias for part in parts if isinstance(part, (TableSource, DerivedSource, CteSource, InfoSource))}
     outer = {part.source for part in parts if isinstance(part, ColumnRef) and part.outer}

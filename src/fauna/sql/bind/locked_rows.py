@@ -46,7 +46,7 @@ def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[t
         return (), None
     # A subquery's tables may be on other shards than the row.
     needs_others = context.catalog.slots.shards > 1 and has_query(select.where)
-    if isinstance(select.source, TableSource) and not _lets_some_through(select) and not select.ctes and not needs_others:
+    if isinstance(select.source, TableSource) and not _is_limited(select) and not select.ctes and not needs_others:
         whole = context.compiler.statement(Matching(select.source, select.where))
         return (LockedRows(whole, select.source.table.physical),), None
     if any(is_spread(context.catalog, each.table) for each in (*tables, *[source for source, _ in mentions_of(select)])):
@@ -74,7 +74,7 @@ def row_numbers(select: BoundSelect, tables: Sequence[TableSource]) -> BoundSele
         source, rowid = with_rowid(source, table)
         assert rowid is not None
         numbers.append(OutputColumn("", f"n{at}", rowid))
-    if select.limit is None or not _lets_some_through(select):
+    if select.limit is None or not _is_limited(select):
         return BoundSelect(tuple(numbers), source, select.where, ctes=select.ctes)
     limit = select.limit
     if select.offset is not None:
@@ -83,6 +83,6 @@ def row_numbers(select: BoundSelect, tables: Sequence[TableSource]) -> BoundSele
     return BoundSelect(tuple(numbers), source, select.where, order_by=order, limit=limit, ctes=select.ctes)
 
 
-def _lets_some_through(select: BoundSelect) -> bool:
+def _is_limited(select: BoundSelect) -> bool:
     """Return whether LIMIT restricts the locked rows, which requires each result row to be a row of FROM."""
     return select.limit is not None and is_row_by_row(select)

@@ -16,7 +16,7 @@ from fauna.sqltypes import NULL_TYPE, Kind
 
 
 def name(binder: Binder, node: ast.Name) -> Typed:
-    found = binder.scope.lookup_here(node.parts)
+    found = binder.scope.lookup_local(node.parts)
     if found is None and len(node.parts) == 1:
         alias = binder.aliases.find(node.parts[0], binder.scope.clause)
         if alias is not None:
@@ -51,7 +51,7 @@ def inserted_value(binder: Binder, node: ast.InsertedValue) -> Typed:
     while scope.inserted is None:
         if scope.parent is None:
             return Const(NULL_TYPE, True, None)
-        is_hidden = is_hidden or scope.lookup_here(node.column.parts) is not None
+        is_hidden = is_hidden or scope.lookup_local(node.column.parts) is not None
         scope = scope.parent
     if is_hidden:
         if node.is_plural:

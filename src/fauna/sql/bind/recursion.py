@@ -208,8 +208,8 @@ def _one_deeper(context: BindContext, step: BoundSelect, sql_name: str) -> Bound
     most = SessionValue(BIGINT_TYPE, False, "max_recursive_iterations")
     allowed = Op(BOOL_TYPE, False, "<=", (next_depth, most), PLAIN["<="])
     ended = CallbackFunction("recursion_ended", (int(bool(context.policies.applying)),))
-    goes_on = Op(BOOL_TYPE, False, "OR", (allowed, Op(BOOL_TYPE, False, "ENDED", (most,), ended)), OR)
-    where = goes_on if step.where is None else all_of([goes_on, step.where])
+    continues = Op(BOOL_TYPE, False, "OR", (allowed, Op(BOOL_TYPE, False, "ENDED", (most,), ended)), OR)
+    where = continues if step.where is None else all_of([continues, step.where])
     value = Op(_DEPTH_TYPE, False, "CAST", (next_depth,), Cast("TEXT"))
     return replace(step, outputs=(*step.outputs, _depth(value)), where=where)
 

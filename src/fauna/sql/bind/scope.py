@@ -140,7 +140,7 @@ class Scope:
                 raise error("NONUNIQ_TABLE", source.name)
         self.sources.append(source)
 
-    def lookup_here(self, parts: tuple[str, ...]) -> Typed | None:
+    def lookup_local(self, parts: tuple[str, ...]) -> Typed | None:
         """Return the column named by `parts` in this scope alone; raise error 1052 if several match."""
         if self.narrowed is not None:
             return self.narrowed(parts, lambda: self._among_sources(parts))
@@ -165,14 +165,14 @@ class Scope:
     def _for_subquery(self, parts: tuple[str, ...], clause: str) -> Typed | None:
         """Look up a name from a subquery's `clause`.  In a query without groups, a column hides an alias except in HAVING."""
         if self.narrowed is None or self.grouped:
-            return self.lookup_here(parts)
+            return self.lookup_local(parts)
         if clause == "HAVING" or self.select is not None and self.select.aggregates:
-            return self.lookup_here(parts) or self._among_sources(parts)
-        return self._among_sources(parts) or self.lookup_here(parts)
+            return self.lookup_local(parts) or self._among_sources(parts)
+        return self._among_sources(parts) or self.lookup_local(parts)
 
     def resolve(self, parts: tuple[str, ...]) -> Typed:
         """Return the column from this scope or the nearest enclosing one; raise error 1054 if there is none."""
-        node = self.lookup_here(parts)
+        node = self.lookup_local(parts)
         if node is not None:
             return node
         scope = self.parent
@@ -192,7 +192,7 @@ class Scope:
 
         Also return the column's row with the new values, which is empty where nothing has been assigned."""
         found, scope = self.resolve(parts), self
-        while scope.parent is not None and scope.lookup_here(parts) is None:
+        while scope.parent is not None and scope.lookup_local(parts) is None:
             scope = scope.parent
         if scope.unassigned is None:
             return found, []

@@ -141,7 +141,7 @@ def is_leakproof(node: Typed) -> bool:
     """Return whether the expression reveals nothing about a row except its truth value."""
     if isinstance(node, QueryOp):
         inside = _nodes(node)
-        return all(map(is_leakproof, node.args)) and not any(map(_tells_that_it_ran, inside))
+        return all(map(is_leakproof, node.args)) and not any(map(_is_observable, inside))
     if isinstance(node, Op):
         return isinstance(node.operation, _LEAKPROOF) and all(map(is_leakproof, node.args))
     return isinstance(node, (ColumnRef, Const, Slot, SessionValue, ValueList))
@@ -180,7 +180,7 @@ def _has_leakproof_output(query: BoundQuery, place: int) -> bool:
     return isinstance(expr, AggregateOp) or is_leakproof_over(expr, query.source) and not _reads_virtual(expr)
 
 
-def _tells_that_it_ran(node: object) -> bool:
+def _is_observable(node: object) -> bool:
     """Tell whether a part of a subquery reads the outer row, or may fail or warn.  A subquery runs only once a row needs it."""
     if isinstance(node, ColumnRef):
         return node.outer

@@ -273,7 +273,7 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
         if column.generated and not column.stored:
             return generated_value(context, table, column, scope)
         if was is None or was.physical not in layout.columns:
-            return _before_it_was(column)
+            return _value_before_added(column)
         ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
         node = in_later_type(ref, column)
         if isinstance(node, Op) and (now.row_security.enabled or column.number in secret):  # a warning would quote the value
@@ -289,7 +289,7 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
     return [(each, (computed if each.generated else read)[place][1]) for place, each in enumerate(table.columns)]
 
 
-def _before_it_was(column: Column) -> Const:
+def _value_before_added(column: Column) -> Const:
     """Return the value of a column in rows written before ALTER TABLE added it."""
     known = column.has_default and not column.default_expr or column.nullable
     return Const(column.sql_type, column.nullable, column.default if known else implicit_default(column))

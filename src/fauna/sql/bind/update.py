@@ -153,7 +153,7 @@ def _key_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> t
     shifts = any(isinstance(node, ColumnRef) and node.physical in keyed for value in values for node in everything(value))
     if not shifts or any(column.is_encrypted for column, _ in parts):
         return ()
-    return tuple([OrderKey(_as_it_is(source, column), descending=descending) for column, descending in parts])
+    return tuple([OrderKey(_current_value(source, column), descending=descending) for column, descending in parts])
 
 
 def _gap_closing_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]], where: Typed | None) -> tuple[OrderKey, ...]:
@@ -172,7 +172,7 @@ def _gap_closing_order(source: Source, sets: dict[str, list[tuple[Column, Typed]
         columns = [table.by_name[part.column.lower()] for part in index.parts]
         is_plain = not any(column.is_encrypted or column.generated for column in columns)
         if index.unique and is_plain and columns[0].physical in searched and any(each.physical in lowered for each in columns):
-            return tuple([OrderKey(_as_it_is(source, column)) for column in columns])
+            return tuple([OrderKey(_current_value(source, column)) for column in columns])
     return ()
 
 
@@ -203,7 +203,7 @@ def _assignments(
         earlier = sets.setdefault(alias, [])
         if isinstance(assignment.value, NoArgument):  # IGNORE: the column is named, so ON UPDATE does not set it either
             if column.on_update_now and all(each is not column for each, _ in earlier):
-                earlier.append((column, _as_it_is(target.source, column)))
+                earlier.append((column, _current_value(target.source, column)))
             continue
         # A view of a join is updated as the join is: every assignment reads the old row.
         in_order = not several and (target.view is None or not target.view.is_join)
@@ -230,7 +230,7 @@ def _assignments(
     for alias, chosen in sets.items():
         if not chosen:  # only generated columns or IGNORE: the rows are matched, and stay as they are
             column = next(each for each in written[alias].source.table.columns if not each.generated)
-            chosen.append((column, _as_it_is(written[alias].source, column)))
+            chosen.append((column, _current_value(written[alias].source, column)))
     return written, {alias: shared.saved(chosen) for alias, chosen in sets.items()}
 
 
@@ -348,7 +348,9 @@ def _preview(
     computed = [name for name in names if table.by_name[name].generated]
     if not computed and not any(name in assigned for name in names):
         return None, ()
-    row = {name: assigned.get(name) or _as_it_is(source, table.by_name[name]) for name in (table.by_name if computed else names)}
+    row = {
+        name: assigned.get(name) or _current_value(source, table.by_name[name]) for name in (table.by_name if computed else names)
+    }
     if computed:
         given = [(table.by_name[name], value) for name, value in row.items()]
         row |= {name.lower(): value for name, value in columns_of(context, table, given) if name.lower() in computed}
@@ -356,7 +358,7 @@ def _preview(
     return context.compiler.statement(NewValues(source, values, where, PREVIEW_ROWS_MAX)), tuple(names)
 
 
-def _as_it_is(source: TableSource, column: Column) -> Typed:
+def _current_value(source: TableSource, column: Column) -> Typed:
     return ColumnRef(
         column.sql_type, column.nullable, source.alias, column.physical, column.name, source.name, source.table, column
     )

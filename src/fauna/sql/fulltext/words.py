@@ -81,12 +81,12 @@ class _Spelling(dict[int, str]):
 
     def __missing__(self, code_point: int) -> str:
         weights = self._weights(code_point)
-        found = self._short.get(weights) or "".join([self._short.get(weight) or _apart(weight) for weight in weights])
+        found = self._short.get(weights) or "".join([self._short.get(weight) or _in_private_plane(weight) for weight in weights])
         self[code_point] = found
         return found
 
 
-def _apart(weight: str) -> str:
+def _in_private_plane(weight: str) -> str:
     """Move ASCII and surrogate weights to a private-use plane, so that FTS5 neither splits nor case-folds them."""
     point = ord(weight)
     return chr(_PRIVATE + point) if point < 0x80 or 0xD800 <= point < 0xE000 else weight

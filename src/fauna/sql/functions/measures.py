@@ -80,10 +80,10 @@ def _length(figure: Figure) -> float | None:
     if any(each.kind == POLYGON for each in figure.simple()):
         return None
     lines = [parts for kind, parts in figure.simple() if kind == LINE]
-    return sum([sum([_apart(one, other) for one, other in pairwise(line)]) for line in lines], 0.0)
+    return sum([sum([_point_distance(one, other) for one, other in pairwise(line)]) for line in lines], 0.0)
 
 
-def _apart(one: Point, other: Point) -> float:
+def _point_distance(one: Point, other: Point) -> float:
     across, up = one[0] - other[0], one[1] - other[1]
     return math.sqrt(across * across + up * up)
 
@@ -210,7 +210,7 @@ def _to_way(a: Point, b: Point, point: Point) -> float:
     across, up = b[0] - a[0], b[1] - a[1]
     along, square = (point[0] - a[0]) * across + (point[1] - a[1]) * up, across * across + up * up
     if not 0 < along < square:
-        return _apart(a if along <= 0 else b, point)
+        return _point_distance(a if along <= 0 else b, point)
     return abs(float(_side(a, b, point))) / math.sqrt(square)
 
 

@@ -22,7 +22,7 @@ from fauna.sql.functions import regex_matching
 from fauna.sql.functions.regex_matching import IDLE_S, Outcome, read_message, write_message
 
 _IDLE_MAX: Final = 4
-_LOOK_S: Final = 0.02
+_POLL_INTERVAL_S: Final = 0.02
 _LIFELINE_FD: Final = 2  # standard error, whose number `select` in the helper can take however many files are open here
 
 
@@ -48,7 +48,7 @@ class _Helper:
 
     def ask(self, request: tuple[Any, ...], watch: Watch | None) -> Outcome:
         write_message(self._requests, request)
-        while not self._selector.select(_LOOK_S):
+        while not self._selector.select(_POLL_INTERVAL_S):
             reason = watch.stop_reason() if watch is not None else None
             if reason is not None:
                 raise reason

@@ -622,7 +622,7 @@ def interval_time(value: Any, letter: str) -> int | None:
 def _interval_text(value: Any, letter: str) -> str | None:
     """Return a string, or a number beyond the range of TIME, as the text of an interval; None for any other value."""
     if letter in "sxj":
-        return as_text(value)
+        return str(as_text(value))
     if letter not in "idr" or abs(split_number(value)[0]) <= TIME_NUMBER_MAX:
         return None
     whole, microsecond = split_number(value)

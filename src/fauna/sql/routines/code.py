@@ -31,14 +31,14 @@ class Handler:
 
     conditions  the conditions that it handles, with names resolved
     entry       its first instruction
-    goes_on     True for CONTINUE; otherwise it leaves the block at `block_end`
+    continues     True for CONTINUE; otherwise it leaves the block at `block_end`
     """
 
-    __slots__ = ("block_end", "conditions", "entry", "goes_on")
+    __slots__ = ("block_end", "conditions", "entry", "continues")
 
-    def __init__(self, conditions: tuple[Condition, ...], goes_on: bool) -> None:
+    def __init__(self, conditions: tuple[Condition, ...], continues: bool) -> None:
         self.conditions = conditions
-        self.goes_on = goes_on
+        self.continues = continues
         self.entry = self.block_end = 0
 
 

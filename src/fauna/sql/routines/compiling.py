@@ -70,28 +70,28 @@ class _Compiler:
     # ── instructions ──
 
     @property
-    def _here(self) -> int:
+    def _next_address(self) -> int:
         return len(self._code.instructions)
 
     def _add(self, instruction: Instruction) -> int:
-        if self._here >= INSTRUCTIONS_MAX:
+        if self._next_address >= INSTRUCTIONS_MAX:
             raise error("STACK_OVERRUN_NEED_MORE", INSTRUCTIONS_MAX)
         if isinstance(instruction, to.Declare) and isinstance(instruction.type, ast.TypeName):
             if instruction.type.name in _NOT_INTEGERS:
                 self._not_integers.add(instruction.slot)
         instruction.handlers = self._handlers
         self._code.instructions.append(instruction)
-        return self._here - 1
+        return self._next_address - 1
 
     def _land(self, *jumps: int) -> None:
         """Point these jumps at the next instruction."""
         for each in jumps:
-            self._code.instructions[each].to = self._here  # type: ignore[attr-defined]
+            self._code.instructions[each].to = self._next_address  # type: ignore[attr-defined]
 
     def _resume_handlers_here(self, *instructions: int) -> None:
         """Make a CONTINUE handler resume here after an error in one of these instructions."""
         for each in instructions:
-            self._code.instructions[each].after_error = self._here
+            self._code.instructions[each].after_error = self._next_address
 
     # ── expressions ──
 
@@ -160,7 +160,7 @@ class _Compiler:
                     self._add(to.Assign(slot, parts[-1], value))
                     continue
                 if isinstance(row, Row) and len(parts) == 1 and self._has_all_fields(row):
-                    first = self._here
+                    first = self._next_address
                     self._add(to.Unpack(row, self._packed(item.value or _NULL.node, names)))
                     self._resume_handlers_here(first)
                     continue
@@ -193,7 +193,7 @@ class _Compiler:
 
     def _call(self, node: ast.CallProcedure, names: Names) -> None:
         must_be_allowed(node, self._place)
-        first = self._here
+        first = self._next_address
         arguments: list[Expression | int] = []
         targets: list[Target | None] = []
         given_back: list[to.Unpack] = []
@@ -212,7 +212,7 @@ class _Compiler:
                 targets.append(names.slot(argument.parts) if isinstance(argument, ast.Name) else None)
         for instruction in (to.CallRoutine(node.name, tuple(arguments), tuple(targets)), *given_back):
             self._add(instruction)
-        self._resume_handlers_here(*range(first, self._here))
+        self._resume_handlers_here(*range(first, self._next_address))
 
     def _return(self, node: tree.Return, names: Names) -> None:
         if not self._place.returns:
@@ -246,7 +246,7 @@ class _Compiler:
         self._all(node.statements, inner)
         self._handlers = around
         for handler in ending:
-            handler.block_end = self._here
+            handler.block_end = self._next_address
         self._leave_to_here(names.end_label())
         del label
 
@@ -310,11 +310,11 @@ class _Compiler:
 
     def _handler(self, node: tree.DeclareHandler, names: Names, around: Handlers | None) -> Handler:
         """Compile a handler's body in place, with a jump over it.  The handlers of its own block do not apply inside it."""
-        handler = Handler(tuple([names.condition(each) for each in node.conditions]), node.goes_on)
+        handler = Handler(tuple([names.condition(each) for each in node.conditions]), node.continues)
         over = self._add(to.Jump())
         own = self._handlers if self._handlers is not around else None
         self._handlers = around
-        handler.entry = self._here
+        handler.entry = self._next_address
         self.statement(node.body, names.inner(in_handler=True))
         self._add(to.EndHandler())
         self._handlers = own or Handlers(around)
@@ -362,7 +362,7 @@ class _Compiler:
         self._resume_handlers_here(*tests)
 
     def _loop(self, node: tree.Loop, names: Names) -> None:
-        start = self._here
+        start = self._next_address
         label = names.begin_label(node.label, start)
         tests: list[int] = []
         if node.while_ is not None:
@@ -389,7 +389,7 @@ class _Compiler:
         self._must_have_value(slot, node.variable)
         self._must_have_value(last, "[target_bound]")
         over = self._add(to.Jump())
-        next_round = self._here
+        next_round = self._next_address
         label = names.begin_label(node.label, next_round)
         step = ast.Binary("-" if node.reverse else "+", ast.Marker(0), ast.Literal(ast.LiteralKind.INTEGER, 1))
         self._add(to.Assign(slot, node.variable, Expression(step, (slot,))))
@@ -421,7 +421,7 @@ class _Compiler:
             self._open(tree.OpenCursor(node.cursor, node.arguments), names)
         row = Row(node.variable, fixed=False)
         inner.declare_row(row)
-        start = self._here
+        start = self._next_address
         label = names.begin_label(node.label, start)
         fetch = self._add(to.Fetch(number, (), row))
         self._all(node.statements, inner)
@@ -429,7 +429,7 @@ class _Compiler:
         self._land(fetch)
         self._leave_to_here(names.end_label())
         self._add(to.Close(number))
-        self._code.instructions[fetch].after_error = self._here  # a cursor that failed to open would fail every FETCH
+        self._code.instructions[fetch].after_error = self._next_address  # a cursor that failed to open would fail every FETCH
         del label
 
     def _leave(self, node: tree.Leave, names: Names) -> None:

@@ -15,7 +15,7 @@ from fauna.web.messages import Request
 from fauna.web.series import Series
 from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
 
-LOOKED_BACK: Final = 100
+LOOKBACK_MAX: Final = 100
 Value = None | bool | int | float | Decimal | str | bytes
 Cells = Sequence[str | None]
 
@@ -134,7 +134,7 @@ class Deployment(Protocol):
         ...
 
     async def heights(self) -> Mapping[int, int]:
-        """Return the height of each shard's latest block that an account has committed, if it is among the last LOOKED_BACK.
+        """Return the height of each shard's latest block that an account has committed, if it is among the last LOOKBACK_MAX.
 
         The server's own commits are left out: they include audit records, which asking about a commit would add to.
         """

@@ -27,7 +27,7 @@ from fauna.session.privileges.account_rules import is_expired
 from fauna.shard.chained import ChainedShard
 from fauna.sqltypes import BYTES, OWN_FORMS, Kind, ResultColumn
 from fauna.web import query
-from fauna.web.api.deployment import LOOKED_BACK, Cells, Identity, Outcome, SessionState, Value
+from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value
 from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.login import Logins
@@ -175,7 +175,7 @@ class LocalDeployment:
         found = {}
         for number, head in heads.items():
             chain = self._shards()[number].chain
-            for height in range(head, max(before.get(number, 0), head - LOOKED_BACK), -1):
+            for height in range(head, max(before.get(number, 0), head - LOOKBACK_MAX), -1):
                 header = chain.header(height)
                 if header is not None and header.user:
                     found[number] = height

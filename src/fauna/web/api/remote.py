@@ -23,7 +23,7 @@ from fauna.link.server_link import ServerLink
 from fauna.link.sql_text import masked
 from fauna.link.stored_values import bind
 from fauna.sqltypes import Kind
-from fauna.web.api.deployment import LOOKED_BACK, Cells, Identity, Outcome, SessionState, Value
+from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value
 from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.messages import Request
@@ -103,7 +103,7 @@ class RemoteDeployment:
         try:
             heads = {row[0]: row[1] for row in self._link.run("CALL fauna.chain_heads()").rows}
             for shard, head in heads.items() - self._heads.items():
-                for (height,) in self._link.run(_OF_ACCOUNT, (shard, max(self._heads.get(shard, 0), head - LOOKED_BACK))).rows:
+                for (height,) in self._link.run(_OF_ACCOUNT, (shard, max(self._heads.get(shard, 0), head - LOOKBACK_MAX))).rows:
                     self._heights = {**self._heights, shard: height}
             self._heads = heads
         except Error as problem:

@@ -143,7 +143,7 @@ class Captured:
         if found is None:
             return
         verb, what, name = found.groups()
-        if not self._tables.is_lasting(name):
+        if not self._tables.is_permanent(name):
             return
         if what in ("TABLE", "TRIGGER"):
             self._tables.redefine(name)

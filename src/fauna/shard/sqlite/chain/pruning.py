@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 LOCK_WAIT_S: Final = 5.0
 """The time that a batch waits for the write lock. It then fails with error 1205 and is retried later."""
-_LOOK_S: Final = 0.1  # interval for polling `stop` while another thread prunes
+_POLL_INTERVAL_S: Final = 0.1  # interval for polling `stop` while another thread prunes
 _BLOCKS_AT_ONCE: Final = 2_000
 _REWRITTEN_AT_ONCE: Final = 256
 _BYTES_AT_ONCE: Final = 1 << 20
@@ -135,7 +135,7 @@ class Pruning:
     @contextlib.contextmanager
     def _alone(self, stop: Callable[[], bool]) -> Iterator[bool]:
         """Wait for exclusive use of the pruner. Yield False if `stop` returns true first."""
-        while not (alone := self._lock.acquire(timeout=_LOOK_S)) and not stop():
+        while not (alone := self._lock.acquire(timeout=_POLL_INTERVAL_S)) and not stop():
             pass
         try:
             yield alone
@@ -173,13 +173,13 @@ class Pruning:
                             continue
                         if batch.size >= _BYTES_AT_ONCE:
                             return batch, height, number
-                        self._look(batch, here, height, time_us, number if large else None, payload)
+                        self._scan_payload(batch, here, height, time_us, number if large else None, payload)
                     batch.last = height
                     if batch.size >= _BYTES_AT_ONCE or len(batch.script) >= _REWRITTEN_AT_ONCE:
                         break
         return batch, batch.last + 1, 0
 
-    def _look(
+    def _scan_payload(
         self, batch: _Batch, here: Mapping[bytes, str], height: int, time_us: int, part: int | None, payload: bytes
     ) -> None:
         """Rewrite one part of a block, if it has changes of these tables."""
@@ -224,7 +224,7 @@ class Pruning:
         )
         try:
             lock_now(branch)
-            self._shard.writer.keep_house([*batch.script, *puts])
+            self._shard.writer.write_uncaptured([*batch.script, *puts])
             ticket = branch.commit()
         except BaseException:
             branch.rollback()

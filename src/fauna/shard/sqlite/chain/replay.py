@@ -258,16 +258,16 @@ class Applying:
             self._connection.execute(change.statement)
             if " TRIGGER i" in change.statement:
                 silence_triggers(self._connection)
-        elif self._is_there(change.table):
+        elif self._exists(change.table):
             self._connection.execute(f'DELETE FROM "{change.table}"')
 
-    def _is_there(self, table: str) -> bool:
+    def _exists(self, table: str) -> bool:
         return bool(self._connection.execute("SELECT 1 FROM sqlite_schema WHERE name = ?", (table,)).fetchall())
 
     def _table(self, name: str) -> _Table:
         table = self._tables.get(name)
         if table is None:
-            if not self._is_there(name):
+            if not self._exists(name):
                 raise _Misfit(f"the block changes table {name}, which does not exist")
             if self._is_verbatim:
                 definition = str(self._connection.execute("SELECT sql FROM sqlite_schema WHERE name = ?", (name,)).get)

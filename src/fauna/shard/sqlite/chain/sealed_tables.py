@@ -59,10 +59,10 @@ class SealedTables:
 
     def name(self, table: str) -> bytes:
         """Compute and cache a table's entry in `names`."""
-        name = self.names[table] = text(table) if self.is_lasting(table) and table not in self._unsealed else b""
+        name = self.names[table] = text(table) if self.is_permanent(table) and table not in self._unsealed else b""
         return name
 
-    def is_lasting(self, name: str) -> bool:
+    def is_permanent(self, name: str) -> bool:
         """Return whether the table is neither the engine's own nor temporary."""
         if name.startswith(("fauna_", "sqlite_")):
             return False

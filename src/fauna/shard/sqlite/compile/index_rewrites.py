@@ -37,7 +37,7 @@ def for_indexes(select: BoundSelect) -> BoundSelect:
         terms = conjuncts(select.where)
         source, where = _with_narrowed_groups(select.source, terms), _with_selectivities(select.where, terms)
         return select if source is select.source and where is select.where else replace(select, source=source, where=where)
-    return _extremes_apart(select) if select.aggregate else select
+    return _split_extremes(select) if select.aggregate else select
 
 
 def _searched_column(term: Typed) -> ColumnRef | None:
@@ -100,7 +100,7 @@ def is_in_index(column: ColumnRef) -> bool:
 # ── several of MIN and MAX ───────────────────────────────────────────────────────────────────────────────────────
 
 
-def _extremes_apart(select: BoundSelect) -> BoundSelect:
+def _split_extremes(select: BoundSelect) -> BoundSelect:
     """Give each of several MIN and MAX a subquery: SQLite reads only the end of an index for a query with a single one."""
     source = select.source
     if not isinstance(source, TableSource) or source.past is not None:

@@ -88,7 +88,11 @@ from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 _WHOLE: Final = INTEGERS | {Kind.YEAR, Kind.BIT}
 
 _CALL: Final = re.compile(r"\w\(")
-_AS_IT_IS: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))  # operations that return a single operand unchanged
+_UNCONVERTED: Final = (
+    SAME,
+    Arithmetic("NEG", "FITTING"),
+    Native("COALESCE"),
+)  # operations that return a single operand unchanged
 
 
 def _is_integer(node: Typed) -> bool:
@@ -101,7 +105,7 @@ def _is_integer(node: Typed) -> bool:
         return False
     if node.name == "AND" or isinstance(node.operation, Is) and node.operation.what == "NULL":
         return True
-    return len(node.args) == 1 and node.operation in _AS_IT_IS and _is_integer(node.args[0])
+    return len(node.args) == 1 and node.operation in _UNCONVERTED and _is_integer(node.args[0])
 
 
 def _has_volatile_call(node: Typed) -> bool:
@@ -608,9 +612,9 @@ class Emitter:
 
     def _recursion(self, query: BoundSetOperation) -> str:
         left = query.left
-        goes_on = isinstance(left, BoundSetOperation) and left.op == query.op
+        continues = isinstance(left, BoundSetOperation) and left.op == query.op
         operator = query.op.removeprefix(RECURSIVE).lstrip()
-        seed = self.query(left) if goes_on else self._seed(query, operator)
+        seed = self.query(left) if continues else self._seed(query, operator)
         member = query.right
         if isinstance(member, BoundSelect) and member.limit is None:  # the order of a full-text search would apply to the union
             member = replace(member, order_by=())

@@ -18,7 +18,7 @@ class ShardHistory:
 
         `is_there` means that the row versions were built before.
         """
-        self._is_there = is_there
+        self._exists = is_there
         self._writer = writer
         self._height = height
         self._open = open_versions
@@ -53,7 +53,7 @@ class ShardHistory:
     @property
     def is_asked(self) -> bool:
         """Return whether the history has ever been queried. Until then no row versions are built."""
-        return self._is_there or self._versions is not None
+        return self._exists or self._versions is not None
 
     def know_at_rest(self, height: int, stop: Callable[[], bool]) -> None:
         """Index the blocks up to `height` while the shard is idle: stop at a new block, or when `stop` returns true."""

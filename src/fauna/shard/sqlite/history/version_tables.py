@@ -16,7 +16,7 @@ from fauna.shard.sqlite.connection import Configure
 
 TABLE_DEFINITION: Final = re.compile(r"\s*(CREATE|ALTER|DROP) TABLE (?:IF (?:NOT )?EXISTS )?\"?(\w+)")
 _INDEX: Final = re.compile(r"\s*CREATE UNIQUE INDEX \"?(\w+)\"? ON \"?(\w+)")
-_INDEX_GOES: Final = re.compile(r"\s*DROP INDEX \"?(\w+)")
+_DROP_INDEX: Final = re.compile(r"\s*DROP INDEX \"?(\w+)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +104,7 @@ class VersionTables:
 
     def define(self, statement: str, time_us: int) -> None:
         """Apply a DDL statement that ran at this time."""
-        table, index, goes = TABLE_DEFINITION.match(statement), _INDEX.match(statement), _INDEX_GOES.match(statement)
+        table, index, goes = TABLE_DEFINITION.match(statement), _INDEX.match(statement), _DROP_INDEX.match(statement)
         self.current.clear()
         if table is not None and not table[2].endswith("_guard"):
             self._remember(statement)

@@ -18,7 +18,7 @@ from fauna.shard.sqlite_files import connect, engine_transaction
 _FORMAT: Final = 2
 _CACHE_KIB: Final = 16 * 1024
 _BUSY_TIMEOUT_MS: Final = 10_000
-_SAY_NOTHING_OF_IT: Final = (apsw.BusyError, apsw.LockedError, apsw.CantOpenError, apsw.NoMemError)
+_INCONCLUSIVE_ERRORS: Final = (apsw.BusyError, apsw.LockedError, apsw.CantOpenError, apsw.NoMemError)
 """Errors that do not indicate a damaged file."""
 CREATE: Final = (
     "CREATE TABLE IF NOT EXISTS fauna_layouts (name TEXT, columns INTEGER, names TEXT, row_start INTEGER, row_end INTEGER, "
@@ -57,7 +57,7 @@ def _can_be_used(path: Path) -> bool:
             _create(connection)
             return True
         except apsw.Error as raised:
-            if isinstance(raised, _SAY_NOTHING_OF_IT) or means_full(raised):
+            if isinstance(raised, _INCONCLUSIVE_ERRORS) or means_full(raised):
                 raise
             return False
 

@@ -33,7 +33,7 @@ class CapturedChanges:
     many        rowids changed beyond the limit, by table, for a transaction that must know every row; a superset after an
                 undo
     complete    `changes` include the row values that were requested, so they can be replayed
-    pretending  set during work that will be undone or is the engine's own, which is not captured
+    suspended   set during work that will be undone or is the engine's own, which is not captured
     repeating   set while known changes are replayed, which are only sealed
     ran_untracked   the table without row locks that the running statement has changed, or ""
     view_guard  in a private view, the guard that stops a write whose changes cannot be replayed
@@ -57,7 +57,7 @@ class CapturedChanges:
         self._many_left = 0
         self._images = False  # row values are captured too
         self.complete = True
-        self.pretending = False
+        self.suspended = False
         self.repeating = False
         self.ran_untracked = ""
         self._in_statement = False  # between `begin_statement` and its end
@@ -92,7 +92,7 @@ class CapturedChanges:
 
     def note(self, update: apsw.PreUpdate) -> None:
         """Record a change. This is the pre-update hook."""
-        if self.pretending:
+        if self.suspended:
             return
         table = update.table_name
         if is_index(table):

@@ -20,21 +20,21 @@ class Waiting:
         self._watch = watch
         self.ticket: LockTicket | RowTicket | None = None
 
-    def go_on(self, ticket: LockTicket | RowTicket) -> None:
+    def proceed(self, ticket: LockTicket | RowTicket) -> None:
         """Return if the ticket is granted; otherwise raise MustWait or the ticket's error."""
         has_waited = self.ticket is ticket
         if not has_waited:  # a retried statement may take another path, and nobody else could release a granted write lock
             self.give_place_up()
         self.ticket = ticket
         if not ticket.done():
-            self._let_watch_stop(ticket)
+            self._make_interruptible(ticket)
             raise MustWait(ticket)
         self.ticket = None
         if has_waited and isinstance(ticket, RowTicket) and self._watch is not None and self._watch.waited is not None:
             self._watch.waited(time.monotonic() - ticket.since_s)
         ticket.check()
 
-    def _let_watch_stop(self, ticket: LockTicket | RowTicket) -> None:
+    def _make_interruptible(self, ticket: LockTicket | RowTicket) -> None:
         watch = self._watch
         if watch is not None:
             watch.stop_waiting = ticket.interrupt

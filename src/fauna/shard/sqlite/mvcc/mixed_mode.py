@@ -32,7 +32,7 @@ from fauna.sqltypes import MustMove, Row
 if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
-_PRETEND = "fauna_pretend"
+_SIMULATION = "fauna_pretend"
 _INLINE_ROWS_MAX = 256  # that are restored on the event loop
 
 
@@ -67,7 +67,7 @@ class MixedMode:
             return results.query(self._work.writer.handle, sql, params, inline=inline)
         if inline and sum([len(self._changed[table] or ()) for table in changed]) > _INLINE_ROWS_MAX:
             raise MustMove
-        rows = self._pretend(results, sql, params, changed, inline=inline)
+        rows = self._simulate(results, sql, params, changed, inline=inline)
         return MemoryRows(rows) if rows is not None else None
 
     def may_write(self, results: OpenResults, match: MatchCheck, *, inline: bool) -> bool:
@@ -105,7 +105,7 @@ class MixedMode:
 
     # -- simulated reads
 
-    def _pretend(self, results: OpenResults, sql: str, params: Params, tables: set[str], *, inline: bool) -> list[Row] | None:
+    def _simulate(self, results: OpenResults, sql: str, params: Params, tables: set[str], *, inline: bool) -> list[Row] | None:
         """Return the query's rows at the snapshot plus this transaction's writes, or None if they cannot be determined."""
         writer = self._work.writer
         rows_max = self._shard.settings.mixed_read_rows_max
@@ -114,8 +114,8 @@ class MixedMode:
         if not writer.change_capture.whole.isdisjoint(tables):
             return None  # its own rows are too many to tell from those of others
         self._reader.guard.start(None, inline=inline)
-        writer.savepoint(_PRETEND)
-        writer.change_capture.pretending = True
+        writer.savepoint(_SIMULATION)
+        writer.change_capture.suspended = True
         writer.handle.guard.replaying = True
         try:
             for table in tables:
@@ -132,10 +132,10 @@ class MixedMode:
                 raise MustMove from None
             raise translate(raised) from None
         finally:
-            writer.rollback_to(_PRETEND, len(writer.change_capture.changes))
-            writer.release(_PRETEND)
+            writer.rollback_to(_SIMULATION, len(writer.change_capture.changes))
+            writer.release(_SIMULATION)
             writer.handle.guard.replaying = False
-            writer.change_capture.pretending = False
+            writer.change_capture.suspended = False
 
     @staticmethod
     def _run(handle: Handle, sql: str, params: Params) -> apsw.Cursor:

@@ -184,12 +184,12 @@ def _import_rows(source: Handle, target: Writer, table: str, rowids: set[int]) -
     if shape.computed or shape.rowid < 0:
         return False
     source.guard.start(None, inline=True)  # a large value fails the import
-    source.guard.looks_left = 0
+    source.guard.checks_left = 0
     guard.start(None, inline=False)
-    target.change_capture.pretending = guard.replaying = True
+    target.change_capture.suspended = guard.replaying = True
     try:
         replace_rows(source, target, table, rowids, rowids)
     finally:
-        target.change_capture.pretending = guard.replaying = False
+        target.change_capture.suspended = guard.replaying = False
         source.guard.start(None, inline=False)
     return True

@@ -131,7 +131,7 @@ class Savepoints:
         """Roll back to a savepoint and return the number of changes before it."""
         index = self._index(name)
         if self._begun:
-            self._go_back_to(self._points[index])
+            self._rollback_to_point(self._points[index])
         del self._points[index + 1 :]
         self.kept = self._points[index].mark
         return self.kept
@@ -162,12 +162,12 @@ class Savepoints:
 
     def _undo_since_last_point(self) -> None:
         if self._points:
-            self._go_back_to(self._points[-1])
+            self._rollback_to_point(self._points[-1])
         else:
             self.writer.rollback()
             self.begin(images=self._images, every_row=self._every_row)
 
-    def _go_back_to(self, point: _Point) -> None:
+    def _rollback_to_point(self, point: _Point) -> None:
         self.writer.rollback_to(point.physical, point.mark)
         self._dirty = False
 

@@ -57,7 +57,7 @@ class CommitTicket(OneShot):
         self._callbacks.append(callback)
         self._group.call_back(self)
 
-    def rings(self, notifier: Any) -> bool:
+    def signal_natively(self, notifier: Any) -> bool:
         return self._group.ask(self._number, notifier)
 
     def complete(self, error: FaunaError | None = None) -> None:
