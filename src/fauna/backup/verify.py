@@ -22,6 +22,7 @@ from fauna.shard.sealed_images import remove_image, write_image
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.connection import Configure, open_connection
 from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.virtual_indexes import integrity_problems
 
 PROBLEMS_MAX: Final = 100
 _CHECK_EVERY: Final = 512
@@ -191,8 +192,7 @@ class _VerifyRun:
             meta = dict(rows)
             if meta.get("database") != self._manifest.database or str(meta.get("shard")) != str(element.shard):
                 raise Damaged(f"the copy belongs to shard {meta.get('shard')} of database {meta.get('database')}")
-            wrong = [str(row[0]) for row in handle.connection.execute("PRAGMA integrity_check(10)")]
-            if wrong != ["ok"]:
+            if wrong := integrity_problems(handle.connection):
                 raise Damaged(f"the copy failed SQLite's integrity check: {'; '.join(wrong)}")
             self._chain(BlockReader(handle.connection), element, known)
         except apsw.Error as failed:

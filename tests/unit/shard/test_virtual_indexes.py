@@ -1,6 +1,6 @@
 """Indexes on virtual columns are rebuilt when a release with corrected functions first opens the directory."""
 
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import apsw
 import pytest
@@ -11,6 +11,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance import instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.shard.sqlite.virtual_indexes import FUNCTIONS_REVISION, integrity_problems
 from fauna.verification.broken_keys import find_broken_keys
 from tests.unit.session.running import run_on
 
@@ -87,3 +88,13 @@ def test_a_value_that_ignore_accepted_is_not_damage(tmp_path, kind):
         assert [row[0] for row in run("CALL fauna.verify('t')")] == ["ok"]
         run("SET sql_mode = ''")
         run("DELETE FROM t")
+
+
+def test_an_outdated_index_is_not_damage(tmp_path):
+    table = "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9), KEY ((LOCATE('a', s))))"
+    write_with_faulty_locate(tmp_path, 1, table, "INSERT INTO t VALUES (1, 'abc')")
+    with closing(apsw.Connection(str(next(tmp_path.glob("shard-*.db"))))) as connection:
+        engine.configure(connection)
+        assert integrity_problems(connection) == []
+        connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION}")
+        assert "missing from index" in integrity_problems(connection)[0]

@@ -25,7 +25,7 @@ class Handling(NamedTuple):
 
     raised: all conditions of the statement that activated the handler, which are removed when the handler ends."""
 
-    continues: int
+    resume_at: int
     caught: Caught
     entry: int
     raised: tuple[Warning_, ...]

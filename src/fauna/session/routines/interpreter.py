@@ -224,8 +224,8 @@ class Running:
         handled = frame.handled
         while not handler.continues and handled and handler.entry < handled[-1].entry < handler.block_end:
             handled.pop()  # an EXIT handler abandons the running handlers of the block that it ends
-        continues = (instruction.after_error or frame.at + 1) if handler.continues else handler.block_end
-        handled.append(Handling(continues, caught, handler.entry, tuple(self.session.diagnostics.context.warnings)))
+        resume_at = (instruction.after_error or frame.at + 1) if handler.continues else handler.block_end
+        handled.append(Handling(resume_at, caught, handler.entry, tuple(self.session.diagnostics.context.warnings)))
         frame.at = handler.entry
         self.answered = self.session.diagnostics.context
         self.session.diagnostics.reusable = None
@@ -547,7 +547,7 @@ def _close(run: Running, frame: Frame, it: code.Close) -> None:
 def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
     ended = frame.handled.pop()
     signals.forget_handled(run.session, ended)
-    return ended.continues
+    return ended.resume_at
 
 
 def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:

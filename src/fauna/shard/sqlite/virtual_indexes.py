@@ -23,6 +23,7 @@ log = logging.getLogger(__name__)
 
 FUNCTIONS_REVISION: Final = 16
 """Increase this number with every change to the result of a deterministic SQL function or conversion."""
+_PROBLEMS_MAX: Final = 10
 _CANDIDATES: Final = """
     SELECT i.name, i.tbl_name, i.sql FROM sqlite_schema AS i
     WHERE i.type = 'index' AND i.sql IS NOT NULL
@@ -51,6 +52,18 @@ def rebuild_outdated(connection: apsw.Connection, path: Path) -> None:
             connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION}")
         except (apsw.FullError, apsw.IOError):
             log.warning("The disk of '%s' is full; its indexes are checked again at the next start", path)
+
+
+def integrity_problems(connection: apsw.Connection) -> list[str]:
+    """Run SQLite's integrity check, but do not compare rows with indexes in the tables that `rebuild_outdated` will reindex."""
+    is_current = connection.execute("PRAGMA user_version").get == FUNCTIONS_REVISION
+    outdated = set() if is_current else {name for name, _ in _on_virtual_columns(connection)}
+    checks = [f"integrity_check({_PROBLEMS_MAX})"]
+    if outdated:
+        indexes = connection.execute("SELECT name, tbl_name FROM sqlite_schema WHERE type = 'index'").fetchall()
+        tables = {table for _, table in indexes} - {table for name, table in indexes if name in outdated}
+        checks = [f"quick_check({_PROBLEMS_MAX})", *[f'integrity_check("{table!s}")' for table in tables]]
+    return [str(line) for check in checks for (line,) in connection.execute(f"PRAGMA {check}") if line != "ok"][:_PROBLEMS_MAX]
 
 
 def _on_virtual_columns(connection: apsw.Connection) -> Iterator[tuple[str, str]]:

@@ -88,11 +88,8 @@ from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 _WHOLE: Final = INTEGERS | {Kind.YEAR, Kind.BIT}
 
 _CALL: Final = re.compile(r"\w\(")
-_UNCONVERTED: Final = (
-    SAME,
-    Arithmetic("NEG", "FITTING"),
-    Native("COALESCE"),
-)  # operations that return a single operand unchanged
+# The operations that return a single operand unchanged.
+_UNCONVERTED: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))
 
 
 def _is_integer(node: Typed) -> bool:
