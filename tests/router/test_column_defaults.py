@@ -78,3 +78,16 @@ def test_a_copying_alter_computes_expressions_in_the_sessions_zone(client):
     run(client, "SET time_zone = '+09:00'", "CREATE TABLE z (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED)")
     run(client, "INSERT INTO z (id, at) VALUES (1, '2024-01-02 03:00:00')", "ALTER TABLE z ADD CHECK (DAY(at) = 2)")
     assert run(client, "ALTER TABLE z MODIFY id BIGINT", "SELECT h FROM z") == [(3,)]
+
+
+def test_generated_columns_ignore_the_settings_of_the_session_that_opens_the_table(client):
+    run(client, "CREATE TABLE g (id INT PRIMARY KEY, q DECIMAL(20, 12) AS (id / 3) STORED, r INT AS (id REGEXP ' 1') STORED)")
+    run(client, "SET div_precision_increment = 12, default_regex_flags = 'EXTENDED'", "SELECT * FROM t")
+    assert run(client, "INSERT INTO g (id) VALUES (1)", "SELECT CONCAT(q), r FROM g") == [("0.333333333000", 0)]
+
+
+def test_the_last_member_of_a_set_counts_in_planned_statements(client):
+    run(client, f"CREATE TABLE s (id INT PRIMARY KEY, v SET({', '.join(repr(f'm{n}') for n in range(64))}))")
+    run(client, "INSERT INTO s VALUES (1, 'm0,m63'), (2, 'm1')")
+    query = "SELECT v, v + 0, v & 1, IF(v, 1, 0), v = 'm0,m63', FIND_IN_SET('m63', v), CAST(v AS UNSIGNED) FROM s ORDER BY id"
+    assert run(client, query) == run(client, "SET plan_all_statements = ON", query)

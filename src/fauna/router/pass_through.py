@@ -11,6 +11,7 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
 from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
 from fauna.ddl.mariadb.definitions import has_long_float_default
+from fauna.ddl.mariadb.server_expressions import SETTINGS
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression, parse_flags_of
 from fauna.parser.lexer import QUOTED, WORD, tokenize
@@ -19,12 +20,15 @@ from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.references import StatementReferences
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
+from fauna.session.variable_definitions import VARIABLES
 from fauna.sql.convert.plain import UTF8_SETS
 from fauna.sql.convert.timestamp import system_zone_repeats_hours
 from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
+# MariaDB evaluates a table's expressions, for all sessions, with these settings of the session that opened the table.
+_FIXED_AT_OPEN: Final = ("div_precision_increment", "default_regex_flags")
 # The functions of MariaDB's `sys` that depend neither on the session nor on performance_schema.
 _SYS_FUNCTIONS: Final = frozenset({
     "extract_schema_from_file_name", "extract_table_from_file_name", "format_bytes", "format_path", "format_time", "list_add",
@@ -90,6 +94,9 @@ class PassThrough:
             if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
                 return False
         if route.reads_defaults and not _have_same_defaults(self._tables(session, route)):
+            return False
+        changed = [name for name in _FIXED_AT_OPEN if session.variables.values[name] != VARIABLES[name].default]
+        if changed and any(_depends_on(changed, table) for table in self._tables(session, route)):
             return False
         if route.searches and not _server_can_search(route.searches, self._tables(session, route)):
             return False
@@ -163,6 +170,13 @@ def _of_table(table: Table) -> _Verdict:
     collations = [] if table.native else [column.sql_type.collation for column in table.columns]
     charsets = frozenset([charset_of(each).name for each in collations if each])
     return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, charsets=charsets)
+
+
+def _depends_on(settings: list[str], table: Table) -> bool:
+    """Tell whether a table can be planned, and has an expression that depends on one of the settings."""
+    texts = [*[column.generated or column.default_expr for column in table.columns], *[check.text for check in table.checks]]
+    words = {token.key for token in tokenize(" ".join(texts))}
+    return not table.native and any(SETTINGS[name] & words for name in settings)
 
 
 def _have_same_defaults(tables: list[Table]) -> bool:

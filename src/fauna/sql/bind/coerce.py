@@ -326,6 +326,11 @@ def to_bits(node: Typed) -> Typed:
     return converted(node, UBIGINT_TYPE, Mode.BITS)
 
 
+def _is_full_set(sql_type: SqlType) -> bool:
+    """Tell whether a SET has a 64th member, with which a value has the stored form of a large unsigned integer."""
+    return sql_type.kind is Kind.SET and len(sql_type.members) == 64
+
+
 def exact_number(node: Typed) -> Typed:
     """Convert to an integer or DECIMAL: strings and floats by MySQL's rules, temporal values to their digits."""
     kind = node.type.kind
@@ -336,6 +341,8 @@ def exact_number(node: Typed) -> Typed:
         if node.type.scale == 0:
             return converted(node, BIGINT_TYPE.with_(length=digits))
         return converted(node, decimal_type(digits + node.type.scale, node.type.scale))
+    if _is_full_set(node.type):
+        return converted(retyped(node, UBIGINT_TYPE), BIGINT_TYPE, Mode.CAST)  # MariaDB reads the last member as the sign
     if kind in (Kind.ENUM, Kind.SET):
         return retyped(node, BIGINT_TYPE.with_(length=max(display_length(node.type), 1)))
     if is_hex(node):
@@ -524,6 +531,8 @@ def to_boolean(node: Typed) -> Typed:
         node = hex_number(node)
     if isinstance(node, Op) and isinstance(node.operation, FullTextRelevance):
         return replace(node, type=BOOL_TYPE, operation=replace(node.operation, tests=True))
+    if _is_full_set(node.type):
+        node = exact_number(node)
     kind = node.type.kind
     if (
         kind in (Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.INT, Kind.YEAR, Kind.TIME, Kind.ENUM, Kind.SET, Kind.NULL)
