@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
@@ -331,7 +331,7 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
     set_modes(link, backslash_escapes=True)
     count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows
     try:
-        written = _written(link, name, columns)
+        written = checksums_of(link, quote_name(name), columns)
     except Error as problem:
         advice = f" ({EXPRESSION_ADVICE})" if problem.errno in EXPRESSION_ERRORS else ""
         reason = f"the copy cannot be read: {problem.message}{advice}"
@@ -371,15 +371,21 @@ def _columns(link: Link, old: Snapshot, table: str) -> list[Column]:
     return [replace(column, generated=column.name in computed) for column in columns]
 
 
-def _written(link: Link, table: str, columns: list[Column]) -> Checksums:
+def checksums_of(link: Link, rows: str, columns: list[Column]) -> Checksums:
+    """Return the checksums of columns. `rows` is the SQL that follows FROM."""
     found = Checksums(columns)
     selected = ", ".join(column.selected for column in columns)
-    answer = link.run(f"SELECT {selected} FROM {quote_name(table)}", stream=True, as_text=True)
+    answer = link.run(f"SELECT {selected} FROM {rows}", stream=True, as_text=True)
     try:
         deque(found.passing(answer.rows), maxlen=0)
     finally:
         answer.close()
     return found
+
+
+def note_differing_generated(table: str, columns: Iterable[Column], report: Report) -> None:
+    notes = [f"{table}.{column.name}: the values of this generated column differ from those in the source" for column in columns]
+    report.notes += [note for note in notes if note not in report.notes]
 
 
 def _verify(written: Checksums, read: Checksums, count: int, table: str, report: Report) -> None:
@@ -391,9 +397,7 @@ def _verify(written: Checksums, read: Checksums, count: int, table: str, report:
     elif stored:
         problem = f"the values of {stored} differ from the source's after the copy"
     else:
-        report.notes += [
-            f"{table}.{column.name}: the values of this generated column differ from those in the source" for column in differing
-        ]
+        note_differing_generated(table, differing, report)
         return
     raise InterfaceError(0, f"{report.source}, {table}: {problem}; {_UNDONE}")
 

@@ -32,6 +32,7 @@ _OBJECTS = (
     "GRANT SELECT, TRIGGER ON moved.people TO ann",
     "CREATE TABLE hosts (ip INET6 PRIMARY KEY)", "INSERT INTO hosts VALUES ('::1.2.3.4'), ('1:0:2:3:4:5:6:7')",
     "CREATE TABLE marks (e ENUM('a', ''))", "INSERT IGNORE INTO marks VALUES ('z')",
+    "CREATE TABLE visits (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED, n INT AS (-id)) TIME_ZONE = '+09:00'",
     "CREATE TABLE large (id INT AUTO_INCREMENT PRIMARY KEY, text VARCHAR(99))",
 )  # fmt: skip
 
@@ -75,6 +76,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
                 old,
                 "UPDATE people SET card = 'new', b = X'80'",
                 "DELETE FROM hosts WHERE ip = '::1.2.3.4'",
+                "INSERT INTO visits (id, at) VALUES (1, NOW())",
                 "INSERT INTO large VALUES (5000000, '')",
                 "DELETE FROM large WHERE id = 5000000",
             )
@@ -83,7 +85,9 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             began_s = time.monotonic()
             run(old, "SET GLOBAL read_only = ON")
             assert process.wait() == 0
-            assert "marks.e: the invalid ENUM value" in process.stdout.read()
+            notes = process.stdout.read()
+            assert "marks.e: the invalid ENUM value" in notes
+            assert "not '+09:00'" in notes and "visits.h: the values" in notes and "visits.n" not in notes
             print(f"{time.monotonic() - began_s:.1f} s without writes")
         run(client, "USE moved")
         clients.audit(client)

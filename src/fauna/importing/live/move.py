@@ -28,6 +28,7 @@ _KEYS_AT_ONCE: Final = 200
 _IDLE_S, _CAUGHT_UP_S = 0.1, 1.0
 _INEXACT_KEYS: Final = frozenset({"float", "double", "enum", "set"})  # the stream's text may not find their rows
 _COUNTER: Final = re.compile(r"^\) ENGINE=\w+ AUTO_INCREMENT=(\d+)", re.MULTILINE)
+_TIME_ZONE: Final = re.compile(r"^\) ENGINE=.* TIME_ZONE ?= ?('[^']*')", re.MULTILINE)
 
 
 class _Source(Snapshot):
@@ -66,6 +67,7 @@ class Move:
         self._source = _Source(source, "information_schema")
         self._created: list[str] = []
         self._columns: dict[Name, list[Column]] = {}
+        self._generated: dict[Name, list[Column]] = {}
         self._keys: dict[Name, list[Column]] = {}
         source.run("SET mask_secrets = OFF")
         target.run("SET foreign_key_checks = 0")
@@ -109,6 +111,9 @@ class Move:
             except Error as problem:
                 raise InterfaceError(problem.errno, f"{'.'.join(name)} cannot be created: {problem.message}") from None
             self._columns[name] = source.columns(name[1])
+            self._generated[name] = [each for each in source.columns(name[1], computed=True) if each.generated]
+            if zone := _TIME_ZONE.search(definition):
+                self.report.notes.append(f"{name[1]}: its expressions use each session's time zone on a cluster, not {zone[1]}")
             self._keys[name] = self._key_of(name, definition)
         for name in tables:
             self._use(name[0])
@@ -171,6 +176,14 @@ class Move:
             deque(insert(target, head, mysql_server.literals(rows, columns)), maxlen=0)
         except RefusedRow as row:
             raise InterfaceError(0, f"a row of {'.'.join(name)} was refused: {row.problem.message}") from None
+        if self._generated[name]:
+            self._compare_generated(name, conditions or ["1"])
+
+    def _compare_generated(self, name: Name, conditions: Sequence[str]) -> None:
+        for each in conditions:
+            rows, columns = f"{quote_name(*name)} WHERE {each}", self._generated[name]
+            theirs, ours = [mysql_server.checksums_of(link, rows, columns) for link in (self._source.link, self._target)]
+            mysql_server.note_differing_generated(name[1], ours.differing(theirs), self.report)
 
     # ── the end ──
 
