@@ -318,3 +318,9 @@ def test_later_rows_do_not_get_the_ids_of_restored_ones(client):
     then = now(client)
     run(client, "TRUNCATE t", "INSERT INTO t (v) VALUES (100)", f"FLASHBACK TABLE t TO TIMESTAMP {then}")
     assert run(client, "REPLACE INTO t (v) VALUES (5)", "SELECT v FROM t ORDER BY id") == [(n,) for n in range(1, 6)]
+
+
+def test_a_delete_in_another_time_zone_raises_no_alarm(client):
+    run(client, "CREATE TABLE zoned (id INT PRIMARY KEY, at TIMESTAMP, g DATETIME AS (at) STORED, KEY (g))")
+    run(client, "SET time_zone = '+05:45'", "INSERT INTO zoned (id, at) VALUES (1, '2024-01-01')", "SET time_zone = '+00:00'")
+    assert "zoned" not in str(run(client, "DELETE FROM zoned WHERE id = 1", "CALL fauna.verify()"))

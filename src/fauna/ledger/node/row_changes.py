@@ -90,7 +90,7 @@ class RowChanges:
             if row is None:
                 continue
             held = self._find(form, row)
-            if (held and held[:-1]) != before and form.table.physical not in self._state.copying:
+            if not _is_same_row(form, held, before) and form.table.physical not in self._state.copying:
                 self._note_overwritten(form, row)
             self._put(form, held, after)
             if before is not None and event.cascades:
@@ -211,3 +211,13 @@ class RowChanges:
         self._store.write("DELETE FROM fauna_unconfirmed WHERE table_id = ?1", table.id)
         self._store.end_gap(table.id, self.time_us)
         self._state.copying.pop(table.physical, None)
+
+
+def _is_same_row(form: LedgerTable, held: Row | None, before: Row | None) -> bool:
+    """Compare a row with a before image, in which MariaDB may have recomputed generated columns in another time zone."""
+    if held is None or before is None:
+        return held is before
+    if held[:-1] == before:
+        return True
+    generated = {column.physical for column in form.table.columns if column.generated}
+    return all(ours == theirs or name in generated for name, ours, theirs in zip(form.names, held, before, strict=False))
