@@ -93,3 +93,8 @@ def has_zoned_expressions(table: Table) -> bool:
     return is_computed or any(
         name in texts for name in (*names, "unixtime(", "unix_timestamp(", "current_timestamp(", "curdate(")
     )
+
+
+def has_generated_key(table: Table) -> bool:
+    """Tell whether a unique key includes a generated column."""
+    return any(table.by_name[part.column.lower()].generated for index in table.indexes if index.unique for part in index.parts)

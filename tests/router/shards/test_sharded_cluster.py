@@ -416,3 +416,15 @@ def test_keys_hold_while_a_row_moves_between_shards_at_read_committed(shards, cl
         assert errno(client, attempt) in (1451, 1062, 1213)
     assert [each.result() for each in movers] == [None, None]
     assert run(client, "SELECT u, p, id > 1 FROM child") == [(1, 1, 1)]
+
+
+def test_alter_finds_generated_keys_that_become_equal_across_shards(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v DECIMAL(4, 1), g INT AS (v * 10) STORED UNIQUE)")
+    for other in range(2, 6):
+        run(client, "DELETE FROM t", f"INSERT INTO t (id, v) VALUES (1, 1.1), ({other}, 1.2)")
+        assert errno(client, "ALTER TABLE t MODIFY v INT") == 1062
+
+
+def test_alter_keeps_the_empty_member_of_a_set(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v SET('', 'a', 'b'))", "INSERT INTO t SELECT seq, seq FROM seq_0_to_7")
+    assert run(client, "ALTER TABLE t ADD z INT UNIQUE", "SELECT id FROM t WHERE v + 0 <> id") == []

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from fauna.catalog.foreign_keys import parent_of
 from fauna.catalog.literals import quote_name
-from fauna.catalog.mariadb import SHARED
+from fauna.catalog.mariadb import SHARED, has_generated_key
 from fauna.catalog.placement import Placement, keeps_rows_on_shards, placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Procedure, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
@@ -118,7 +118,10 @@ def _method(old: Table, new: Table, *, moves_partitions: bool) -> Method:
         and not (new_keys or moves_partitions and old.partitioning != new.partitioning)
         and not any(index.kind == "SPATIAL" and index not in old.indexes for index in new.indexes)
     )
-    return Method.IN_PLACE if is_plain else Method.COPY if placement.kind == "HASH" else Method.GATHER
+    if is_plain:
+        return Method.IN_PLACE
+    # A copy computes generated columns again, which can make the keys of rows on different shards equal.
+    return Method.COPY if placement.kind == "HASH" and not has_generated_key(new) else Method.GATHER
 
 
 def _may_have_state(default: str) -> bool:

@@ -72,12 +72,14 @@ class Rebuild:
         old = self._alteration.old
         layout, copy = Layout(old, sharded=True), name_of(staged(old))
         texts = [f"CREATE TABLE {copy} LIKE {layout.name}", f"ALTER TABLE {copy} AUTO_INCREMENT = {counter}"]
-        if not layout.stored_generated:
+        # INSERT … SELECT computes all rows in one time zone, and copies a SET or ENUM by its text, which may be ambiguous.
+        by_row = layout.stored_generated or any("" in column.sql_type.members for column in old.columns)
+        if not by_row:
             columns = ", ".join([layout.codecs[at].name for at in layout.written])
             texts.append(f"{self._rows.prefix(layout)}INSERT INTO {copy} ({columns}) SELECT {columns} FROM {layout.name}")
         for text in texts:
             run_step(self._runners[shard], Step(text), {}, self._stop)
-        if layout.stored_generated:  # INSERT … SELECT would compute them with one time zone for all rows
+        if by_row:
             self._rows.insert(staged(old), self._rows.scan(shard, old), lambda row: (shard,))
 
     def _alter(self, runner: Runner) -> Applied:

@@ -6,7 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence, Set
 from itertools import chain, islice
 from typing import Final
 
-from fauna.catalog.schema import Catalog, Index, Table
+from fauna.catalog.mariadb import has_generated_key
+from fauna.catalog.schema import Catalog
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.slot_map import SLOTS, SlotMap
 from fauna.errors import SqlError, unsupported
@@ -78,7 +79,7 @@ class SlotRows:
     def rehearse(self, source: int, target: int, slots: Sequence[int]) -> None:
         """Raise error 1235 if `move` would fail on a row, change it or replace another. A move cannot be undone."""
         for layout in self.layouts.values():
-            may_collide = any(index.unique and _has_generated_part(layout.table, index) for index in layout.table.indexes)
+            may_collide = has_generated_key(layout.table)
             if may_collide or layout.stored_generated or any(codec.may_refuse for codec in layout.codecs):
                 statements = self._trial_writes(source, target, slots, layout)  # producing them checks the values
                 try:
@@ -134,10 +135,6 @@ class SlotRows:
             with self._shards.aside(shard) as server:
                 ask(server, "START TRANSACTION", *statements, effect=Effect.WRITES)
                 ask(server, COMMIT, effect=Effect.COMMITS)
-
-
-def _has_generated_part(table: Table, index: Index) -> bool:
-    return any(table.by_name[part.column.lower()].generated for part in index.parts)
 
 
 def _key(layout: Layout, row: Row) -> Key:
