@@ -76,6 +76,19 @@ def test_expressions_of_long_text_bits_and_points(group: Cluster) -> None:
     assert ask(group, "SELECT POINT(0, 0)")[1][1] == ["AAAAAAEBAAAAAAAAAAAAAAAAAAAAAAAAAA=="]
 
 
+@pytest.mark.parametrize("setting", ["sql_select_limit = 0", "character_set_connection = utf16"])
+def test_internal_queries_do_not_depend_on_the_clients_settings(group: Cluster, setting: str) -> None:
+    ask(group, "CREATE TABLE t SELECT 7 AS a")
+    group.publish(State.OPEN, with_replica=True)
+    try:
+        with group.node.connect(database="relay") as client, client.cursor() as cursor:
+            cursor.execute(f"SET read_from = 'replica', {setting}")
+            cursor.execute("UPDATE t SET a = 8")
+            assert [cursor.execute(f"SELECT {value} FROM t WHERE a = 8 LIMIT 1") for value in ("a", "@unset")] == [1, 1]
+    finally:
+        group.publish(State.OPEN)
+
+
 def test_a_session_whose_first_query_goes_to_a_replica(group: Cluster) -> None:
     ask(group, "CREATE TABLE t SELECT 7 AS a")
     group.publish(State.OPEN, with_replica=True)

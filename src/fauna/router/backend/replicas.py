@@ -16,7 +16,6 @@ from typing import Final
 
 from fauna.cluster.topology import Group, State
 from fauna.errors import FaunaError, error
-from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed, BackendConnection
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
@@ -64,7 +63,7 @@ class ReplicaSession(BackendSession):
 
     async def wait_for(self, position: str) -> bool:
         """Return whether the replica reaches the position in time."""
-        asked = f"SELECT MASTER_GTID_WAIT({quote_string(position)}, {WAIT_S})"
+        asked = f"SELECT MASTER_GTID_WAIT(_ascii X'{position.encode().hex()}', {WAIT_S}) LIMIT 1"  # in any session settings
         self._is_waiting = True
         try:
             reply = await self.whole(b"\x03" + asked.encode(), READ)

@@ -62,6 +62,7 @@ class SharedSettings:
         """Return the assignments that the row store's statements depend on, which are always valid."""
         names = current.get(NAMES, "")
         is_utf8 = names.startswith("NAMES utf8mb4 ") and "character_set_results" not in names
+        is_utf8 = is_utf8 and ("collation_connection" not in names or "collation_connection=utf8mb4" in names)
         values = self._session.variables.values
         wanted = {} if in_transaction else _between_transactions(values["autocommit"], values["transaction_isolation"])
         return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
@@ -69,8 +70,8 @@ class SharedSettings:
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
         zone = server_zone(self._session.zone())
-        there = checked_system_zone() if zone == "SYSTEM" else _written(zone)
-        return {name: _assignment(name, there if name == "time_zone" else _written(values[name])) for name in names}
+        zone_sql = checked_system_zone() if zone == "SYSTEM" else _written(zone)
+        return {name: _assignment(name, zone_sql if name == "time_zone" else _written(values[name])) for name in names}
 
     def _charsets(self) -> str:
         variables = self._session.variables
