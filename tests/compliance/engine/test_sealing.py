@@ -327,3 +327,15 @@ def test_a_replay_does_not_need_a_virtual_column_that_is_now_an_error(tmp_path: 
     connection.create_scalar_function("abs", abs, 1, deterministic=True)
     assert connection.execute("SELECT * FROM t1 INDEXED BY i1_1 WHERE c3 > 0").fetchall() == [(1, 1, 2, 3), (2, 2, 4, 5)]
     assert connection.execute("PRAGMA integrity_check").get == "ok"
+
+
+def test_a_replay_keeps_rows_whose_unique_virtual_values_became_equal(tmp_path: Path) -> None:
+    source, copy = Database(tmp_path / "source"), Database(tmp_path / "copy")
+    connection = copy.shard.writer.handle.connection
+    connection.create_scalar_function("abs", lambda value: 0, 1, deterministic=True)
+    index = "CREATE UNIQUE INDEX i1_1 ON t1 (c1)"
+    source.run("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER GENERATED ALWAYS AS (abs(c0)) VIRTUAL)", index, ddl=True)
+    source.run("INSERT INTO t1 (c0) VALUES (1), (2)")
+    copy.take_from(source)
+    assert connection.execute("SELECT c0 FROM t1").get == [1, 2]
+    assert connection.execute("SELECT sql FROM sqlite_schema WHERE name = 'i1_1'").get == index

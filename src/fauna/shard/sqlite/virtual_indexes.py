@@ -18,6 +18,7 @@ import apsw
 from fauna.errors import SqlError
 from fauna.shard.sqlite.columns import read_columns
 from fauna.shard.sqlite.schema_edits import writable_schema
+from fauna.shard.statement_thread import leniently
 
 log = logging.getLogger(__name__)
 
@@ -38,7 +39,7 @@ def rebuild_outdated(connection: apsw.Connection, path: Path) -> None:
     """
     if connection.execute("PRAGMA user_version").get == FUNCTIONS_REVISION:
         return
-    indexes = list(_on_virtual_columns(connection))
+    indexes = list(indexes_on_virtual_columns(connection))
     is_complete = True
     for number, (name, definition) in enumerate(indexes, 1):
         log.info("Rebuilding index %d of %d on virtual columns in '%s' after an upgrade", number, len(indexes), path)
@@ -54,10 +55,12 @@ def rebuild_outdated(connection: apsw.Connection, path: Path) -> None:
             log.warning("The disk of '%s' is full; its indexes are checked again at the next start", path)
 
 
+@leniently()
 def integrity_problems(connection: apsw.Connection) -> list[str]:
     """Run SQLite's integrity check, but do not compare rows with indexes in the tables that `rebuild_outdated` will reindex."""
+    connection.execute("PRAGMA ignore_check_constraints = ON")  # a row that fails a corrected CHECK is not damaged
     is_current = connection.execute("PRAGMA user_version").get == FUNCTIONS_REVISION
-    outdated = set() if is_current else {name for name, _ in _on_virtual_columns(connection)}
+    outdated = set() if is_current else {name for name, _ in indexes_on_virtual_columns(connection)}
     checks = [f"integrity_check({_PROBLEMS_MAX})"]
     if outdated:
         indexes = connection.execute("SELECT name, tbl_name FROM sqlite_schema WHERE type = 'index'").fetchall()
@@ -66,7 +69,7 @@ def integrity_problems(connection: apsw.Connection) -> list[str]:
     return [str(line) for check in checks for (line,) in connection.execute(f"PRAGMA {check}") if line != "ok"][:_PROBLEMS_MAX]
 
 
-def _on_virtual_columns(connection: apsw.Connection) -> Iterator[tuple[str, str]]:
+def indexes_on_virtual_columns(connection: apsw.Connection) -> Iterator[tuple[str, str]]:
     """Yield the name and definition of each index that reads a virtual column, directly or in an expression."""
     for name, table, definition in connection.execute(_CANDIDATES).fetchall():
         virtual = {column.name for column in read_columns(connection.execute, str(table)).columns if column.virtual}
@@ -80,10 +83,14 @@ def _rebuild(connection: apsw.Connection, name: str, definition: str, path: Path
         connection.execute(f'REINDEX "{name}"')
     except apsw.ConstraintError:
         with connection:
-            _redefine(connection, name, definition.replace("CREATE UNIQUE INDEX", "CREATE INDEX", 1))
+            _redefine(connection, name, without_uniqueness(definition))
             connection.execute(f'REINDEX "{name}"')
             _redefine(connection, name, definition)
         log.warning("A unique key on a virtual column in '%s' has duplicates after the upgrade. Run faunadb doctor", path)
+
+
+def without_uniqueness(definition: str) -> str:
+    return definition.replace("CREATE UNIQUE INDEX", "CREATE INDEX", 1)
 
 
 def _redefine(connection: apsw.Connection, name: str, definition: str) -> None:

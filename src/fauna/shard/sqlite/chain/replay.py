@@ -40,6 +40,7 @@ from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
 from fauna.shard.sqlite.schema_edits import without_expressions, writable_schema
 from fauna.shard.sqlite.shard_parts import ShardParts
+from fauna.shard.sqlite.virtual_indexes import indexes_on_virtual_columns, without_uniqueness
 from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import Stored, Ticket
 
@@ -90,7 +91,7 @@ class Applying:
         self._sealer: Sealer = self._writer.sealer
         self.changed: set[str] = set()
         self._is_verbatim = False  # stored generated columns are written, not computed
-        self._definitions: dict[str, str] = {}  # the true definitions of the tables that were edited for that
+        self._definitions: dict[str, str] = {}  # the true definitions of the tables and indexes that were edited for that
         self._branch = locked(shard)
         try:
             self._branch.statements.execute_ddl((), ())  # keeps the lock to the end, and makes earlier readers recheck
@@ -270,13 +271,20 @@ class Applying:
             if not self._exists(name):
                 raise _Misfit(f"the block changes table {name}, which does not exist")
             if self._is_verbatim:
-                definition = str(self._connection.execute("SELECT sql FROM sqlite_schema WHERE name = ?", (name,)).get)
-                dependents = str(self._connection.execute(_DEPENDENTS, (name,)).get or "")
-                if (plain := without_expressions(definition, dependents)) != definition:
-                    self._redefine(name, plain)
-                    self._definitions[name] = definition
+                self._make_verbatim(name)
             table = self._tables[name] = _Table(self._connection, name)
         return table
+
+    def _make_verbatim(self, table: str) -> None:
+        """Edit a table's definitions so that no corrected function can change or refuse a row."""
+        run = self._connection.execute
+        definition = str(run("SELECT sql FROM sqlite_schema WHERE name = ?", (table,)).get)
+        edits = [(table, definition, without_expressions(definition, str(run(_DEPENDENTS, (table,)).get or "")))]
+        edits += [(name, sql, without_uniqueness(sql)) for name, sql in indexes_on_virtual_columns(self._connection)]
+        for name, original, edited in edits:
+            if edited != original:
+                self._redefine(name, edited)
+                self._definitions[name] = original
 
 
 class _Misfit(Exception):
