@@ -317,7 +317,7 @@ def selected_column(name: str, number: int, sql_type: SqlType, nullable: bool, f
         kind = Kind.CHAR if sql_type.kind is Kind.VARCHAR else Kind.BINARY
         sql_type = SqlType(kind, 0, collation=sql_type.collation or DEFAULT_COLLATION)
     elif sql_type.kind is Kind.DECIMAL:
-        sql_type = decimal_type(sql_type.length, sql_type.scale, unsigned=sql_type.unsigned)
+        sql_type = decimal_type(sql_type.length, sql_type.scale, unsigned=sql_type.unsigned).with_(zerofill=sql_type.zerofill)
     elif sql_type.kind is Kind.VARBINARY:
         sql_type = sql_type.with_(unsigned=False)  # on a literal, the flag marks a possible number
     elif sql_type.kind in (Kind.TEXT, Kind.BLOB) and sql_type.length > BYTES_MAX[sql_type.kind]:  # of GROUP_CONCAT

@@ -404,6 +404,8 @@ def numeric_operand(node: Typed) -> Typed:
     if node.type.kind is Kind.NULL:
         return Const(SqlType(Kind.DOUBLE, 17, 0), True, None)  # the other operand decides the decimals
     sql_type = value_type(node)
+    if sql_type.zerofill and sql_type.kind in INTEGERS | {Kind.DECIMAL}:
+        sql_type = sql_type.with_(zerofill=False)
     return exact_number(node) if sql_type is node.type else Op(sql_type, node.nullable, "WIDTH", (node,), SAME)
 
 

@@ -50,9 +50,11 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
 
 
 def chosen_type(sql_type: SqlType) -> SqlType:
-    """Return the type of an expression that chooses a value of `sql_type`: no CHAR, and a TEXT that holds its characters."""
+    """Return the type of an expression that chooses a value of `sql_type`: no CHAR or ZEROFILL, and a wide enough TEXT."""
     if sql_type.kind is Kind.CHAR:
         return sql_type.with_(kind=Kind.VARCHAR, scale=0)
+    if sql_type.zerofill and sql_type.kind is not Kind.YEAR:
+        return sql_type.with_(zerofill=False)
     larger = _LARGER_TEXT.get(sql_type.kind)
     if larger is None or sql_type.length != BYTES_MAX[sql_type.kind] or charset_of(sql_type.collation).maxlen == 1:
         return sql_type
