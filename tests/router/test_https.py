@@ -85,6 +85,9 @@ def test_internal_queries_do_not_depend_on_the_clients_settings(group: Cluster, 
             cursor.execute(f"SET read_from = 'replica', {setting}")
             cursor.execute("UPDATE t SET a = 8")
             assert [cursor.execute(f"SELECT {value} FROM t WHERE a = 8 LIMIT 1") for value in ("a", "@unset")] == [1, 1]
+            for change in ("time_zone = _ascii'+05:00'", "time_zone = SYSTEM", "sql_mode = ANSI", "lc_time_names = de_DE"):
+                cursor.execute(f"SET {change}")
+                assert cursor.execute("SELECT a FROM t LIMIT 1") == 1
     finally:
         group.publish(State.OPEN)
 

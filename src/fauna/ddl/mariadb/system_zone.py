@@ -27,7 +27,8 @@ def is_same_zone(*, thorough: bool = True) -> str:
 @cache
 def checked_system_zone(*, thorough: bool = False) -> str:
     """Return a value for `time_zone` that means SYSTEM, and that a server with another zone refuses with error 1298."""
-    return f"IF({is_same_zone(thorough=thorough)}, 'SYSTEM', 'SYSTEM, which differs between a data node and the query node')"
+    refused = "_utf8mb4'SYSTEM, which differs between a data node and the query node'"
+    return f"IF({is_same_zone(thorough=thorough)}, _utf8mb4'SYSTEM', {refused})"
 
 
 def replicated_check() -> list[Step]:

@@ -70,7 +70,7 @@ class SharedSettings:
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
         zone = server_zone(self._session.zone())
-        zone_sql = checked_system_zone() if zone == "SYSTEM" else _written(zone)
+        zone_sql = checked_system_zone() if zone == "SYSTEM" else f"_utf8mb4{_written(zone)}"  # a utf16 literal would fail
         return {name: _assignment(name, zone_sql if name == "time_zone" else _written(values[name])) for name in names}
 
     def _charsets(self) -> str:
