@@ -162,7 +162,7 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
             must_not_be_rows(binder, node.name.lower(), node.args)
         args = binder.conditional(node.args) if node.name in _CONDITIONAL else [binder.scalar(a) for a in node.args]
         return function(binder, args, node)
-    entry = FUNCTIONS.get(node.name) if node.schema is None else None
+    entry = FUNCTIONS.get(node.name) if node.schema is None and node.name not in binder.context.program else None
     if entry is None:
         stored = bind_stored(binder, node)
         if stored is not None:
