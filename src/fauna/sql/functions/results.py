@@ -140,7 +140,7 @@ def fraction_of(arg: ArgInfo, *, as_time: bool = False) -> int:
         return min(arg.type.scale, FRACTION_MAX)
     if kind in STRINGS:
         return arg.fraction if isinstance(arg, DateText) else fraction_of_constant(arg.constant(), as_time=as_time)
-    return FRACTION_MAX if kind in (Kind.FLOAT, Kind.DOUBLE) else 0
+    return min(decimals_of(arg), FRACTION_MAX) if kind in (Kind.FLOAT, Kind.DOUBLE) else 0
 
 
 def fraction_of_constant(value: object, *, as_time: bool) -> int:
