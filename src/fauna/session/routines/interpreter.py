@@ -356,7 +356,10 @@ def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
     else:
         with AtomicCalls(run.session):
             result = _next_result(run, frame, it)
-            _into(run, frame, it.into, result)
+            if isinstance(it.into, int):
+                frame.values[it.into] = rows.of_subquery(run.session, result)
+            else:
+                _into(run, frame, it.into, result)
     if it.into is None and result.columns is not None:
         if run.within:
             result.close()

@@ -19,6 +19,7 @@ from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import as_local_time, store_timestamp
 from fauna.sql.routines.code import Code, Expression
+from fauna.sql.routines.markers import with_fields
 from fauna.sql.runtime.declared import TEXTUAL, bytes_of, checked, word_of_variable
 from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, Kind, ResultColumn, SqlType, Stored, varchar
 
@@ -61,7 +62,7 @@ class Linked:
         self.name = name
         self.returns = returns
         self.quick: dict[int, Any] = {}
-        self._prepared: dict[int, PreparedStatement] = {}
+        self._prepared: dict[object, PreparedStatement] = {}
         self._types: dict[int, SqlType] = {}
 
     def statement(self, node: ast.Statement, parameters: int) -> PreparedStatement:
@@ -71,12 +72,15 @@ class Linked:
             found = self._prepared[id(node)] = PreparedStatement(0, "", node, parameters)
         return found
 
-    def expression(self, expression: Expression) -> PreparedStatement:
-        found = self._prepared.get(id(expression))
+    def expression(self, expression: Expression, widths: tuple[int, ...] = ()) -> PreparedStatement:
+        """Return the query for an expression, whose `rows` have these numbers of fields."""
+        key = (id(expression), widths) if widths else id(expression)
+        found = self._prepared.get(key)
         if found is None:
+            expression = with_fields(expression, widths) if widths else expression
             query = ast.Select((ast.SelectItem(expression.node, "v", ""),), limit=_ONE)
             found = PreparedStatement(0, "", ast.QueryStatement(query, is_value=True, in_utc=True), len(expression.slots))
-            self._prepared[id(expression)] = found
+            self._prepared[key] = found
         return found
 
     def type(self, session: State, written: ast.TypeName, name: str) -> SqlType:

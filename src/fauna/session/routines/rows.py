@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.plan.query import QueryPlan
+from fauna.result import Result
 from fauna.session.routines.anchors import column_types
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import result_type, types_of
-from fauna.session.routines.values import arguments, assign, begin_statement, evaluated
+from fauna.session.routines.taken_hashes import note_hashes
+from fauna.session.routines.values import arguments, assign, begin_statement, evaluated, fields_of
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines import code
 from fauna.sqltypes import Kind, ResultColumn, SqlType, Stored
@@ -63,12 +65,6 @@ def _give_fields(frame: Frame, row: code.Row, fields: dict[str, Value]) -> None:
         frame.values[slot] = fields[name]
 
 
-def _fields(frame: Frame, row: code.Row) -> dict[str, Value]:
-    """Return all fields of a row variable, in order."""
-    named = {name: frame.values[slot] for name, slot in row.fields.items()}
-    return frame.fields.get(row, {}) | named
-
-
 def fill_row(
     session: State, frame: Frame, row: code.Row, columns: Sequence[ResultColumn], values: Sequence[Stored],
     mismatch: str = "SP_WRONG_NO_OF_FETCH_ARGS",
@@ -77,14 +73,14 @@ def fill_row(
     given = [(result_type(column), value) for column, value in zip(columns, values, strict=True)]
     if not row.fixed and row not in frame.typed:
         _give_fields(frame, row, {column.name.lower(): value for column, value in zip(columns, given, strict=True)})
-    elif len(given) != len(_fields(frame, row)):
+    elif len(given) != len(fields_of(frame, row)):
         raise error(mismatch)
     else:
         _assign_fields(session, frame, row, given)
 
 
 def _assign_fields(session: State, frame: Frame, row: code.Row, given: Sequence[Value]) -> None:
-    for (name, (own, _)), value in zip(_fields(frame, row).items(), given, strict=True):
+    for (name, (own, _)), value in zip(fields_of(frame, row).items(), given, strict=True):
         if name in row.fields:
             assign(session, frame, row.fields[name], name, value)
         else:
@@ -98,13 +94,24 @@ def pack(session: State, frame: Frame, it: code.Pack) -> None:
         frame.values[it.slot] = packed([evaluated(session, frame, each) for each in it.source])
 
 
+def of_subquery(session: State, result: Result) -> Value:
+    """Return the packed row of a subquery, whose fields are NULL if it has none."""
+    columns = result.columns or ()
+    row, another = next(result.rows, (None,) * len(columns)), next(result.rows, None)
+    result.close()
+    if another is not None:
+        raise error("SUBQUERY_NO_1_ROW")
+    note_hashes(session, columns, row)
+    return packed([(result_type(column), value) for column, value in zip(columns, row, strict=True)])
+
+
 def whole(frame: Frame, row: code.Row) -> Value:
-    return packed(list(_fields(frame, row).values()))
+    return packed(list(fields_of(frame, row).values()))
 
 
 def unpack(session: State, frame: Frame, it: code.Unpack) -> None:
     """Assign a packed row to its fields; NULL sets all of them to NULL."""
-    value, count = frame.values[it.slot], len(_fields(frame, it.row))
+    value, count = frame.values[it.slot], len(fields_of(frame, it.row))
     given: Any = value[1] if is_packed(value) else (value,) * count if value[1] is None else ()
     if len(given) != count:
         raise error("OPERAND_COLUMNS", count)

@@ -22,7 +22,9 @@ from fauna.sql import user_variables
 from fauna.sql.bind.coerce import is_hex_type
 from fauna.sql.bind.expression_text import with_names
 from fauna.sql.convert.timestamp import as_local_time
+from fauna.sql.routines import code
 from fauna.sql.routines.code import Expression, Target
+from fauna.sql.routines.markers import with_fields
 from fauna.sql.user_variables import UNDEFINED, kept, type_in_variable
 from fauna.sqltypes import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
 
@@ -34,6 +36,12 @@ def arguments(session: State, frame: Frame, slots: Sequence[Target]) -> list[Val
     """Return the values of these variables."""
     values = frame.values
     return [values[slot] if type(slot) is int else _user_variable(session, slot) for slot in slots]  # type: ignore[arg-type]
+
+
+def fields_of(frame: Frame, row: code.Row) -> dict[str, Value]:
+    """Return all fields of a row variable, in order."""
+    named = {name: frame.values[slot] for name, slot in row.fields.items()}
+    return frame.fields.get(row, {}) | named
 
 
 def begin_statement(session: State, frame: Frame, given: list[Value]) -> Statement:
@@ -90,10 +98,13 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
     if value is not SLOWLY:
         return BIGINT_TYPE, value
     given = arguments(session, frame, expression.slots)
-    must_not_compare_hashes(session, expression.node, given)
+    rows = [fields_of(frame, row) for row in expression.rows.values()]
+    given += [value for fields in rows for value in fields.values()]
+    widths = tuple(map(len, rows))
+    must_not_compare_hashes(session, with_fields(expression, widths).node if rows else expression.node, given)
     has_context = session.statement.has_context
     begin_statement(session, frame, given).has_context = has_context
-    prepared = frame.linked.expression(expression)
+    prepared = frame.linked.expression(expression, widths)
     types, args = types_of(given), [value for _, value in given]
 
     def attempt() -> Value:

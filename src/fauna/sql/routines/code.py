@@ -17,11 +17,15 @@ Target = int | str
 
 
 class Expression:
-    """An expression whose variables were replaced by markers, in the order of `slots`."""
+    """An expression whose variables were replaced by markers, in the order of `slots`.
 
-    __slots__ = ("node", "slots")
+    rows  the row variables that it uses as a whole and whose fields are known only when it runs, by lower-case name
+    """
 
-    def __init__(self, node: ast.Expr, slots: tuple[Target, ...]) -> None:
+    __slots__ = ("node", "rows", "slots")
+
+    def __init__(self, node: ast.Expr, slots: tuple[Target, ...], rows: dict[str, Row] | None = None) -> None:
+        self.rows = rows or {}
         self.node = node
         self.slots = slots
 
@@ -170,13 +174,16 @@ class Keep(Instruction):
 class Run(Instruction):
     """An instruction that runs an SQL statement.
 
-    into            the targets of its single row; None if it has no rows or the client receives them
+    into            the targets of its single row; None if it has no rows or the client receives them. A slot gets the
+                    whole row, as the value of a subquery
     keeps_warnings  it names no table, so the previous warnings remain unless it raises its own
     """
 
     __slots__ = ("into", "keeps_warnings", "slots", "statement")
 
-    def __init__(self, statement: ast.Statement, slots: tuple[Target, ...], into: tuple[Target, ...] | Row | None = None) -> None:
+    def __init__(
+        self, statement: ast.Statement, slots: tuple[Target, ...], into: tuple[Target, ...] | Row | int | None = None
+    ) -> None:
         super().__init__()
         self.keeps_warnings = not any(isinstance(each, ast.TableName) for each in walk(statement))
         self.statement = statement

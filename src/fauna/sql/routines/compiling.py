@@ -101,7 +101,8 @@ class _Compiler:
             if isinstance(part, ast.Name) and names.row(part) is None:
                 raise error("SP_UNDECLARED_VAR", part.parts[0])
         self._check_new(marked)
-        return Expression(marked, slots)
+        rows = [self._row_named(part, names) for part in walk(marked, without=(ast.Query,)) if isinstance(part, ast.Name)]
+        return Expression(marked, slots, {row.name.lower(): row for row in rows if row is not None})
 
     def _check_new(self, marked: object) -> None:
         """Refuse unknown system variables, and a LIMIT by a variable that is declared as something else than an integer."""
@@ -187,6 +188,8 @@ class _Compiler:
             self._add(to.Pack(slot, row))
         elif isinstance(node, ast.RowExpr):
             self._add(to.Pack(slot, tuple([self._expression(each, names) for each in node.items])))
+        elif isinstance(node, ast.Subquery):
+            self._add(to.Run(*with_markers(ast.QueryStatement(node.query, is_value=True, in_utc=True), names), slot))
         else:
             self._add(to.Keep(slot, self._expression(node, names)))
         return slot

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.trees import replaced, walk
-from fauna.sql.routines.code import Target
+from fauna.sql.routines.code import Expression, Target
 from fauna.sql.routines.names import Names
 
+_NO_SLOT: Final = -1
 _PLANNED: Final = (ast.Expr, ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
 _OF_COLUMNS: Final = (ast.InsertedValue, ast.DefaultValue, ast.ColumnDef, ast.CheckClause)
 """A name in these is a column's, whatever variables there are."""
@@ -24,6 +26,21 @@ def with_markers(node: Any, names: Names) -> tuple[Any, tuple[Target, ...]]:
     if marking.targets and isinstance(node, ast.CreateView):
         raise error("VIEW_SELECT_VARIABLE")
     return found, tuple(marking.targets)
+
+
+def with_fields(expression: Expression, widths: Sequence[int]) -> Expression:
+    """Replace each of the expression's `rows` with a row of further markers, one for each of its fields."""
+    slots, rows = list(expression.slots), {}
+    for name, width in zip(expression.rows, widths, strict=True):
+        rows[name] = ast.RowExpr(tuple([ast.Variable(len(slots) + at, name, _NO_SLOT) for at in range(width)]))
+        slots += [_NO_SLOT] * width
+
+    def expanded(part: object) -> object | None:
+        if isinstance(part, ast.Name) and len(part.parts) == 1:
+            return rows.get(part.parts[0].lower())
+        return part if isinstance(part, ast.Query) else None
+
+    return Expression(cast(ast.Expr, replaced(expression.node, expanded)), tuple(slots))
 
 
 class _Marking:
