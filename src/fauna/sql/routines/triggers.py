@@ -64,7 +64,7 @@ def _assigned(found: Code) -> Iterator[code.Target]:
     for each in found.instructions:
         if isinstance(each, code.Assign):
             yield each.slot
-        elif isinstance(each, (code.Run, code.Fetch)):
+        elif isinstance(each, (code.Run, code.Fetch)) and not isinstance(each.into, int):
             yield from each.into.fields.values() if isinstance(each.into, Row) else each.into or ()
 
 
