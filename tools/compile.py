@@ -15,7 +15,8 @@ Python prefers a compiled module to its source, so a change to one of these file
 the tests refuse to run compiled modules that are older than their sources.
 
 mypyc writes a C file for each module, and these are compiled in parallel, one per processor.  A single file takes three times
-as long to compile and runs no faster.  The C is patched before it is compiled: see release_order.py.
+as long to compile and runs no faster.  -O2 takes half as long again as -O1 for no measurable gain, because the code spends its
+time in the interpreter's library.  The C is patched before it is compiled: see release_order.py.
 
 mypyc does not support: `continue` inside `with`; an attribute like `_thread` or `_inline` (C reads `__thread`); a subclass
 outside MODULES of a class inside; a Final tuple of floats, which is treated as unset.  release_order.py refuses an
@@ -83,6 +84,8 @@ MODULES = [
     wire/row_codec wire/row_sender wire/rows wire/short_texts wire/simple_commands wire/text_statements
     """.split()
 ]
+# The first two make calls direct. The indentation check takes a fifth of the compile time, and generated code does not need it.
+MODULE_FLAGS = ["-fvisibility=hidden", "-fno-plt", "-Wno-misleading-indentation"]
 LOG_SHOWN_CHARACTERS = 8000
 NATIVE = SOURCES / "fauna" / "native"
 NATIVE_MADE = NATIVE / "library.abi3.so"
@@ -128,12 +131,12 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
     with tempfile.TemporaryDirectory(prefix="faunadb-compile-") as scratch, contextlib.chdir(sources):
         options = ["--config-file", str(ROOT / "pyproject.toml"), "--cache-dir", f"{scratch}/mypy"]
         extensions = mypycify(
-            [*options, *modules], opt_level="2", debug_level="0", target_dir=scratch, group_name="fauna", multi_file=True
+            [*options, *modules], opt_level="1", debug_level="0", target_dir=scratch, group_name="fauna", multi_file=True
         )
         for written in Path(scratch).rglob("*.c"):
             written.write_text(mend(written.read_text()))
         for extension in extensions:
-            extension.extra_compile_args = [*extension.extra_compile_args, "-fvisibility=hidden", "-fno-plt"]  # direct calls
+            extension.extra_compile_args = [*extension.extra_compile_args, *MODULE_FLAGS]
         command = ParallelBuild(Distribution({"name": "faunasql", "ext_modules": extensions, "package_dir": {"": "."}}))
         command.build_temp = scratch
         command.build_lib = target or scratch
@@ -241,7 +244,7 @@ def main() -> int:
         return 0
     reason = obstacle()
     if not reason:
-        print(f"compiling {len(MODULES)} modules (this can take over ten minutes; FAUNA_COMPILE=0 skips this)", flush=True)
+        print(f"compiling {len(MODULES)} modules (this takes several minutes; FAUNA_COMPILE=0 skips this)", flush=True)
         started = time.monotonic()
         made = subprocess.run([sys.executable, __file__, "--build"], capture_output=True, text=True)
         if made.returncode == 0:
