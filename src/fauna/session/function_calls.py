@@ -7,14 +7,19 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
+from fauna.sql.bind.functions import is_always_native
 from fauna.sqltypes import MustMove, MustWait
 
 if TYPE_CHECKING:
     from fauna.session.state import Found, State
 
 _WRITES: Final = ("INSERT", "UPDATE", "DELETE")
+_STATEFUL: Final = frozenset({"LAST_INSERT_ID", "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS"})
+_ASSIGNING: Final = (ast.AssignVariable, ast.NextValue, ast.SetValue)
 
 
 def begin_calls(session: State, plan: Plan) -> None:
@@ -35,15 +40,16 @@ def end_calls(session: State) -> None:
 
 
 class AtomicCalls:
-    """A context manager around evaluating expressions and storing their values.  A failure undoes what their functions wrote,
-    and a lock wait also undoes their assignments to user variables.
+    """A context manager around evaluating expressions and storing their values.  A failure undoes what their functions wrote
+    and LAST_INSERT_ID(n), and a lock wait also undoes their assignments to user variables.
 
     Inside a function or trigger it does nothing, because the enclosing statement is the unit."""
 
-    __slots__ = ("_is_outermost", "_session", "_variables")
+    __slots__ = ("_insert_id", "_is_outermost", "_session", "_variables")
 
     def __init__(self, session: State) -> None:
         self._session = session
+        self._insert_id = session.diagnostics.last_insert_id
         self._is_outermost = not (session.transactions.within or session.transactions.gathering)
         self._variables = session.variables.save() if self._is_outermost else None
 
@@ -52,6 +58,8 @@ class AtomicCalls:
             self._session.transactions.begin_gathering()
 
     def __exit__(self, problem: object, raised: object, _: object) -> None:
+        if self._is_outermost and raised is not None:
+            self._session.diagnostics.last_insert_id = self._insert_id
         if self._is_outermost and isinstance(raised, (MustWait, MustMove)):
             self._session.variables.restore(self._variables)
         if self._is_outermost and self._session.transactions.end_gathering(keep=problem is None) and problem is None:
@@ -66,6 +74,14 @@ def atomically(session: State, evaluate: Callable[[], Found]) -> Found:
             return evaluate()
 
     return session.guarded(attempt)
+
+
+def has_side_effects(tree: object) -> bool:
+    """Tell whether evaluating the expressions of a syntax tree may change the session or call a stored function."""
+    return any(
+        node.name in _STATEFUL or not is_always_native(node) if isinstance(node, ast.Call) else isinstance(node, _ASSIGNING)
+        for node in walk(tree)
+    )
 
 
 def must_not_be_used(session: State, plan: Plan) -> None:

@@ -33,8 +33,9 @@ class SessionLocks:
         return released
 
     def release_all(self, connection_id: int) -> int:
+        count = self._registry.release_all(connection_id)  # on the event loop, a cluster's registry raises MustMove
         self.counts.clear()
-        return self._registry.release_all(connection_id)
+        return count
 
     def owner(self, name: str) -> int | None:
         return self._registry.owner(name)

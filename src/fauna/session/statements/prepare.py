@@ -9,17 +9,15 @@ from fauna.catalog.collation_revisions import current_revision
 from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.ast.routines import NoArgument
-from fauna.parser.trees import walk
 from fauna.result import LocalInfile, Result
 from fauna.session.arguments import Absent
 from fauna.session.evaluation import evaluate, evaluated_text
-from fauna.session.function_calls import AtomicCalls
+from fauna.session.function_calls import AtomicCalls, has_side_effects
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
 from fauna.session.statement import Params
 from fauna.session.statements import bulk
 from fauna.sql.bind.coerce import without_hex
-from fauna.sql.bind.functions import is_always_native
 from fauna.sql.user_variables import assignment_type, kept
 from fauna.sqltypes import CHARS, NULL_TYPE, Kind, MustMove, MustWait, SqlType, Stored
 
@@ -41,7 +39,7 @@ def prepare(session: State, statement: ast.PrepareStatement) -> Result:
 
 
 def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmediate) -> Result | LocalInfile:
-    has_effects = any(map(_has_effect, walk(statement)))
+    has_effects = has_side_effects(statement)
     if has_effects and session.statement.inline:
         raise MustMove
     with _beside_warnings(session), AtomicCalls(session) if has_effects else nullcontext():
@@ -70,13 +68,6 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
                 ticket.wait()
     finally:
         session.calls.using = None
-
-
-def _has_effect(node: object) -> bool:
-    """Tell whether a part of an expression assigns a variable or calls a stored function."""
-    if isinstance(node, ast.Call):
-        return not is_always_native(node)
-    return isinstance(node, ast.AssignVariable)
 
 
 def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.Expr]) -> Params:

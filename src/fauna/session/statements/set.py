@@ -13,7 +13,7 @@ from fauna.result import LocalInfile, Result
 from fauna.session import as_of, table_access
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value, evaluate
-from fauna.session.function_calls import atomically
+from fauna.session.function_calls import atomically, has_side_effects
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
 from fauna.session.remote.limits import must_be_settable
@@ -201,6 +201,8 @@ def _held_for_later_results(session: State, held: set[str], result: Result) -> R
 @contextmanager
 def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterator[set[str]]:
     """Apply the settings of SET STATEMENT … FOR within the context, and yield their names.  Only they are restored."""
+    if session.statement.inline and has_side_effects(tuple(settings)):
+        raise MustMove  # moving later would evaluate them again
     before, told = dict(session.variables.values), dict(session.variables.names_set)
     insert_id = session.diagnostics.last_insert_id
     held: set[str] = set()
