@@ -91,3 +91,9 @@ def test_the_last_member_of_a_set_counts_in_planned_statements(client):
     run(client, "INSERT INTO s VALUES (1, 'm0,m63'), (2, 'm1')")
     query = "SELECT v, v + 0, v & 1, IF(v, 1, 0), v = 'm0,m63', FIND_IN_SET('m63', v), CAST(v AS UNSIGNED) FROM s ORDER BY id"
     assert run(client, query) == run(client, "SET plan_all_statements = ON", query)
+
+
+def test_a_new_column_can_refer_to_one_with_the_substitute_collation(client):
+    run(client, "CREATE TABLE p (k VARCHAR(9) COLLATE utf8mb4_unicode_520_nopad_ci PRIMARY KEY)", "INSERT INTO p VALUES ('a')")
+    run(client, "CREATE TABLE c (k VARCHAR(9) COLLATE utf8mb4_0900_ai_ci REFERENCES p (k))", "INSERT INTO c VALUES ('A')")
+    assert errno(client, "INSERT INTO c VALUES ('b')") == 1452

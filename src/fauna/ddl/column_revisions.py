@@ -4,22 +4,28 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.catalog.collation_revisions import is_outdated, public_name
+from fauna.catalog.collation_revisions import public_name
+from fauna.catalog.mariadb import server_collation
 from fauna.catalog.schema import Column, Table
 from fauna.ddl.ddl_work import DdlWork
 
 
 def in_revision_of_database(work: DdlWork, schema: str, column: Column) -> Column:
-    """Give a new column the outdated revision if columns of its database have it: a foreign key needs equal weights."""
+    """Give a new column the outdated revision if columns of its database have it: a foreign key needs equal weights.
+
+    On a cluster, an earlier release gave such columns the substitute collation of MariaDB instead."""
     name = public_name(column.sql_type.collation)
     if name == column.sql_type.collation:
         return column
-    if schema not in work.outdated_collations:
+    if schema not in work.used_collations:
         database = work.before.databases.get(schema)
         tables = [each for each in database.relations.values() if isinstance(each, Table)] if database else []
-        used = {each.sql_type.collation for table in tables for each in table.columns}
-        work.outdated_collations[schema] = set(filter(is_outdated, used))
-    return _with_collation(column, name) if name in work.outdated_collations[schema] else column
+        work.used_collations[schema] = {each.sql_type.collation for table in tables for each in table.columns}
+    used = work.used_collations[schema]
+    if name in used:
+        return _with_collation(column, name)
+    is_substituted = work.context.on_cluster and server_collation(name) in used and column.sql_type.collation not in used
+    return _with_collation(column, server_collation(name)) if is_substituted else column
 
 
 def in_revision_of_column(work: DdlWork, schema: str, column: Column, old: Column) -> Column:

@@ -32,7 +32,7 @@ class DdlWork:
         self.affected_rows = 0
         self.count_rows = ""
         self.hashes = False
-        self.outdated_collations: dict[str, set[str]] = {}  # by database; a cache of `column_revisions`
+        self.used_collations: dict[str, set[str]] = {}  # by database; a cache of `column_revisions`
         self.first_number = 1  # the least AUTO_INCREMENT value that a copy gives an old row
         self.ordered_copy: OrderedCopy | None = None
         self.online: OnlineCopy | None = None
