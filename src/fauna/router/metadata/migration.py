@@ -40,6 +40,7 @@ from fauna.router.metadata.native_ddl import (
     is_self_contained,
     needs_server,
     plan_program,
+    refused_settings,
 )
 from fauna.session.privileges.definers import definer_of
 from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
@@ -232,8 +233,10 @@ class Import:
         )  # fmt: skip
         is_trusted = self._importer.session.instance.accounts.acl.definer_privileges("@".join(user)) is None
         is_for_server = needs_server(statement, self._importer.server_functions)
+        name = statement.trigger if isinstance(statement, CreateTrigger) else statement.procedure
+        for setting in refused_settings(statement):
+            log.warning("%s sets %s to a value that query nodes refuse.", quote_name(database, name.name), setting)
         if declares_server_collation(statement, session[3]):
-            name = statement.trigger if isinstance(statement, CreateTrigger) else statement.procedure
             log.warning("%s declares text in a collation that query nodes cannot compare.", quote_name(database, name.name))
             is_for_server = is_for_server or is_self_contained(statement)
         if not (is_trusted and is_for_server):

@@ -23,6 +23,8 @@ from fauna.parser.ast.triggers import CreateTrigger
 from fauna.parser.deparse import deparse_query, quote_string
 from fauna.parser.trees import walk
 from fauna.router.backend.settings import SHARED
+from fauna.session.variable_definitions import VARIABLES, must_variable
+from fauna.session.variables import checked
 from fauna.sql.bind.functions import is_native
 from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import CHARS
@@ -41,6 +43,18 @@ _NO_OPTIONS: Final = ast.TableOptions()
 class NativeTable(NamedTuple):
     script: Script
     name: Name
+
+
+def refused_settings(statement: ast.Statement) -> list[str]:
+    """List the system variables to which a routine or trigger assigns a constant that query nodes refuse."""
+    refused = []
+    for node in walk(statement):
+        if isinstance(node, ast.SetSystemVariable) and isinstance(node.value, ast.Literal) and node.name.lower() in VARIABLES:
+            try:
+                checked(must_variable(node.name), node.value.value)
+            except SqlError:
+                refused.append(node.name.lower())
+    return refused
 
 
 def needs_server(statement: ast.Statement, server_functions: Collection[str]) -> bool:
