@@ -277,3 +277,14 @@ def test_a_read_by_key_does_not_restore_the_other_rows_of_its_table():
         script(second, "UPDATE t SET n = 2 WHERE id > 3")
         assert script(first, "SELECT n FROM t WHERE id = 1") == [(1,)]
         assert script(first, "SELECT n FROM t WHERE id <= 2 ORDER BY n") == [(0,), (1,)]
+
+
+def test_a_cursor_that_waits_evaluates_its_arguments_once(pair):
+    first, second = pair
+    script(second, "BEGIN", "UPDATE u SET n = 1 WHERE id = 1")
+    script(first, "SET @n = 0")
+    block = "BEGIN NOT ATOMIC DECLARE c CURSOR (x INT) FOR SELECT n FROM u WHERE id = x FOR UPDATE; OPEN c(@n := @n + 1); END"
+    with pytest.raises(MustWait):
+        first.execute(block, inline=False)
+    script(second, "ROLLBACK")
+    assert script(first, block, "SELECT @n") == [(1,)]

@@ -35,7 +35,7 @@ from fauna.sqltypes import MustMove, MustWait, SqlType, Ticket
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_INSTRUCTIONS_PER_CHECK: Final = 0x3F  # instructions between two checks for interruption
+_STOP_CHECK_MASK: Final = 0x3F  # instructions between two checks for interruption
 _LOCK_ERRORS: Final = frozenset({1020, 1205, 1213})
 _DYNAMIC: Final = (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate)
 FRAMES_MAX: Final = 256
@@ -69,7 +69,7 @@ class Running:
         self._outside: list[ExecutionContext] = []  # the caller's context for each frame
         self._paused: ExecutionContext | None = None  # the body's context while a result is sent or a wait lasts
         self.answered: StatementContext | None = None
-        self._looks = 0
+        self._executed = 0
         self._first = first
 
     # ── frames ──
@@ -140,8 +140,8 @@ class Running:
         while True:
             bodies.frame = frame
             instructions = frame.code.instructions
-            self._looks += 1
-            if not self._looks & _INSTRUCTIONS_PER_CHECK:
+            self._executed += 1
+            if not self._executed & _STOP_CHECK_MASK:
                 stopped = self.session.watch.stop_reason()
                 if stopped is not None:
                     raise stopped
@@ -499,9 +499,6 @@ def _closed_cursor(run: Running, frame: Frame, it: code.ClosedCursor) -> None:
 def _open(run: Running, frame: Frame, it: code.Open) -> int | None:
     if frame.cursors[it.cursor] is not None:
         raise error("SP_CURSOR_ALREADY_OPEN")
-    for slot, name, type_, value in it.arguments:
-        frame.values[slot] = frame.linked.type(run.session, type_, name), None
-        assign(run.session, frame, slot, name, evaluated(run.session, frame, value))
     frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots, takes=True))
     return frame.at if run.session.diagnostics.context.warnings_count and run.warned(frame) else None
 

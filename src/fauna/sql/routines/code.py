@@ -234,19 +234,15 @@ class ClosedCursor(Instruction):
 
 
 class Open(Instruction):
-    """An instruction that opens a cursor.  `arguments` holds (slot, name, type, value) for each parameter."""
+    """An instruction that opens a cursor."""
 
-    __slots__ = ("arguments", "cursor", "query", "slots")
+    __slots__ = ("cursor", "query", "slots")
 
-    def __init__(
-        self, cursor: int, query: ast.QueryStatement, slots: tuple[Target, ...],
-        arguments: tuple[tuple[int, str, ast.TypeName, Expression], ...],
-    ) -> None:  # fmt: skip
+    def __init__(self, cursor: int, query: ast.QueryStatement, slots: tuple[Target, ...]) -> None:
         super().__init__()
         self.cursor = cursor
         self.query = query
         self.slots = slots
-        self.arguments = arguments
 
 
 class Fetch(Instruction):

@@ -418,7 +418,7 @@ class _Compiler:
             number = inner.new_cursor()
             query, slots = with_markers(ast.QueryStatement(node.query, in_utc=True), names)
             self._add(to.ClosedCursor(number))  # a LEAVE or a handler may have left the loop
-            self._add(to.Open(number, query, slots, ()))
+            self._add(to.Open(number, query, slots))
         else:
             number = names.cursor(node.cursor).number
             self._open(tree.OpenCursor(node.cursor, node.arguments), names)
@@ -451,14 +451,13 @@ class _Compiler:
         if len(declared.parameters) != len(node.arguments):
             raise error("WRONG_PARAMCOUNT_TO_CURSOR", node.name)
         seen = cursor.seen.inner()
-        arguments = tuple(
-            [
-                (seen.declare(name), name, type_, self._expression(value, names))
-                for (name, type_), value in zip(declared.parameters, node.arguments, strict=True)
-            ]
-        )
+        first = self._next_address
+        # Each argument is an instruction of its own, so that a wait in the query does not evaluate it again.
+        for (name, type_), value in zip(declared.parameters, node.arguments, strict=True):
+            self._add(to.Declare(seen.declare(name), name, type_, self._expression(value, names)))
         query, slots = with_markers(ast.QueryStatement(declared.query, in_utc=True), seen)
-        self._add(to.Open(cursor.number, query, slots, arguments))
+        self._add(to.Open(cursor.number, query, slots))
+        self._resume_handlers_here(*range(first, self._next_address))
 
     def _fetch(self, node: tree.FetchCursor, names: Names) -> None:
         number = names.cursor(node.name).number
