@@ -100,6 +100,7 @@ class Numbers:
             number, self._forced = self._forced, 0
             self._check_range(number, row)
             self._counter.seen(number)
+            self.upcoming = max(self.upcoming, number + 1)  # a cluster's counter continues from here
             return number
         if self.upcoming >= self._end:
             self._reserve()

@@ -428,3 +428,8 @@ def test_alter_finds_generated_keys_that_become_equal_across_shards(client):
 def test_alter_keeps_the_empty_member_of_a_set(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, v SET('', 'a', 'b'))", "INSERT INTO t SELECT seq, seq FROM seq_0_to_7")
     assert run(client, "ALTER TABLE t ADD z INT UNIQUE", "SELECT id FROM t WHERE v + 0 <> id") == []
+
+
+def test_ids_continue_from_insert_id(client):
+    run(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT)", "SET insert_id = 50")
+    assert run(client, "INSERT INTO t (n) VALUES (1), (2), (3)", "SELECT id FROM t ORDER BY n") == [(50,), (51,), (52,)]
