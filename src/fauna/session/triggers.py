@@ -67,6 +67,8 @@ class Firing:
                     new[name] = over.values[slot][1]
                     if over.values[slot] is not given[slot]:  # an assignment makes a new pair, even of the same value
                         assigned.add(name)
+                        if given[slot][0].kind is Kind.JSON:  # the column may be shorter than the variable
+                            new[name] = linked.stored(self._session, given[slot][0], column.sql_type, column.name, new[name])
         return assigned
 
     def _given(self, table: Table, body: Body, old: RowValues, new: RowValues, initial: RowValues) -> list[Value]:
@@ -101,9 +103,8 @@ class Firing:
 
 def _type_in_body(table: Table, column: Column) -> SqlType:
     """Return the type of a column of NEW or OLD, which tells the binder the column's form."""
-    form = column_form(table, column)
-    if form == "json" and (column.declared_json or column.sql_type.with_(kind=Kind.JSON) == _JSON):
-        return _JSON
+    if column_form(table, column) == "json":
+        return _JSON.with_(collation=column.sql_type.collation or _JSON.collation)
     return variable_type(column.sql_type, column.declared)
 
 
