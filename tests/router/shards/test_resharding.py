@@ -132,7 +132,7 @@ def test_copied_rows_keep_the_generated_values_of_their_writers(growing):
 def _must_stop_before_rows_that_cannot_move(cluster, client):
     for column, zone, behind, reason in [
         ("g DATETIME AS (at) STORED", "+00:07", "DO 0", "cannot be computed again"),
-        ("g DATE AS (DATE(at)) VIRTUAL, UNIQUE (who, g)", "+09:00", "DO 0", "equal values"),
+        ("g DATE AS (DATE(at)) VIRTUAL, s INT AS (-who) STORED, UNIQUE (who, g)", "+09:00", "DO 0", "equal values"),
         ("g CHAR(1) CHARSET ascii", "+00:00", "UPDATE relay.odd SET g = x'e9'", "Unicode"),
     ]:
         run(

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from fauna.catalog.mariadb import SHARED
+from fauna.catalog.mariadb import SHARED, has_generated_key
 from fauna.catalog.schema import Table
 from fauna.ddl.mariadb.definitions import create_table
 from fauna.parser import ast
@@ -46,8 +46,11 @@ def by_settings(server: Server, layout: Layout, rows: Sequence[Row], preferred: 
     probe = _Probe(server, layout.table)
     groups: dict[Settings | None, list[Row]] = {}
     untried = dict.fromkeys([preferred, *_candidates(layout)])
+    # A virtual key must get the same value in a rehearsal and in the move, so a row's settings may not depend on its batch.
+    may_have_virtual_key = has_generated_key(layout.table) and any(c.generated and not c.stored for c in layout.table.columns)
     while rows:
-        settings = next((each for each in untried if probe.reproduces(rows[:1], each) == [True]), None)
+        sample = rows if may_have_virtual_key else rows[:1]
+        settings = next((each for each in untried if any(probe.reproduces(sample, each))), None)
         if settings is None:
             groups[None] = list(rows)
             break

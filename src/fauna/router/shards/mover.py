@@ -47,6 +47,7 @@ _CREATE: Final = (
 )
 _NO_SUCH_TABLE: Final = 1146
 _UNSUPPORTED: Final = 1235
+_STATE_AFTER_ERROR: Final = {LOCK_WAIT_TIMEOUT: "waiting", _UNSUPPORTED: "stopped"}
 _POLL_INTERVAL_S: Final = 1.0
 _PAUSE_S: Final = 0.4  # the aim for one batch
 _FIRST_BATCH_ROWS: Final = 500
@@ -168,14 +169,13 @@ class ClusterMover:
     def _report_problem(self, problem: Exception) -> None:
         """Record why a step has failed. An unsupported row ends the resharding, because each attempt blocks all tables."""
         errno = problem.errno if isinstance(problem, SqlError) else 0
-        is_waiting, ends = errno == LOCK_WAIT_TIMEOUT, errno == _UNSUPPORTED
+        state = _STATE_AFTER_ERROR.get(errno, "failed")
+        is_waiting, ends = state == "waiting", state == "stopped"
         text = "transactions or DDL statements are still running" if is_waiting else str(problem)[:400]
         outcome = "has stopped" if ends else "is tried again"
         log.log(logging.INFO if is_waiting else logging.WARNING, "Resharding %s: %s", outcome, text)
         with suppress(FaunaError):
-            self._report(
-                self._read(), ends=ends, state="stopped" if ends else "waiting" if is_waiting else "failed", problem=text
-            )
+            self._report(self._read(), ends=ends, state=state, problem=text)
 
     def _step(self) -> bool:
         """Do the next piece of work; return False if there is none."""

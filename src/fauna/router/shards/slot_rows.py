@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable, Iterator, Sequence, Set
 from itertools import chain, islice
 from typing import Final
@@ -79,15 +80,11 @@ class SlotRows:
     def rehearse(self, source: int, target: int, slots: Sequence[int]) -> None:
         """Raise error 1235 if `move` would fail on a row, change it or replace another. A move cannot be undone."""
         for layout in self.layouts.values():
-            may_collide = has_generated_key(layout.table)
-            if may_collide or layout.stored_generated or any(codec.may_refuse for codec in layout.codecs):
-                statements = self._trial_writes(source, target, slots, layout)  # producing them checks the values
-                try:
-                    self._try(target, (each for each in statements if may_collide))
-                except SqlError as problem:
-                    if problem.errno != _DUPLICATE:
-                        raise
-                    raise unsupported(f"moving rows of {layout.name} that would get equal values in a generated key") from None
+            writes = self._trial_writes(source, target, slots, layout)
+            if has_generated_key(layout.table):
+                self._must_not_collide(target, layout, writes)
+            elif layout.stored_generated or any(codec.may_refuse for codec in layout.codecs):
+                deque(writes, maxlen=0)  # producing the writes checks the values
 
     def _trial_writes(self, source: int, target: int, slots: Sequence[int], layout: Layout) -> Iterator[str]:
         """Yield the writes that copy a table's rows without REPLACE. The DELETE is for a row with several entries."""
@@ -100,11 +97,16 @@ class SlotRows:
                 yield self._deletion_of(layout, rows)
                 yield from [text for _, text in self._rows.inserts(layout.table, rows, lambda row: (target,))]
 
-    def _try(self, shard: int, statements: Iterable[str]) -> None:
-        with self._shards.aside(shard) as server:
-            for statement in chain(["START TRANSACTION"], statements):
-                ask(server, statement, effect=Effect.WRITES)
-            ask(server, ROLLBACK, effect=Effect.ROLLS_BACK)
+    def _must_not_collide(self, shard: int, layout: Layout, writes: Iterable[str]) -> None:
+        try:
+            with self._shards.aside(shard) as server:
+                for statement in chain(["START TRANSACTION"], writes):
+                    ask(server, statement, effect=Effect.WRITES)
+                ask(server, ROLLBACK, effect=Effect.ROLLS_BACK)
+        except SqlError as problem:
+            if problem.errno != _DUPLICATE:
+                raise
+            raise unsupported(f"moving rows of {layout.name} that would get equal values in a generated key") from None
 
     def _deletion_of(self, layout: Layout, rows: Sequence[Row]) -> str:
         found = layout.any_of([_key(layout, row) for row in rows])
