@@ -23,7 +23,7 @@ _SHORT_HEADER: Final = (
     "rows have more cells than the header, whose names go to the first columns; if the first column holds row labels, as R and "
     "pandas can write them, the columns are shifted: add a name for it to the header"
 )
-ProgressCallback = Callable[[int, str], None]
+BadRowCallback = Callable[[int, str], None]
 Read = Callable[[Notices], Iterator[tuple[int, Cells | Malformed]]]
 
 
@@ -97,7 +97,7 @@ class TableSource:
         note = f"the sheet has values in {self.layout.width} columns and the table has {width}; the others are read as empty"
         return replace(self, layout=replace(self.layout, names=layout.named([None] * width).names), notes=(*self.notes, note))
 
-    def rows(self, bad: ProgressCallback, notices: Notices) -> Iterator[tuple[int, Cells]]:
+    def rows(self, bad: BadRowCallback, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """Yield the rows that have the table's width, and report the others to `bad`."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced
         header_cells = width

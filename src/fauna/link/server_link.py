@@ -41,11 +41,8 @@ _NEVER_COMMITS: Final = frozenset(
 )  # fmt: skip
 _UNREADABLE: Final = 2027
 _PLUGIN_FAILED: Final = 2061
-_CLEARTEXT: Final = (
-    "mysql_clear_password",
-    "dialog",
-    "mysql_old_password",
-)  # authentication methods that reveal the password
+# The authentication methods that reveal the password.
+_CLEARTEXT: Final = ("mysql_clear_password", "dialog", "mysql_old_password")
 _SPEAK_UTF8: Final = "SET character_set_client = utf8mb4, character_set_results = utf8mb4"
 _PS_OUT_PARAMS: Final = 0x1000  # SERVER_PS_OUT_PARAMS: the row holds a procedure's OUT and INOUT parameters
 

@@ -78,10 +78,13 @@ def atomically(session: State, evaluate: Callable[[], Found]) -> Found:
 
 def has_side_effects(tree: object) -> bool:
     """Tell whether evaluating the expressions of a syntax tree may change the session or call a stored function."""
-    return any(
-        node.name in _STATEFUL or not is_always_native(node) if isinstance(node, ast.Call) else isinstance(node, _ASSIGNING)
-        for node in walk(tree)
-    )
+    return any(map(_has_effect, walk(tree)))
+
+
+def _has_effect(node: object) -> bool:
+    if isinstance(node, ast.Call):
+        return node.name in _STATEFUL or not is_always_native(node)
+    return isinstance(node, _ASSIGNING)
 
 
 def must_not_be_used(session: State, plan: Plan) -> None:

@@ -17,7 +17,7 @@ from fauna.link.exceptions import InterfaceError
 _SUM: Final = re.compile(
     r"(?:grand |sub)?totals?\b|sum\b|gesamt|ergebnis\b|summe\b|total |totale?\b|итого|合计|总计|總計|合計", re.IGNORECASE
 )
-ProgressCallback = Callable[[int, str], None]
+BadRowCallback = Callable[[int, str], None]
 
 
 @dataclass(slots=True)
@@ -27,7 +27,7 @@ class Scan:
 
 
 def scan_rows(
-    source: TableSource, options: TableOptions, bad: ProgressCallback, notices: Notices, progress: Callable[[int], None]
+    source: TableSource, options: TableOptions, bad: BadRowCallback, notices: Notices, progress: Callable[[int], None]
 ) -> Scan:
     """Collect the column statistics, and check for a first row of units and a last row of totals."""
     columns = [
