@@ -58,7 +58,7 @@ class TestTicket:
                 return
         callback()
 
-    def rings(self, notifier: object) -> bool:
+    def signal_natively(self, notifier: object) -> bool:
         return False
 
     def check(self) -> None:
