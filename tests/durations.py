@@ -15,7 +15,7 @@ import pytest
 RECORD = Path(__file__).with_name("durations.json")
 QUICK = ("tests/unit/", "tests/golden/test_scripts.py")
 """The paths that `make test-quick` runs."""
-SLOW_S = 0.4
+SLOW_S = 0.3
 """A test is slow if it takes this long, fixtures included."""
 
 
