@@ -15,8 +15,9 @@ Python prefers a compiled module to its source, so a change to one of these file
 the tests refuse to run compiled modules that are older than their sources.
 
 mypyc writes a C file for each module, and these are compiled in parallel, one per processor.  A single file takes three times
-as long to compile and runs no faster.  -O2 takes half as long again as -O1 for no measurable gain, because the code spends its
-time in the interpreter's library.  The C is patched before it is compiled: see release_order.py.
+as long to compile and runs no faster.  The C is patched before it is compiled: see release_order.py.
+
+FAUNA_COMPILE_LEVEL=1 compiles at -O1 instead of -O2, in two thirds of the time. Transactions then take about 6 % more CPU time.
 
 mypyc does not support: `continue` inside `with`; an attribute like `_thread` or `_inline` (C reads `__thread`); a subclass
 outside MODULES of a class inside; a Final tuple of floats, which is treated as unset.  release_order.py refuses an
@@ -127,11 +128,12 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
     from release_order import mend
     from setuptools import Distribution
 
+    level = os.environ.get("FAUNA_COMPILE_LEVEL", "2")
     target = into and str(into.resolve())
     with tempfile.TemporaryDirectory(prefix="faunadb-compile-") as scratch, contextlib.chdir(sources):
         options = ["--config-file", str(ROOT / "pyproject.toml"), "--cache-dir", f"{scratch}/mypy"]
         extensions = mypycify(
-            [*options, *modules], opt_level="1", debug_level="0", target_dir=scratch, group_name="fauna", multi_file=True
+            [*options, *modules], opt_level=level, debug_level="0", target_dir=scratch, group_name="fauna", multi_file=True
         )
         for written in Path(scratch).rglob("*.c"):
             written.write_text(mend(written.read_text()))
