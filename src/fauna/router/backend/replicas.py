@@ -63,7 +63,8 @@ class ReplicaSession(BackendSession):
 
     async def wait_for(self, position: str) -> bool:
         """Return whether the replica reaches the position in time."""
-        asked = f"SELECT MASTER_GTID_WAIT(_ascii X'{position.encode().hex()}', {WAIT_S}) LIMIT 1"  # in any session settings
+        # The query must not depend on the client's character set or sql_select_limit.
+        asked = f"SELECT MASTER_GTID_WAIT(_ascii X'{position.encode().hex()}', {WAIT_S}) LIMIT 1"
         self._is_waiting = True
         try:
             reply = await self.whole(b"\x03" + asked.encode(), READ)

@@ -22,7 +22,7 @@ Place = Callable[[Row], Iterable[int]]
 _COMMITTED: Final = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
 _PAGE_ROWS: Final = 1024
 _BATCH_SIZE: Final = 1 << 19  # in characters or bytes of values
-_VALUE_SIZE: Final = 8
+_VALUE_SIZE: Final = 8  # added for each value, so that numbers count too
 _PROGRESS_ROWS: Final = 100_000
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from fauna.catalog.mariadb import has_generated_key
 from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.values import has_implicit_member, implicit_default
 from fauna.errors import SqlError, error, unsupported
@@ -151,7 +152,7 @@ class InsertBinder:
             point = point_insert(self.context, table, written, self._values[0], insert)
         keys = spread_keys(self.context.compiler, self.context.catalog, table)
         # REPLACE and upserts look for the row in the way first.  A plain INSERT checks computed keys afterwards.
-        looks = _has_computed_key(table) and (replacement is not None or upsert is not None and (bool(keys) or upsert.by_row))
+        looks = has_generated_key(table) and (replacement is not None or upsert is not None and (bool(keys) or upsert.by_row))
         late = [] if looks else [key for key in keys if _is_computed(table, key)]
         return InsertPlan(
             table,
@@ -636,7 +637,7 @@ class InsertBinder:
             return None
         met = self.context.catalog.children_of(table) or meets_triggers(table, "DELETE")
         # Deleting the row of one key may cascade to that of another, which then does not count.
-        if _has_computed_key(table) or met and table.foreign_keys and len(keys) > 1:
+        if has_generated_key(table) or met and table.foreign_keys and len(keys) > 1:
             return Replacement("", (), self._finds())
         used = list(dict.fromkeys(positions[part.column.lower()] for key in keys for part in key.parts))
         compares = len(keys) == 1 and not met
@@ -681,10 +682,6 @@ def _unique_keys(table: Table) -> list[Index]:
 def _computes_on_write(table: Table) -> bool:
     has_full_text = any(index.kind == "FULLTEXT" for index in table.indexes)
     return has_full_text or bool(table.checks) or any(column.generated for column in table.columns)
-
-
-def _has_computed_key(table: Table) -> bool:
-    return any(table.by_name[part.column.lower()].generated for index in table.indexes if index.unique for part in index.parts)
 
 
 def _not_yet_encrypted(node: object) -> Typed | None:
