@@ -60,7 +60,7 @@ class AtomicCalls:
     def __exit__(self, problem: object, raised: object, _: object) -> None:
         if self._is_outermost and raised is not None:
             self._session.diagnostics.last_insert_id = self._insert_id
-        if self._is_outermost and isinstance(raised, (MustWait, MustMove)):
+        if self._variables is not None and isinstance(raised, (MustWait, MustMove)):
             self._session.variables.restore(self._variables)
         if self._is_outermost and self._session.transactions.end_gathering(keep=problem is None) and problem is None:
             end_calls(self._session)

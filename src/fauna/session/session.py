@@ -306,11 +306,9 @@ class Session(State):
             self.variables.restore(saved)
             raise
 
-    def _attempts(self, attempt: Callable[[], Found], saved: Saved | None) -> Found:
+    def _attempts(self, attempt: Callable[[], Found], saved: Saved) -> Found:
         statement = self.statement
         for wanted in range(REPLANS_MAX):
-            if wanted:
-                self.variables.restore(saved)
             if statement.past_states:
                 statement.past_states = []
             try:
@@ -351,6 +349,7 @@ class Session(State):
             except NoValuesLeft as short:
                 self.transactions.statement_failed()
                 self.sequences.reserve(short.number, self.transactions.current, 1000 << 2 * wanted)
+            self.variables.restore(saved)
             self.current_scope()
         raise error("UNKNOWN_ERROR", "The table definition keeps changing; try again")
 

@@ -8,6 +8,7 @@ from fauna.catalog.charsets import COLLATIONS_BY_ID, MYSQL_COLLATIONS, must_char
 from fauna.errors import error
 from fauna.session.as_of import as_of_shown
 from fauna.session.named_locks import SessionLocks
+from fauna.session.undo_log import UndoLog, UndoPosition
 from fauna.session.variable_definitions import (
     SERVER_VERSION,
     SYNONYMS,
@@ -71,7 +72,7 @@ def _assign(values: dict[str, Value], variable: Variable, value: Value, given_na
 
 
 UserDefined = dict[str, tuple[SqlType, Stored]]
-Saved = tuple[UserDefined, dict[int, int], dict[str, int]]
+Saved = tuple[UndoPosition, tuple[UserDefined, dict[int, int], dict[str, int]] | None]
 
 
 class SessionVariables:
@@ -84,16 +85,18 @@ class SessionVariables:
     user_defined       user variables (@name), by lower-case name
     last_values        the number that the session last took from each sequence
     named_locks        the session's locks of GET_LOCK, which are saved and restored with the user variables
+    undo_log           the other changes that `restore` undoes
     """
 
     __slots__ = (
         "_globals", "last_values", "literal_collation", "names_set", "results_collation", "schema_chosen", "user_defined",
-        "values", "named_locks",
+        "values", "named_locks", "undo_log",
     )  # fmt: skip
 
     def __init__(self, globals_: GlobalVariables, named_locks: SessionLocks) -> None:
         self._globals = globals_
         self.named_locks = named_locks
+        self.undo_log = UndoLog()
         self.names_set: dict[str, None] = {}
         self.schema_chosen = False
         self.values: dict[str, Value] = dict(globals_.values)
@@ -102,20 +105,22 @@ class SessionVariables:
         self.user_defined: UserDefined = {}
         self.last_values: dict[int, int] = {}
 
-    def save(self) -> Saved | None:
-        """Copy the state that expressions can change, before a statement that may have to run again; None: it is empty."""
+    def save(self) -> Saved:
+        """Copy the state that expressions can change, before a statement that may have to run again."""
         if not (self.user_defined or self.last_values or self.named_locks.counts):
-            return None
-        return dict(self.user_defined), dict(self.last_values), dict(self.named_locks.counts)
+            return self.undo_log.end, None
+        return self.undo_log.end, (dict(self.user_defined), dict(self.last_values), dict(self.named_locks.counts))
 
-    def restore(self, saved: Saved | None) -> None:
+    def restore(self, saved: Saved) -> None:
         """Undo the assignments of an attempt, so that `@n := @n + 1` counts each row once."""
+        position, copies = saved
+        self.undo_log.undo_since(position)
         self.user_defined.clear()
         self.last_values.clear()
-        if saved is not None:
-            self.user_defined.update(saved[0])
-            self.last_values.update(saved[1])
-        self.named_locks.restore({} if saved is None else saved[2])
+        if copies is not None:
+            self.user_defined.update(copies[0])
+            self.last_values.update(copies[1])
+        self.named_locks.restore({} if copies is None else copies[2])
 
     def get(self, name: str, scope: str | None = None) -> Value:
         variable = must_variable(name)

@@ -131,7 +131,7 @@ def _run_locked(
 
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
-    may_be_reading = session.transactions.within > 0 and transaction.holds_lock
+    may_be_reading = session.transactions.within > 0 and (transaction.holds_lock or session.remote is not None)
     _lock_shards(session, transaction, temporary=temporary)
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)

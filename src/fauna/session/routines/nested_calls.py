@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from contextlib import contextmanager, nullcontext
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 from typing import Literal as OneOf
 
@@ -42,7 +43,7 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
     called_back, caller = int(kind == "function"), current()
     session.watch.functions += called_back
     try:
-        with _part_of_statement(session, tells=kind == "function"), session.hashes.in_body():
+        with _part_of_statement(session, passes_warnings=kind == "function"), session.hashes.in_body():
             if kind == "function":
                 session.diagnostics.keep_insert_id(caller)
             running.run()
@@ -57,12 +58,12 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
 
 
 @contextmanager
-def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
-    """Run a body as part of the current statement.  With `tells`, its warnings are passed to that statement."""
+def _part_of_statement(session: State, *, passes_warnings: bool) -> Iterator[None]:
+    """Run a body as part of the current statement.  With `passes_warnings`, its warnings are passed to that statement."""
     diagnostics, transactions = session.diagnostics, session.transactions
     if transactions.within >= WITHIN_MAX:
         raise error("STACK_OVERRUN_NEED_MORE", WITHIN_MAX)
-    told = diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows
+    saved = diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows
     context, temporaries, outer = current(), session.temporaries.by_name, session.bodies.overwritten
     session.bodies.overwritten = {}
     diagnostics.reusable = None
@@ -70,49 +71,59 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
     if not transactions.within:
         session.security.of_statement = session.security.granted_privileges
     transactions.within += 1
-    transaction, is_abandoned = transactions.current, False
+    transaction, undo_log = transactions.current, session.variables.undo_log
+    start, is_abandoned = undo_log.end, False
     try:
         with transaction.aside() if transaction is not None else nullcontext():
             yield
         if "insert_id" in session.bodies.overwritten and session.variables.values["insert_id"]:
             raise unsupported("SET insert_id in a trigger or function that then generates no AUTO_INCREMENT value")
-        if tells and diagnostics.context.warnings_count:
+        if passes_warnings and diagnostics.context.warnings_count:
             _pass_on(diagnostics.context, context)
     except BaseException as problem:
         is_abandoned = not isinstance(problem, SqlError)  # the statement will run again
-        if is_abandoned and session.temporaries.by_name is not temporaries:
-            _restore_temporaries(session, temporaries)
         raise
     finally:
         own, session.bodies.overwritten = session.bodies.overwritten, outer
+        undo_log.discard_since(start)  # this body's entries cover those of its inner bodies
         if own:
-            _restore_variables(session, own, every=is_abandoned)
+            _end_assignments(session, own)
+        if session.temporaries.by_name != temporaries:
+            names = temporaries.keys() | session.temporaries.by_name.keys()
+            undo_log.add(partial(_restore_temporaries, session, names, temporaries))
+        if is_abandoned:
+            undo_log.undo_since(start)
         transactions.leave_body()
-        diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = told
+        diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = saved
         diagnostics.reusable = None
         this_thread.context = context
 
 
-def _restore_temporaries(session: State, tables: dict[tuple[str, str], Table]) -> None:
-    """Restore the names of the temporary tables, whose rows the undoing of the statement restores."""
+def _restore_temporaries(session: State, names: Set[tuple[str, str]], tables: dict[tuple[str, str], Table]) -> None:
+    """Replace the temporary tables with these names by `tables`, whose rows the undoing of the statement restores."""
     sessions, ids = session.instance.sessions, {table.id for table in tables.values()}
     sessions.temporaries_left[:] = [table for table in sessions.temporaries_left if table.id not in ids]
-    session.temporaries.by_name = tables
+    session.temporaries.by_name = {name: each for name, each in session.temporaries.by_name.items() if name not in names} | tables
     session.scope_changed()
 
 
-def _restore_variables(session: State, overwritten: dict[str, Any], *, every: bool) -> None:
-    """Restore the options that a body has set, or with `every` all its variables.  An enclosing body inherits the rest."""
-    for name, value in overwritten.items():
-        if every or name in _OPTIONS:
-            session.variables.values[name] = value
-        elif session.transactions.within > 1:
-            session.bodies.overwritten.setdefault(name, value)
+def _end_assignments(session: State, overwritten: dict[str, Any]) -> None:
+    """Restore the options that a body has set, and log the earlier values of its other variables."""
+    _assign(session, {name: value for name, value in overwritten.items() if name in _OPTIONS})
+    changed = {name: value for name, value in overwritten.items() if session.variables.values[name] != value}
+    if changed:
+        session.variables.undo_log.add(partial(_assign, session, changed))
+    if session.transactions.within > 1:
+        session.bodies.overwritten = changed | session.bodies.overwritten
+
+
+def _assign(session: State, values: dict[str, Any]) -> None:
+    session.variables.values.update(values)
     session.scope_changed()
 
 
 def _pass_on(own: StatementContext, context: StatementContext) -> None:
     """Pass the last statement's warnings to the enclosing statement; notes only if they come from the return value."""
-    told = own.warnings if own.is_of_value else [each for each in own.warnings if each.level != "Note"]
-    context.warnings_count += own.warnings_count - len(own.warnings) + len(told)
-    context.warnings += told[: max(context.warnings_max - len(context.warnings), 0)]
+    passed = own.warnings if own.is_of_value else [each for each in own.warnings if each.level != "Note"]
+    context.warnings_count += own.warnings_count - len(own.warnings) + len(passed)
+    context.warnings += passed[: max(context.warnings_max - len(context.warnings), 0)]
