@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from fauna.ir.expressions import (
-    AggregateOp,
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
@@ -24,10 +23,10 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
-    WindowOp,
     conjuncts,
 )
 from fauna.plan.query import AccessRule
+from fauna.sql.bind.bound_trees import expressions_of, nodes_of
 
 _LEAVES: Final = (ColumnRef, Slot, Const, SessionValue)
 _Bounds = tuple[Slot | Const | SessionValue | None, Slot | Const | SessionValue | None]
@@ -44,17 +43,10 @@ def _rules(query: BoundQuery) -> Iterator[AccessRule]:
     if isinstance(query, BoundSetOperation):
         yield from _rules(query.left)
         yield from _rules(query.right)
-        return
-    if isinstance(query, BoundSelect):
-        terms = conjuncts(query.where) if query.where is not None else []
-        if query.source is not None:
-            yield from _source_rules(query.source, terms)
-        for node in _expressions(query):
-            if not isinstance(node, _LEAVES):
-                yield from _subqueries(node)
-        return
-    for row in query.rows:
-        for node in row:
+    elif isinstance(query, BoundSelect) and query.source is not None:
+        yield from _source_rules(query.source, conjuncts(query.where))
+    for node in expressions_of(query):
+        if not isinstance(node, _LEAVES):
             yield from _subqueries(node)
 
 
@@ -107,23 +99,7 @@ def _is(node: Typed, source: TableSource, name: str) -> bool:
     return isinstance(node, ColumnRef) and node.source == source.alias and node.name == name
 
 
-def _expressions(select: BoundSelect) -> Iterator[Typed]:
-    for output in select.outputs:
-        yield output.expr
-    for node in (select.where, select.having, select.limit, select.offset):
-        if node is not None:
-            yield node
-    for key in (*select.group_by, *select.order_by):
-        if key.expr is not None:
-            yield key.expr
-
-
 def _subqueries(node: Typed) -> Iterator[AccessRule]:
-    if isinstance(node, QueryOp):
-        yield from _rules(node.query)
-    if isinstance(node, (Op, AggregateOp, QueryOp)):
-        for arg in node.args:
-            if not isinstance(arg, _LEAVES):
-                yield from _subqueries(arg)
-    elif isinstance(node, WindowOp):
-        yield from _subqueries(node.function)
+    for part in nodes_of(node):
+        if isinstance(part, QueryOp):
+            yield from _rules(part.query)

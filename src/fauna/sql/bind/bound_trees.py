@@ -9,10 +9,14 @@ from typing import Any, Final
 from fauna.catalog.schema import Table
 from fauna.ir.expressions import (
     AggregateOp,
+    BoundQuery,
+    BoundSelect,
+    BoundValues,
     ColumnRef,
     DerivedSource,
     JoinSource,
     Op,
+    OrderKey,
     QueryOp,
     Source,
     TableSource,
@@ -52,6 +56,35 @@ def everything(tree: Any) -> Iterator[Any]:
             for name in reversed(_parts_of(type(part))):
                 if (inner := getattr(part, name)) is not None:
                     stack.append(inner)
+
+
+def nodes_of(node: Any) -> Iterator[Typed]:
+    """Yield `node` and all expressions in it, without descending into subqueries."""
+    if isinstance(node, OrderKey):
+        node = node.expr
+    if not isinstance(node, Typed):
+        return
+    yield node
+    if isinstance(node, (Op, QueryOp)):
+        children: Sequence[Any] = node.args
+    elif isinstance(node, AggregateOp):
+        children = (*node.args, *node.order_by)
+    elif isinstance(node, WindowOp):
+        children = (node.function, *node.partition_by, *node.order_by)
+    else:
+        return
+    for child in children:
+        yield from nodes_of(child)
+
+
+def expressions_of(query: BoundQuery) -> Iterator[Typed]:
+    """Yield the expressions of a query's own clauses, apart from FROM."""
+    nodes: list[Typed | None] = [query.limit, query.offset]
+    if isinstance(query, BoundSelect):
+        nodes = [*[each.expr for each in query.outputs], query.where, query.having, *nodes, *[key.expr for key in query.group_by]]
+    elif isinstance(query, BoundValues):
+        nodes += [node for row in query.rows for node in row]
+    return (node for node in (*nodes, *[key.expr for key in query.order_by]) if node is not None)
 
 
 def rewritten(tree: Any, change: Callable[[Any], Any]) -> Any:

@@ -26,11 +26,11 @@ from fauna.ir.expressions import (
     has_window,
 )
 from fauna.ir.operations import EQUAL, Comparison, InSubquery
-from fauna.sql.bind.bound_trees import everything
+from fauna.sql.bind.bound_trees import everything, expressions_of, nodes_of
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.distribute.conditions import nodes_of, varies
+from fauna.sql.distribute.conditions import varies
 from fauna.sql.distribute.partial_aggregates import can_be_merged, has_bare_columns, shows_only_groups
-from fauna.sql.distribute.query_parts import column_of, expressions_of, is_closed, sources_in
+from fauna.sql.distribute.query_parts import column_of, is_closed, sources_in
 from fauna.sql.distribute.shard_pruning import equal_columns
 from fauna.sqltypes import BIGINT_TYPE
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final
@@ -14,7 +14,6 @@ from fauna.ir.expressions import (
     ColumnRef,
     Convert,
     Op,
-    OrderKey,
     QueryOp,
     SessionValue,
     Slot,
@@ -25,7 +24,7 @@ from fauna.ir.expressions import (
     is_volatile_call,
 )
 from fauna.plan.context import current
-from fauna.sql.bind.bound_trees import everything, rewritten
+from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten
 from fauna.sqltypes import BIGINT_TYPE, SqlType, Stored
 
 # Session values that are fixed when a statement starts, and reach a shard as parameters.
@@ -34,25 +33,6 @@ _NEVER_FAIL: Final = (
     o.Among, o.Between, o.Case, o.Collated, o.Comparison, o.Is, o.Like, o.Logic, o.Native, o.NotZero, o.Real, o.Rescaled, o.Same,
 )  # fmt: skip
 _BRANCHES_MAX: Final = 64
-
-
-def nodes_of(node: Any) -> Iterator[Typed]:
-    """Yield `node` and all expressions in it, without descending into subqueries."""
-    if isinstance(node, OrderKey):
-        node = node.expr
-    if not isinstance(node, Typed):
-        return
-    yield node
-    if isinstance(node, (Op, QueryOp)):
-        children: Sequence[Any] = node.args
-    elif isinstance(node, AggregateOp):
-        children = (*node.args, *node.order_by)
-    elif isinstance(node, WindowOp):
-        children = (node.function, *node.partition_by, *node.order_by)
-    else:
-        return
-    for child in children:
-        yield from nodes_of(child)
 
 
 def varies(node: object) -> bool:

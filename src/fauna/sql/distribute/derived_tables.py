@@ -21,9 +21,9 @@ from fauna.ir.expressions import (
     conjuncts,
     has_varying_call,
 )
-from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
+from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten, with_parts
 from fauna.sql.bind.security_barrier import is_leakproof
-from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable, nodes_of, repeated, stored_form
+from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable, repeated, stored_form
 from fauna.sql.distribute.fragments import is_passed_through
 from fauna.sql.distribute.from_clause import filters_of
 from fauna.sql.distribute.query_parts import free_sources

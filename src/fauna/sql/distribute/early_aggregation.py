@@ -7,12 +7,12 @@ from dataclasses import replace
 from typing import Any
 
 from fauna.ir.expressions import AggregateOp, BoundSelect, ColumnRef, GatheredSource, QueryOp, Typed, has_window
-from fauna.sql.bind.bound_trees import everything, rewritten
-from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable, nodes_of
+from fauna.sql.bind.bound_trees import everything, expressions_of, nodes_of, rewritten
+from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable
 from fauna.sql.distribute.fragments import Fragment
 from fauna.sql.distribute.from_clause import required_sources
 from fauna.sql.distribute.partial_aggregates import can_be_merged, of_parts
-from fauna.sql.distribute.query_parts import expressions_of, is_closed
+from fauna.sql.distribute.query_parts import is_closed
 
 
 def aggregated_early(select: BoundSelect, fragments: Sequence[Fragment]) -> BoundSelect:

@@ -28,11 +28,11 @@ from fauna.ir.expressions import (
     conjuncts,
 )
 from fauna.ir.operations import Among, Between, Comparison
-from fauna.sql.bind.bound_trees import everything
+from fauna.sql.bind.bound_trees import everything, expressions_of, nodes_of
 from fauna.sql.distribute.colocation import equalities_of
-from fauna.sql.distribute.conditions import aliases_in, equated, is_stable, nodes_of, stored_form
+from fauna.sql.distribute.conditions import aliases_in, equated, is_stable, stored_form
 from fauna.sql.distribute.fragments import Fragment, is_passed_through
-from fauna.sql.distribute.query_parts import expressions_of, sources_in
+from fauna.sql.distribute.query_parts import sources_in
 
 
 class Edge(NamedTuple):

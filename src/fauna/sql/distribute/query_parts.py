@@ -11,7 +11,6 @@ from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
-    BoundValues,
     ColumnRef,
     CteSource,
     DerivedSource,
@@ -25,8 +24,7 @@ from fauna.ir.expressions import (
     Typed,
     conjuncts,
 )
-from fauna.sql.bind.bound_trees import everything
-from fauna.sql.distribute.conditions import nodes_of
+from fauna.sql.bind.bound_trees import everything, expressions_of, nodes_of
 from fauna.sql.distribute.shard_pruning import terms_of
 
 ROWID: Final = "_rowid_"
@@ -39,14 +37,8 @@ def mentions_of(query: BoundQuery, outer: Sequence[Typed] = ()) -> Iterator[tupl
     if isinstance(query, BoundSetOperation):
         yield from mentions_of(query.left, outer)
         yield from mentions_of(query.right, outer)
-        return
-    if isinstance(query, BoundValues):
-        for row in query.rows:
-            for node in row:
-                yield from _mentions_in(node, outer)
-        return
-    terms = [*outer, *conjuncts(query.where)]
-    if query.source is not None:
+    terms = [*outer, *conjuncts(query.where if isinstance(query, BoundSelect) else None)]
+    if isinstance(query, BoundSelect) and query.source is not None:
         yield from terms_of(query.source, terms)
         for source in sources_in(query.source):
             if isinstance(source, DerivedSource):
@@ -68,17 +60,6 @@ def sources_in(source: Source) -> Iterator[Source]:
     if isinstance(source, JoinSource):
         yield from sources_in(source.left)
         yield from sources_in(source.right)
-
-
-def expressions_of(select: BoundSelect) -> Iterator[Typed]:
-    for output in select.outputs:
-        yield output.expr
-    for node in (select.where, select.having, select.limit, select.offset):
-        if node is not None:
-            yield node
-    for key in (*select.group_by, *select.order_by):
-        if key.expr is not None:
-            yield key.expr
 
 
 def is_closed(query: BoundQuery) -> bool:
