@@ -16,6 +16,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.sqltypes import MustWait
 from tests.unit.session.running import run_on
 from tests.unit.session.work import Meter, metered_node
 
@@ -307,3 +308,18 @@ def test_a_handled_denial_keeps_its_record(session: Session, following: str) -> 
     )
     call_to_the_end(session, "CALL p()")
     assert [outcome for _, outcome in told(session, "CALL p%")].count("ERROR 1142") == 1
+
+
+@pytest.mark.parametrize("events", ["QUERY", "QUERY_DML_NO_SELECT"])
+def test_a_waiting_procedure_is_recorded_with_its_outcome(node: Instance, session: Session, events: str) -> None:
+    other = connect(node, 8)
+    run_on(session, "CREATE PROCEDURE p() INSERT INTO t VALUES (1, 'a')")
+    run_on(session, f"SET GLOBAL server_audit_events = '{events}'")
+    run_on(other, "BEGIN")
+    run_on(other, "INSERT INTO d.t VALUES (1, 'b')")
+    with pytest.raises(MustWait):
+        session.execute("CALL p()", inline=False)
+    run_on(other, "COMMIT")
+    with pytest.raises(SqlError):
+        run_on(session, "CALL p()")
+    assert told(session, "CALL p%") == [("CALL p()", "ERROR 1062")]

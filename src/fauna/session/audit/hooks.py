@@ -307,7 +307,7 @@ def ended(session: State) -> None:
 
 
 def paused(session: State) -> None:
-    """Record what a CALL has done so far. Its later results follow the epilogue, and a wait does not repeat its statements."""
+    """Record what a CALL has done for a result after its first, which follows the epilogue."""
     if session.statement.note is not None:
         ended(session)
 

@@ -111,6 +111,7 @@ class ProcedureCall:
         self._caller = session.bodies.frame
         self._text = session.statement.text
         self._waiting: Ticket | None = None
+        self._audit_note: object | None = None  # during a wait, when the outcome is not known yet
 
     def resumes(self, text: str, params: Params) -> bool:
         """Return whether the client is repeating this call after a successful wait."""
@@ -124,11 +125,13 @@ class ProcedureCall:
         if inline:
             raise MustMove
         session, running = self._session, self._running
+        if self._audit_note is not None:
+            session.statement.note, self._audit_note = self._audit_note, None
         try:
             result = running.run()
         except MustWait as waiting:
             self._waiting, session.calls.procedure = waiting.ticket, self
-            hooks.paused(session)
+            self._audit_note, session.statement.note = session.statement.note, None
             raise
         if result is not None:
             result.then = self.proceed
