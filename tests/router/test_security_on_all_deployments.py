@@ -122,6 +122,12 @@ SCRIPTS = {
         ann: SHOW WARNINGS
         DROP TABLE dp_far.HIDDEN, cascading
     """,
+    "a second ORDER BY that would crash MariaDB": """
+        (SELECT id FROM o ORDER BY id LIMIT 2) ORDER BY -id * (SELECT SUM(n) FROM o) => [(2,), (1,)]
+        CREATE VIEW resorted AS (SELECT n FROM o LIMIT 2) ORDER BY (SELECT -id FROM o x WHERE x.n > 99)
+        SELECT COUNT(*) FROM resorted => [(2,)]
+        DROP VIEW resorted
+    """,
     "arguments that would overflow MariaDB's stack": """
         nob: SELECT ExtractValue('<a/>', CONCAT(REPEAT('(', 100000), '1', REPEAT(')', 100000))) => 1235
         CREATE VIEW nested AS SELECT ST_GeomFromText(CONCAT(REPEAT('GEOMETRYCOLLECTION(', 50000), s, REPEAT(')', 50000))) g FROM mine

@@ -8,6 +8,7 @@ from typing import Literal as OneOf
 
 from fauna.errors import error, unsupported
 from fauna.parser.ast import (
+    PARENTHESIZED,
     Call,
     Cte,
     DerivedTable,
@@ -186,7 +187,7 @@ def _with_into(p: Stream, body: Query) -> Query:
         return body
     if isinstance(body, Select):
         return replace(body, into_variables=into)
-    return Select((SelectItem(Star(), None, "*"),), DerivedTable(body, "__inner"), into_variables=into)
+    return Select((SelectItem(Star(), None, "*"),), DerivedTable(body, PARENTHESIZED), into_variables=into)
 
 
 def _without_into(body: Query) -> tuple[Query, tuple[str, ...]]:
@@ -210,7 +211,7 @@ def _tail(p: Stream, body: Query) -> Query:
     if isinstance(body, (Select, SetOperation, ValuesQuery)) and body.limit is None and not (body.order_by and ordering):
         return replace(body, order_by=ordering or body.order_by, limit=limit)
     items = (SelectItem(Star(), None, "*"),)
-    return Select(items, DerivedTable(body, "__inner"), order_by=ordering, limit=limit)
+    return Select(items, DerivedTable(body, PARENTHESIZED), order_by=ordering, limit=limit)
 
 
 def _with_locking(body: Query, locking: Locking) -> Query:

@@ -94,6 +94,10 @@ class StatementReferences:
                 self.asks.add("LAST_INSERT_ID")
         elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
             self._differs |= bool(node.order_by) or any(isinstance(each, ast.WindowCall) for each in walk(node.items))
+        elif isinstance(node, ast.Select) and isinstance(node.source, ast.DerivedTable):
+            # MariaDB 10.11 crashes on `(SELECT … LIMIT 1) ORDER BY (SELECT …)`.
+            is_sorted_again = node.source.alias == ast.PARENTHESIZED
+            self._differs |= is_sorted_again and any(isinstance(each, ast.Query) for each in walk(node.order_by))
 
     @property
     def uses_session(self) -> bool:

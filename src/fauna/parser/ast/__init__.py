@@ -390,6 +390,10 @@ class NamedTable(TableRef):
     index_hints: tuple[str, ...] = ()  # the indexes that USE, FORCE and IGNORE INDEX name; no effect, but they must exist
 
 
+PARENTHESIZED = "__inner"
+"""The alias of the derived table that stands for a query in parentheses, if further clauses follow that query."""
+
+
 @dataclass(frozen=True, slots=True)
 class DerivedTable(TableRef):
     query: Query
