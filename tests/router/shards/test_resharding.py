@@ -111,7 +111,7 @@ def test_copied_rows_keep_the_generated_values_of_their_writers(growing):
     columns = (
         "id INT AUTO_INCREMENT PRIMARY KEY, who INT, at TIMESTAMP, text VARCHAR(10), day DATE AS (DATE(at)) STORED, "
         "local DATETIME AS (at) STORED, parsed DATE AS (CAST(text AS DATE)) STORED, third FLOAT AS (who / 3) STORED, "
-        "UNIQUE (who, day)"
+        "j JSON DEFAULT '[1]', nested TEXT AS (JSON_ARRAY(j)) STORED, UNIQUE (who, day)"
     )
     writers = [("+09:00", ""), ("+05:45", "NO_ZERO_IN_DATE"), ("-08:00", "ALLOW_INVALID_DATES")]
     with growing.node.connect(database="relay") as client:

@@ -68,11 +68,11 @@ def _candidates(layout: Layout) -> Iterator[Settings]:
 
 
 class _Probe:
-    """A temporary table with a table's columns, and none of its keys or constraints."""
+    """A temporary table with a table's columns and no keys. It has the checks, which tell MariaDB that a column is JSON."""
 
     def __init__(self, server: Server, table: Table) -> None:
         columns = [replace(each, auto_increment=False, default_expr="", invisible=False) for each in table.columns]
-        bare = Table(SHARED, "generated_probe", table.id, tuple(columns), collation=table.collation)
+        bare = Table(SHARED, "generated_probe", table.id, tuple(columns), collation=table.collation, checks=table.checks)
         self._server = server
         self._layout = layout = Layout(bare)
         dates = [at for at in layout.written if columns[at].sql_type.kind in DATETIMES]  # the date modes could change them
