@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fauna.catalog.schema import Column, Table
 from fauna.errors import unsupported
 from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, OutputColumn, Slot, TableSource, Typed
@@ -29,7 +31,7 @@ def visibility_plan(context: BindContext, table: Table, now: Table) -> QueryPlan
         OutputColumn(column.name, column.physical, Slot(column.sql_type, True, place, literal=False))
         for place, column in enumerate(table.columns)
     ]
-    columns = _columns(context, table, alias)
+    columns = _columns(context, replace(table, schema=now.schema, name=now.name), alias)  # privileges follow the name
     computed = {column.number: node for column, (_, node) in zip(table.columns, columns, strict=True) if column.generated}
     home, known = as_now(context, now, columns, computed)
     asked = allowed(context, home, known, "SELECT", subqueries)

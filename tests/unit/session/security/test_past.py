@@ -30,6 +30,17 @@ def test_a_replaced_table_keeps_its_policies(story: Story) -> None:
     """)
 
 
+def test_the_history_of_a_renamed_table_needs_no_privilege_on_its_old_name(story: Story) -> None:
+    story.tell(OWNED)
+    story.tell("""
+        CREATE POLICY first ON o USING (id = 1)
+        RENAME TABLE o TO renamed
+        GRANT SELECT ON d.renamed TO u
+        u: CALL fauna.history('d.renamed', 2) => 1032
+    """)
+    assert len(story.rows("u", "CALL fauna.history('d.renamed', 1)")) == 1
+
+
 def test_a_reused_name_does_not_open_the_past(story: Story) -> None:
     story.tell("""
         CREATE DATABASE site
