@@ -1,9 +1,9 @@
-/* Normalization of a statement whose literals are all small integers or strings without escapes; see fauna.parser.normalize.
+/* Normalization of a statement whose literals are all short numbers or strings without escapes; see fauna.parser.normalize.
 
    Such a text means the same in every sql_mode. Any other is left to Python. */
 #include "module.h"
 
-enum { INT32 = 1, STRING = 7, DIGITS_MAX = 9, CHARACTERS_MAX = 16384 };
+enum { INT32 = 1, DECIMAL = 5, STRING = 7, DIGITS_MAX = 9, CHARACTERS_MAX = 16384 };
 
 typedef const unsigned char *Position;
 
@@ -28,6 +28,17 @@ static int add_literal(Buffer *digest, char placeholder, PyObject *literals, PyO
   return added;
 }
 
+/* Read a number such as 12.50. Its placeholder is followed by the two counts of digits, as characters from U+0100 on. */
+static Position read_decimal(Position at, Position point, Buffer *digest, PyObject *literals) {
+  Position next = point + 1;
+  while (is_digit(*next) && next - point <= DIGITS_MAX) next++;
+  if (is_name(*next) || *next == '.') return NULL;
+  if (!add_literal(digest, DECIMAL, literals, PyUnicode_FromStringAndSize((const char *)at, next - at))) return NULL;
+  unsigned char counts[] = {0xC4, (unsigned char)(0x80 + (point - at)), 0xC4, (unsigned char)(0x80 + (next - point - 1))};
+  buffer_put(digest, counts, sizeof counts);
+  return next;
+}
+
 /* Read one token of a text that ends with a zero byte. Return its end, or NULL if Python must read the text. */
 static Position read_token(Position at, Position end, Buffer *digest, PyObject *literals) {
   Position next = at;
@@ -38,6 +49,7 @@ static Position read_token(Position at, Position end, Buffer *digest, PyObject *
   if (is_digit(*at)) {
     long number = 0;
     for (; is_digit(*next) && next - at < DIGITS_MAX; next++) number = number * 10 + (*next - '0');
+    if (*next == '.' && is_digit(next[1])) return read_decimal(at, next, digest, literals);
     return !is_name(*next) && *next != '.' && add_literal(digest, INT32, literals, PyLong_FromLong(number)) ? next : NULL;
   }
   if (is_name(*at)) {

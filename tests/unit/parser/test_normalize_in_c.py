@@ -9,6 +9,7 @@ from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.parser.normalize import normalize
 
 USUAL = ["a", "t1", " ", " ", ",", "(", "=", ".", "`c 1`", "'x'", "'é😀 5'", "''", "7", "007", "999999999", "-", "*", "/", "\n"]
+USUAL += ["12.50", "0.999999999"]
 ODD = [*"'`\"\\#@$_?;éebxN\x00\x01\x07\udcff", "2147483648", "0x1", "1e5", "'--'", "'/*'", "`'`", "'\x01'", "`\x07`"]
 
 
