@@ -49,11 +49,13 @@ SCHEMA = (
     "CREATE TABLE bulk (id INT PRIMARY KEY, code INT UNIQUE, n INT NOT NULL, padding TEXT)",
     "CREATE TABLE label (id INT PRIMARY KEY, half INT AS (n DIV 2) VIRTUAL UNIQUE, name TEXT, n INT, size INT AS (LENGTH(name)), "
     "parent INT, UNIQUE (name(2)), FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE)",
+    "CREATE TABLE stock (k INT, id INT, n INT NOT NULL, PRIMARY KEY (k, id)) SINGLE",
+    f"INSERT INTO stock SELECT 1, seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO counter SELECT seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO account SELECT seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO parent SELECT seq, CONCAT('a', seq), 0 FROM seq_1_to_{KEYS}",
 )
-TABLES = ("counter", "account", "journal", "parent", "child", "note", "bulk", "label")
+TABLES = ("counter", "account", "stock", "journal", "parent", "child", "note", "bulk", "label")
 VIOLATIONS = (
     "SELECT name FROM parent WHERE name IS NOT NULL GROUP BY name HAVING COUNT(*) > 1",
     "SELECT code FROM bulk GROUP BY code HAVING COUNT(*) > 1",
@@ -68,21 +70,31 @@ VIOLATIONS = (
 
 @dataclass
 class Step:
-    """A statement. `increments` is the row that it raises by one; {read} in `sql` stands for the previous answer."""
+    """A statement. `increments` is the row that it raises by one; {read} in `sql` stands for the previous answer.
+
+    `repeats`: it must give the previous answer again."""
 
     sql: str
     increments: tuple[str, int] | None = None
+    repeats: bool = False
 
 
 def _increment(rng: random.Random, *, checks_snapshot: bool) -> list[Step]:
-    table, key = rng.choice(["counter", "account"]), rng.randint(1, KEYS)
+    table, key = rng.choice(TABLES[:3]), rng.randint(1, KEYS)
     value, row = f"'{key}'" if table == "account" else key, (table, key)
-    read = f"SELECT n FROM {table} WHERE id = {value}" + rng.choice([" FOR UPDATE", *[""] * checks_snapshot])
+    where, new = (f"k = 1 AND id = {key}", f"1, {key}") if table == "stock" else (f"id = {value}", value)
+    read = f"SELECT n FROM {table} WHERE {where}" + rng.choice([" FOR UPDATE", *[""] * checks_snapshot])
     return rng.choice([
-        [Step(f"UPDATE {table} SET n = n + 1 WHERE id = {value}", row)],
-        [Step(f"INSERT INTO {table} VALUES ({value}, 0) ON DUPLICATE KEY UPDATE n = n + 1", row)],
-        [Step(read), Step(f"UPDATE {table} SET n = {{read}} + 1 WHERE id = {value}", row)],
+        [Step(f"UPDATE {table} SET n = n + 1 WHERE {where}", row)],
+        [Step(f"INSERT INTO {table} VALUES ({new}, 0) ON DUPLICATE KEY UPDATE n = n + 1", row)],
+        [Step(read), Step(f"UPDATE {table} SET n = {{read}} + 1 WHERE {where}", row)],
     ])  # fmt: skip
+
+
+def _repeated_read(rng: random.Random) -> list[Step]:
+    """Read the same rows by their key and by a scan."""
+    read = rng.choice(["SELECT * FROM child WHERE", "SELECT * FROM stock WHERE k = 1 AND"]) + f" {rng.randint(1, KEYS)} = id"
+    return [Step(read), Step(f"{read} + 0".replace("k =", "k + 0 ="), repeats=True)]
 
 
 def _statement(rng: random.Random) -> str:
@@ -112,6 +124,8 @@ def _statement(rng: random.Random) -> str:
         f"REPLACE INTO parent VALUES ({key}, {name}, 0)",
         f"UPDATE parent SET name = {name} WHERE id = {key}",
         f"UPDATE parent SET id = {other} WHERE id = {key}",
+        f"UPDATE parent SET n = n + 1 WHERE {rng.choice([f'id = {key}', f'name = {name}'])}",
+        f"SELECT * FROM parent WHERE name = {name} FOR UPDATE",
         f"DELETE FROM parent WHERE id = {key}",
         f"INSERT INTO child VALUES ({key}, {first % 4}, {other})",
         f"INSERT INTO child VALUES ({key}, {first % 4}, {other}), ({other}, {last % 4}, {key})",
@@ -137,6 +151,7 @@ def _transaction(rng: random.Random, *, serial: bool) -> list[Step]:
     steps = [Step(f"SET innodb_snapshot_isolation = {is_on}, SESSION tx_isolation = '{level.replace(' ', '-')}'"), Step("BEGIN")]
     for _ in range(rng.choice([2, 3, 6] if serial else [2, 6, 16])):
         steps += _increment(rng, checks_snapshot=checks) if rng.random() < 0.3 else [Step(_statement(rng))]
+        steps += _repeated_read(rng) if level == "REPEATABLE READ" and rng.random() < 0.15 else []
     return [*steps, Step("COMMIT" if rng.random() < 0.9 else "ROLLBACK")]
 
 
@@ -232,6 +247,8 @@ def _advance(client: Client, outcome: Outcome) -> None:
         assert int(found.split()[1]) in EXPECTED_ERRORS, "\n".join(outcome.log[-25:])
         if found == f"ERROR {DEADLOCK}":
             client.steps = []
+    elif step.repeats:
+        assert found == client.answers[-2][1], "\n".join(outcome.log[-25:])
     elif step.increments is not None:
         client.increments.append(step.increments)
     elif sql.startswith("SAVEPOINT"):
@@ -246,7 +263,7 @@ def _advance(client: Client, outcome: Outcome) -> None:
 def _check_invariants(session: Session, outcome: Outcome) -> None:
     for sql in VIOLATIONS:
         assert answer(session, sql) == [], sql
-    stored = {(table, int(key)): n for table in TABLES[:2] for key, n in answer(session, f"SELECT * FROM {table} WHERE n")}
+    stored = {(table, int(key)): n for table in TABLES[:3] for key, n in answer(session, f"SELECT id, n FROM {table} WHERE n")}
     assert stored == outcome.increments, "an update is lost"
     for shard in session.storage.shards:
         assert shard.integrity_errors() == [] and not shard.row_locks and not shard.starts.snapshots

@@ -1,4 +1,4 @@
-"""Point writes: INSERT, UPDATE and DELETE of one row by rowid, inside a transaction.  The row is locked and read now but
+"""Point writes: INSERT, UPDATE and DELETE of one row by key, inside a transaction.  The row is locked and read now but
 written at commit, so the shard's write lock is not needed earlier.
 
 Each function returns None if the statement needs the general path (`writing`); the row may then be locked, but nothing else
@@ -14,8 +14,8 @@ from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.run import Args, Counts, assignments
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Supply
-from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UpdatePlan
-from fauna.shard.shard import Statements, Transaction
+from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UniqueUpdate, UpdatePlan
+from fauna.shard.shard import MatchCheck, Statements, Transaction
 from fauna.sqltypes import Row, Stored
 
 
@@ -55,16 +55,14 @@ def insert(run: RowRun, plan: InsertPlan, args: Args) -> Counts | None:
 
 
 def update(run: RowRun, plan: UpdatePlan, args: Args) -> Counts | None:
-    point = plan.point
-    if point is None:
-        return None
-    rowid = point.rowid(args, run.supply)
-    if type(rowid) is not int:
-        return None
-    said = run.context.warnings_count
-    counts = _update(run, point, rowid, assignments(point.select.params, args, run.supply), said)
+    point, unique, warnings = plan.point, plan.unique, run.context.warnings_count
+    counts = None
+    if point is not None:
+        counts = _update_by_rowid(run, point, args)
+    elif unique is not None:
+        counts = _update_by_unique_key(run, plan, unique, args)
     if counts is None:
-        _unsay(run.context, said)
+        _discard_warnings(run.context, warnings)
     return counts
 
 
@@ -93,19 +91,41 @@ def _one_row(plan: InsertPlan, rowid: int) -> Counts:
     return Counts(affected=1, records=1, insert_id=rowid if plan.auto >= 0 else 0)
 
 
-def _update(run: RowRun, point: PointWrite, rowid: int, params: Sequence[Stored], said: int) -> Counts | None:
-    """Update one row.  said: the warning count before the parameters were built."""
-    writer = _writer(run, point, rowid)
-    found = _row(run, writer, point, rowid, params)
-    if found is None or run.context.warnings_count != said:
+def _update_by_rowid(run: RowRun, point: PointWrite, args: Args) -> Counts | None:
+    rowid = point.rowid(args, run.supply)
+    if type(rowid) is not int:
         return None
+    warnings, writer = run.context.warnings_count, _writer(run, point, rowid)
+    found = _row(run, writer, point, rowid, assignments(point.select.params, args, run.supply))
+    if found is None or run.context.warnings_count != warnings:
+        return None
+    return _updated(run, writer, point, point.table, rowid, found)
+
+
+def _update_by_unique_key(run: RowRun, plan: UpdatePlan, unique: UniqueUpdate, args: Args) -> Counts | None:
+    warnings, writer, table = run.context.warnings_count, run.transaction.writer(SINGLE_SHARD), plan.table.physical
+    if not writer.defers_rows():
+        return None
+    params = assignments(unique.select.params, args, run.supply)
+    match = MatchCheck(plan.match.sql, plan.match.params.build(args, run.supply), table)
+    rowid = writer.lock_unique_row(match, inline=run.inline)
+    if rowid is None:
+        return None
+    run.must_be_current()
+    found = writer.read_locked_row(table, rowid, unique.select.sql, params, inline=run.inline)
+    return _updated(run, writer, unique, table, rowid, found) if run.context.warnings_count == warnings else None
+
+
+def _updated(
+    run: RowRun, writer: Statements, plan: PointWrite | UniqueUpdate, table: str, rowid: int, found: Sequence[Row]
+) -> Counts | None:
     changed = 0
     for changes, *values in found:
         if changes:
-            if lacks_value(values, point):
+            if lacks_value(values, plan):
                 return None
             values.append(rowid)
-            writer.write_row("UPDATE", point.table, rowid, point.write, values)
+            writer.write_row("UPDATE", table, rowid, plan.write, values)
             changed += 1
     return Counts(len(found) if run.found_rows else changed, len(found), changed)
 
@@ -128,13 +148,13 @@ def _row(run: RowRun, writer: Statements, point: PointWrite, rowid: int, params:
     return found
 
 
-def _unsay(context: StatementContext, said: int) -> None:
-    """Discard the warnings after the first `said`, because the general path issues them again."""
-    del context.warnings[said:]
-    context.warnings_count = said
+def _discard_warnings(context: StatementContext, count: int) -> None:
+    """Discard the warnings after the first `count`, because the general path issues them again."""
+    del context.warnings[count:]
+    context.warnings_count = count
 
 
-def lacks_value(values: Sequence[Stored], point: PointWrite) -> bool:
+def lacks_value(values: Sequence[Stored], point: PointWrite | UniqueUpdate) -> bool:
     """Return whether a NOT NULL column would get NULL."""
     for i in point.required:  # noqa: SIM110 (a generator takes longer, and this is asked at every write)
         if values[i] is None:

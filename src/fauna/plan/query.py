@@ -16,23 +16,29 @@ from fauna.sqltypes import ResultColumn, Stored
 
 @dataclass(frozen=True, slots=True)
 class AccessRule:
-    """A table a statement reads; low and high bound the rowids, when the statement fixes them."""
+    """A table a statement reads; low and high bound the rowids, when the statement fixes them.  key: see `TableAccess`."""
 
     table: str
     low: ParamSource | None = None
     high: ParamSource | None = None
+    key: tuple[tuple[str, ParamSource], ...] = ()
 
 
 def accesses(rules: Sequence[AccessRule]) -> Callable[[Sequence[Stored], Supply], list[TableAccess]]:
     """Return a function that computes the rows read from a run's arguments."""
-    if not any(r.low is not None or r.high is not None for r in rules):
+    if not any(r.low is not None or r.high is not None or r.key for r in rules):
         fixed = [TableAccess(r.table) for r in rules]
         return lambda args, supply: fixed
     makers = [(r.table, value_of(r.low) if r.low else None, value_of(r.high) if r.high else None, r.low == r.high) for r in rules]
+    keys = [[(column, value_of(source)) for column, source in r.key] for r in rules]
 
     def build(args: Sequence[Stored], supply: Supply) -> list[TableAccess]:
         out = []
-        for table, low, high, same in makers:
+        for at, (table, low, high, same) in enumerate(makers):
+            if keys[at]:
+                values = [(column, value(args, supply)) for column, value in keys[at]]
+                out.append(TableAccess(table, None, None, [(column, n) for column, n in values if isinstance(n, int)]))
+                continue
             first = low(args, supply) if low else None
             last = first if same else high(args, supply) if high else None
             if isinstance(first, (int, type(None))) and isinstance(last, (int, type(None))):
@@ -100,6 +106,7 @@ class QueryPlan:
     offset   computes its OFFSET, if it has one
     in_c     it may run in the C extension: see `sql.bind.fastpath_eligibility`
     has_from one of its SELECTs has a row source
+    locks_unique_row  it is FOR UPDATE of one row by a unique key; see `sql.bind.point.finds_unique_row`
     all_locked    its `locks` cover every table that it reads
     may_overflow  it computes in 64 bits what may need more; a run then raises NarrowOverflow or Overflow to get a wider plan
     """
@@ -128,6 +135,7 @@ class QueryPlan:
     may_overflow: bool = False
     all_locked: bool = False
     searched: tuple[LockedRows, ...] = ()
+    locks_unique_row: bool = False
 
     @property
     def opens_tables(self) -> bool:

@@ -35,7 +35,7 @@ class RowProgram:
 
 @dataclass(frozen=True, slots=True)
 class PointWrite:
-    """The plan for writing one row fixed by its rowid, in a table without triggers, checks or other unique keys.
+    """The plan for writing one row fixed by its rowid, where no trigger, check or other key is affected.
 
     table     the physical name
     rowid     computes the rowid; a result that is not an int means that the statement fixes no row after all
@@ -233,6 +233,15 @@ class InsertPlan:
 
 
 @dataclass(frozen=True, slots=True)
+class UniqueUpdate:
+    """A `PointWrite` for an UPDATE on the first shard that fixes a unique key instead of the rowid."""
+
+    select: ShardStatement
+    write: str
+    required: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class UpdatePlan:
     """UPDATE of one table in one statement: counts come from `um()`, called once per matching row.
 
@@ -259,6 +268,7 @@ class UpdatePlan:
     locks: tuple[InnerLock, ...] = ()
     is_row_local: bool = False
     typed: Update | None = None
+    unique: UniqueUpdate | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import error
 from fauna.execute.executor import Locking
 from fauna.execute.run import Run
@@ -19,7 +20,8 @@ from fauna.plan.query import INSIDE, SKIP_LOCKED, TAKEN, InnerLock, QueryPlan
 from fauna.session import reading
 from fauna.session.missed_conflicts import check_found_rows
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow
-from fauna.shard.shard import LATEST, MatchCheck, Rows, TableAccess, Transaction
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.shard import LATEST, MatchCheck, Rows, Statements, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Row, Stored
 
 if TYPE_CHECKING:
@@ -37,16 +39,29 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
             raise error("READ_ONLY_TRANSACTION")
     if plan.locks:
         lock_parts(session, transaction, plan.locks, args)
-    reads = plan.reads(args, session.supply)
     if not _reads_latest(session, plan):
-        return reading.read(session, transaction, plan.statement, plan.distribution, args, reads)
+        return reading.read(session, transaction, plan.statement, plan.distribution, args, plan.reads(args, session.supply))
     if plan.locking == "NOWAIT":
         transaction.lock_wait_timeout_s = 0.0
     elif plan.locking.isdigit():
         transaction.lock_wait_timeout_s = float(plan.locking)
     match = LATEST if plan.locking == INSIDE else _match(session, transaction, plan, args) if plan.match else None
-    locking = Locking(match, plan.shared, session.statement.inline)
+    if plan.locks_unique_row and match is not None and session.statement.inline:
+        rows = _unique_row(session, transaction.writer(SINGLE_SHARD), plan.statement, match, args)
+        if rows is not None:
+            return rows
+    locking, reads = Locking(match, plan.shared, session.statement.inline), plan.reads(args, session.supply)
     return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, reads, locking)
+
+
+def _unique_row(session: State, writer: Statements, statement: ShardStatement, match: MatchCheck, args: Args) -> Rows | None:
+    """Lock and read one row without the write lock.  Return None if the read needs the general path."""
+    rowid = writer.lock_unique_row(match, inline=True)
+    if rowid is None:
+        return None
+    session.must_be_current()
+    params = statement.params.build(args, session.supply)
+    return MemoryRows(list(writer.read_locked_row(match.table, rowid, statement.sql, params, inline=True)))
 
 
 def _reads_latest(session: State, plan: QueryPlan) -> bool:

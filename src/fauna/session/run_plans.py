@@ -509,7 +509,7 @@ def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Coun
     transaction = writable(session, plan)
     if plan.sequences:
         session.sequences_ready(plan.sequences)
-    named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
+    named = session.transactions.explicit and _names_one_row(plan)
     context = _change_context(session, plan)  # its modes decide the value of a shard key
     step = None if named else _lock(session, transaction, plan, args)
     counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
@@ -520,6 +520,12 @@ def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Coun
             run = locking_reads.with_parts_locked(session, run, plan.locks, args)
         counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
     return counts
+
+
+def _names_one_row(plan: ChangePlan) -> bool:
+    if isinstance(plan, UpdatePlan):
+        return plan.point is not None or plan.unique is not None
+    return isinstance(plan, DeletePlan) and plan.point is not None
 
 
 def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:

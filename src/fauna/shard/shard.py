@@ -42,11 +42,15 @@ SERIALIZABLE: Final = Isolation.SERIALIZABLE
 # The classes of which each statement creates instances are immutable by convention: `frozen` triples the cost of creating one.
 @dataclass(slots=True, unsafe_hash=True)
 class TableAccess:
-    """The part of a table that a query may read: an inclusive rowid range, where None means unbounded."""
+    """The part of a table that a query may read: an inclusive rowid range, where None means unbounded.
+
+    key  leading columns of the primary key, each with the integer that all these rows have there
+    """
 
     table: str
     low: int | None = None
     high: int | None = None
+    key: Sequence[tuple[str, int]] = ()
 
     @property
     def is_one_row(self) -> bool:
@@ -376,10 +380,25 @@ class Statements(Protocol):
         """
         ...
 
+    def defers_rows(self) -> bool:
+        """Tell whether the transaction can lock and change one more row without the write lock."""
+        ...
+
+    def lock_unique_row(self, match: MatchCheck, *, inline: bool) -> int | None:
+        """Lock the committed row that `match` finds by a unique key, without the write lock, and return its rowid.
+
+        Return None if there is no such row, or if the caller must use `lock`. May raise MustWait.
+        """
+        ...
+
+    def read_locked_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row]:
+        """Do the rest of `read_row` for the row that `lock_unique_row` has returned."""
+        ...
+
     def write_row(self, op: str, table: str, rowid: int, sql: str, params: Params) -> None:
         """Defer an INSERT, UPDATE or DELETE of a row to the end of the transaction, after `read_row` of that row.
 
-        `sql` must be unable to fail and have no other effect (no triggers, no keys but the rowid). Reads see the change at
+        `sql` must be unable to fail and have no other effect (no triggers, no changed unique key). Reads see the change at
         once.
         """
         ...

@@ -15,7 +15,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from fauna.errors import SqlError
+from fauna.errors import STOPPED, SqlError
 from fauna.ir.operations import Free
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 from fauna.shard.conflict import is_changed
@@ -320,34 +320,66 @@ class SqliteStatements:
                 return taken
         return None
 
-    # -- one row, by its rowid
+    # -- one row, by its rowid or a unique key
 
-    def read_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row] | None:
+    def lock_unique_row(self, match: MatchCheck, *, inline: bool) -> int | None:
+        branch, commits = self.branch, self._shard.recent_commits
+        # An overwriting transaction must record which rows of its snapshot it replaces, which `write` does.
+        if not self.defers_rows() or branch.snapshot.reader is not None and branch.snapshot.overwrites:
+            return None
+        position = commits.position
+        try:
+            found = self._shard.read_latest(match.sql, match.params, inline=inline, watch=branch.terms.watch)
+        except SqlError as problem:
+            if problem.errno in STOPPED:
+                raise
+            return None  # the condition may not fail on the version of the row that the statement is due to see
+        rowid = found[0][0] if len(found) == 1 else None
+        if not isinstance(rowid, int):
+            return None
+        key = (match.table, rowid)
+        if branch.work.done_to(key) or not self._lock_row(key):
+            return None
+        # A commit between the search and the lock may have given the key to another row.
+        return rowid if not commits.committing and commits.position == position else None
+
+    def defers_rows(self) -> bool:
         branch = self.branch
-        work, rows, ticket = branch.work, branch.rows, branch.waiting.ticket
-        if work.locked or work.offered or not branch.pausable or rows.keeps_lock or isinstance(ticket, LockTicket):
-            return None
-        shard = self._shard
-        if branch.used_tables is not None or len(work.changes) >= work.rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
-            return None
+        work, rows = branch.work, branch.rows
+        if work.locked or work.offered or not branch.pausable or rows.keeps_lock or isinstance(branch.waiting.ticket, LockTicket):
+            return False
+        return branch.used_tables is None and len(work.changes) < work.rows_max and rows.locks.count(rows.owner) < OWNED_KEYS_MAX
+
+    def _lock_row(self, key: Key) -> bool:
+        branch = self.branch
+        rows, ticket = branch.rows, branch.waiting.ticket
         if not branch.is_open:
             raise has_ended()
-        shard.check_writable()
-        key = (table, rowid)
+        self._shard.check_writable()
         if ticket is not None:
             branch.proceed(ticket)
-        if not rows.locks.take_one(rows.owner, key) and rows.locks.take(rows.owner, (key,)) is not None:
-            self._wait_for_row(key)
+        if rows.locks.take_one(rows.owner, key) or rows.locks.take(rows.owner, (key,)) is None:
+            return True
+        self._wait_for_row(key)
+        return False
+
+    def read_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row] | None:
+        branch, key = self.branch, (table, rowid)
+        if not self.defers_rows() or not self._lock_row(key):
             return None
+        work = branch.work
         done = work.done_to(key) if work.changes else ""
         if done:
             return () if done == "DELETE" else None
-        snapshot = branch.snapshot
+        return self.read_locked_row(table, rowid, sql, params, inline=inline)
+
+    def read_locked_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row]:
+        snapshot = self.branch.snapshot
         if snapshot.checks_writes and is_changed(table, rowid, snapshot.changed_by_others()):
             snapshot.must_move((table,))
         if snapshot.overwrites_across_shards:
             snapshot.check_arrived(table, rowid)
-        return shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
+        return self._shard.read_latest(sql, params, inline=inline, watch=self.branch.terms.watch)
 
     def _wait_for_row(self, key: Key) -> None:
         """Wait for a row without the write lock. Return at once if the holder of the write lock has barred its table."""

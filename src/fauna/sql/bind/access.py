@@ -17,6 +17,7 @@ from fauna.ir.expressions import (
     DerivedSource,
     JoinSource,
     Op,
+    ParamSource,
     QueryOp,
     SessionValue,
     Slot,
@@ -27,6 +28,7 @@ from fauna.ir.expressions import (
 )
 from fauna.plan.query import AccessRule
 from fauna.sql.bind.bound_trees import expressions_of, nodes_of
+from fauna.sqltypes import INTEGERS
 
 _LEAVES: Final = (ColumnRef, Slot, Const, SessionValue)
 _Bounds = tuple[Slot | Const | SessionValue | None, Slot | Const | SessionValue | None]
@@ -55,7 +57,7 @@ def _source_rules(source: Source, terms: list[Typed]) -> Iterator[AccessRule]:
         if source.past is not None:
             return
         low, high = _bounds(source, terms)
-        yield AccessRule(source.table.physical, low, high)
+        yield AccessRule(source.table.physical, low, high, _key_values(source, terms))
     elif isinstance(source, DerivedSource):
         yield from _rules(source.query)
     elif isinstance(source, JoinSource):
@@ -93,6 +95,23 @@ def _bounds(source: TableSource, terms: list[Typed]) -> _Bounds:
         elif op in ("<", "<="):
             high = others[0]  # type: ignore[assignment]
     return low, high
+
+
+def _key_values(source: TableSource, terms: list[Typed]) -> tuple[tuple[str, ParamSource], ...]:
+    """Return the leading columns of a primary key other than the rowid that are equated with integer arguments."""
+    table, key = source.table, source.table.primary_key
+    if key is None or table.rowid_column is not None:
+        return ()
+    columns = [table.by_name[part.column.lower()] for part in key.parts]
+    pairs = [pair for term in terms if isinstance(term, Op) and term.name == "=" for pair in (term.args, term.args[::-1])]
+    plain = [(named, n) for named, n in pairs if isinstance(n, Slot) and n.type.kind in INTEGERS and not n.convert]
+    found: list[tuple[str, ParamSource]] = []
+    for column in columns:
+        value = next((value for named, value in plain if _is(named, source, column.name)), None)
+        if value is None or column.sql_type.kind not in INTEGERS or column.secret:
+            break
+        found.append((column.physical, value))
+    return tuple(found)
 
 
 def _is(node: Typed, source: TableSource, name: str) -> bool:

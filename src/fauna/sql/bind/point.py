@@ -9,9 +9,11 @@ from fauna.ir.expressions import BoundSelect, Const, ParamSource, SessionValue, 
 from fauna.ir.row_statements import DeleteRow, SetValues
 from fauna.ir.statements import ChangedRow, Named, Sets
 from fauna.plan.parameters import ShardStatement, value_of
-from fauna.plan.writing import PointWrite
+from fauna.plan.writing import PointWrite, UniqueUpdate
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.subqueries import is_unique_lookup
+from fauna.sql.bind.volatile import any_volatile
 from fauna.sql.distribute.place import is_spread, placed_by, row_place
 from fauna.sqltypes import Stored
 
@@ -37,14 +39,34 @@ def point_update(context: BindContext, source: TableSource, sets: Sets, where: T
     table, catalog = source.table, context.catalog
     columns = tuple([column for column, _ in sets])
     rowid = _fixed_rowid(source, where)
-    if rowid is None or where is None or not _writes_alone(catalog, table) or not _is_found_by_rowid(catalog, table):
+    if rowid is None or where is None or context.remote or not _is_found_by_rowid(catalog, table):
         return None
-    if context.remote or table.rowid_column in columns or table.auto_column in columns:
+    if not _assigns_alone(catalog, table, columns):
         return None
     find = context.compiler.statement(ChangedRow(source, sets, where))
     write = context.compiler.row_statement(SetValues(table, columns))
     given, shard_of = _given(sets), _shard_of(catalog, table)
     return PointWrite(table.physical, value_of(rowid), rowid, find, write, _required(columns), shard_of, given)
+
+
+def unique_update(context: BindContext, source: TableSource, sets: Sets, where: Typed | None) -> UniqueUpdate | None:
+    columns = tuple([column for column, _ in sets])
+    if where is None or not finds_unique_row(context, BoundSelect((), source, where)):
+        return None
+    if not _assigns_alone(context.catalog, source.table, columns):
+        return None
+    write = context.compiler.row_statement(SetValues(source.table, columns))
+    return UniqueUpdate(context.compiler.statement(ChangedRow(source, sets, where)), write, _required(columns))
+
+
+def finds_unique_row(context: BindContext, select: BoundSelect) -> bool:
+    """Tell whether the query reads only one row of the first shard, by a unique key, and can search for it twice."""
+    source = select.source
+    if context.remote or not isinstance(source, TableSource) or is_spread(context.catalog, source.table):
+        return False
+    if context.needed.functions or context.needed.hashes.any or context.times.moments or source.table.temporary:
+        return False
+    return is_unique_lookup(select) and len(access_rules(select)) == 1 and not any_volatile([select.where])
 
 
 def point_delete(context: BindContext, source: TableSource, where: Typed | None, find: ShardStatement) -> PointWrite | None:
@@ -86,7 +108,20 @@ def _fixed_rowid(source: TableSource, where: Typed | None) -> ParamSource | None
 
 def _writes_alone(catalog: Catalog, table: Table) -> bool:
     """Return whether a row of valid column values can be written without failing and without effects elsewhere."""
-    plain = not (table.checks or table.foreign_keys or table.partitioning is not None and table.partitioning.refuses)
-    plain = plain and not any(column.generated or column.declared_json or column.is_encrypted for column in table.columns)
-    unique = any(index.unique and index.kind != "PRIMARY" for index in table.indexes)
-    return plain and not unique and not catalog.children_of(table)
+    has_keys = table.foreign_keys or any(index.unique and index.kind != "PRIMARY" for index in table.indexes)
+    return _has_no_rules(table, table.columns) and not has_keys and not catalog.children_of(table)
+
+
+def _assigns_alone(catalog: Catalog, table: Table, columns: Sequence[Column]) -> bool:
+    """Return whether valid values can be assigned to these columns without failing and without effects elsewhere."""
+    keyed = [part.column for index in table.indexes if index.unique for part in index.parts]
+    keyed += [name for key in table.foreign_keys for name in key.columns]
+    keyed += [name for _, key in catalog.children_of(table) for name in key.ref_columns]
+    names = {name.lower() for name in keyed}
+    return _has_no_rules(table, columns) and not any(each.auto_increment or each.name.lower() in names for each in columns)
+
+
+def _has_no_rules(table: Table, written: Sequence[Column]) -> bool:
+    if table.checks or table.partitioning is not None and table.partitioning.refuses:
+        return False
+    return not any(each.generated or each.is_encrypted for each in table.columns) and not any(c.declared_json for c in written)

@@ -284,10 +284,11 @@ def at_most_one_row(query: BoundQuery) -> bool:
         return False
     if query.source is None or query.aggregate and not query.group_by:
         return True
-    return _unique_lookup(query)
+    return is_unique_lookup(query)
 
 
-def _unique_lookup(query: BoundSelect) -> bool:
+def is_unique_lookup(query: BoundSelect) -> bool:
+    """Tell whether the query reads one table, and its WHERE fixes a whole unique key."""
     if not isinstance(query.source, TableSource) or query.where is None or query.group_by:  # ROLLUP adds rows
         return False
     fixed = set()

@@ -43,7 +43,7 @@ from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, columns_of, staying_in, with_new_values
-from fauna.sql.bind.point import point_update
+from fauna.sql.bind.point import point_update, unique_update
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default
 from fauna.sql.bind.row_queries import if_present, row_query
@@ -320,7 +320,7 @@ def _direct_update(
     context: BindContext, source: TableSource, sets: Sets, where: Typed | None, statement: ast.Update
 ) -> UpdatePlan:
     table, compiler = source.table, context.compiler
-    auto_column = table.auto_column
+    auto_column, point = table.auto_column, point_update(context, source, sets, where)
     return UpdatePlan(
         table,
         compiler.statement(Update(source, sets, where)),
@@ -329,12 +329,13 @@ def _direct_update(
         statement.ignore,
         next((i for i, (column, _) in enumerate(sets) if column is auto_column), -1),
         *_preview(context, source, sets, where),
-        point_update(context, source, sets, where),
+        point,
         spread=spread_of(context.catalog, table),
         route=route_to(context, source, where),
         notes=tuple(context.notes),
         is_row_local=locks_found_alone(context, [source]) and not any_volatile([where, *[value for _, value in sets]]),
         typed=Update(source, sets, where) if context.remote else None,
+        unique=unique_update(context, source, sets, where) if point is None else None,
     )
 
 

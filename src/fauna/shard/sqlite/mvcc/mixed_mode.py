@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import apsw
 
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 _SIMULATION = "fauna_pretend"
+_KEYED_ROWS_MAX = 64  # that are compared with the changed rows to avoid a simulation
 _INLINE_ROWS_MAX = 256  # that are restored on the event loop
 
 
@@ -62,13 +63,27 @@ class MixedMode:
         place = place_of(tables, self._written, self._changed)
         if place is Place.SNAPSHOT:
             return results.query(self._reader, sql, params, inline=inline)
-        changed = {access.table for access in reads if overlaps(access, self._changed)}
+        changed = {access.table for access in reads if self._has_changed(results, access, inline=inline)}
         if not changed:
             return results.query(self._work.writer.handle, sql, params, inline=inline)
         if inline and sum([len(self._changed[table] or ()) for table in changed]) > _INLINE_ROWS_MAX:
             raise MustMove
         rows = self._simulate(results, sql, params, changed, inline=inline)
         return MemoryRows(rows) if rows is not None else None
+
+    def _has_changed(self, results: OpenResults, access: TableAccess, *, inline: bool) -> bool:
+        """Tell whether a row that others have changed may belong to `access`, in the snapshot or now."""
+        if not overlaps(access, self._changed):
+            return False
+        if not access.key or self._changed[access.table] is None:
+            return True
+        equal = " AND ".join([f'"{column}" = ?' for column, _ in access.key])
+        sql = f'SELECT rowid FROM "{access.table}" WHERE {equal} LIMIT {_KEYED_ROWS_MAX}'
+        for handle in (self._work.writer.handle, self._reader):
+            rows = list(results.query(handle, sql, [value for _, value in access.key], inline=inline))
+            if len(rows) == _KEYED_ROWS_MAX or any(is_changed(access.table, cast(int, row[0]), self._changed) for row in rows):
+                return True
+        return False
 
     def may_write(self, results: OpenResults, match: MatchCheck, *, inline: bool) -> bool:
         """Return whether others have changed none of the rows that match in the snapshot."""
