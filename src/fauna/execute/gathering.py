@@ -63,7 +63,7 @@ class Run:
     context: StatementContext
     watch: Watch | None = None
     locking: bool = False  # read shards in turn: waiting for a lock releases the locks on other shards
-    noted: list[Fetched] | None = None
+    fetch_stats: list[Fetched] | None = None
     read_past: Read | None = None
     expect: Callable[[int, str, Params], None] | None = None  # is told of reads that follow in turn, so that it can overlap them
 
@@ -246,9 +246,9 @@ class Gathering:
                     count += self._add(request.gather, list(rows)) if rows.ready else self._copy(request.gather, rows)
                 finally:
                     rows.close()
-            if run.noted is not None:
+            if run.fetch_stats is not None:
                 seconds = time.perf_counter() - started
-                run.noted.append(Fetched(shard, request.gather, count, seconds, request.lookups, request.first_rows))
+                run.fetch_stats.append(Fetched(shard, request.gather, count, seconds, request.lookups, request.first_rows))
 
     def _copy(self, gather: Gather, rows: Rows) -> int:
         """Copy a long result into the gather's scratch table, and return the number of rows."""

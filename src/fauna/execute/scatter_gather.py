@@ -96,7 +96,7 @@ def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
             run.expect(shard, gather.statement.sql, params)
     for shard in placed.shards:
         rows = run.reads(gather)(shard, gather.statement.sql, params)
-        yield rows if run.noted is None else _MeasuredRows(rows, shard, gather, run.noted)
+        yield rows if run.fetch_stats is None else _MeasuredRows(rows, shard, gather, run.fetch_stats)
 
 
 class _MeasuredRows:
@@ -104,9 +104,9 @@ class _MeasuredRows:
 
     ready = False
 
-    def __init__(self, rows: Rows, shard: int, gather: Gather, noted: list[Fetched]) -> None:
+    def __init__(self, rows: Rows, shard: int, gather: Gather, fetch_stats: list[Fetched]) -> None:
         self._rows = rows
-        self._noted = noted
+        self._noted = fetch_stats
         self._fetched = Fetched(shard, gather, 0, 0.0)
 
     def __iter__(self) -> Iterator[Row]:

@@ -148,10 +148,10 @@ static int keeps(PyObject *value, int takes) {
 static int note(PyObject *changes, Insert *self, int64_t rowid) {
   PyObject *key = PyLong_FromLongLong(rowid);
   PyObject *change = key == NULL ? NULL : PyTuple_Pack(6, self->table, self->inserted, key, key, Py_None, Py_None);
-  int noted = change == NULL ? -1 : PyList_Append(changes, change);
+  int appended = change == NULL ? -1 : PyList_Append(changes, change);
   Py_XDECREF(key);
   Py_XDECREF(change);
-  return noted;
+  return appended;
 }
 
 /* Write one row. Return 1 on success, 0 if nothing was done and Python must write it, or -1 with an exception set. */

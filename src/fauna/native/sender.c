@@ -18,7 +18,7 @@
 
 enum {
   SOCKET_WRITERS_MAX = 32,
-  NOTED_BYTES_MAX = 32 * 1024, /* per socket */
+  QUEUED_BYTES_MAX = 32 * 1024, /* per socket */
   CROWD = 4,                   /* this many different sockets in a row count as busy, */
   CROWD_GAP_US = 500,          /* with at most this gap; with fewer, the loop has time to send */
   CROWD_LASTS_US = 3000,
@@ -52,8 +52,8 @@ struct SocketWriter {
   Sender *sender;
   PyObject *write, *buffered; /* the transport's `write` and `get_write_buffer_size` */
   int descriptor;             /* -1: all goes to the transport */
-  Buffer noted;
-  int64_t noted_us; /* when the first of them was queued */
+  Buffer queued;
+  int64_t queued_us; /* when the first of them was queued */
   _Atomic int is_sending;
   int is_full;
   int is_listed, may_buffer; /* event loop only: it is in `socket_writers`; its transport may have bytes */
@@ -73,20 +73,20 @@ static int64_t now_us(void) {
 static SocketWriter *next_due(Sender *self) {
   for (int i = 0; i < self->count; i++) {
     SocketWriter *socket_writer = self->socket_writers[i];
-    if (socket_writer->noted.size && !socket_writer->is_sending && !socket_writer->is_full) return socket_writer;
+    if (socket_writer->queued.size && !socket_writer->is_sending && !socket_writer->is_full) return socket_writer;
   }
   return NULL;
 }
 
 /* Send queued bytes, releasing the lock meanwhile. More may be appended then, within the existing capacity. */
-static void send_noted(Sender *self, SocketWriter *socket_writer) {
-  Buffer *noted = &socket_writer->noted;
-  size_t size = noted->size;
+static void send_queued(Sender *self, SocketWriter *socket_writer) {
+  Buffer *queued = &socket_writer->queued;
+  size_t size = queued->size;
   socket_writer->is_sending = 1;
   pthread_mutex_unlock(&self->lock);
-  ssize_t sent = send(socket_writer->descriptor, noted->data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+  ssize_t sent = send(socket_writer->descriptor, queued->data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
   pthread_mutex_lock(&self->lock);
-  if (sent > 0) memmove(noted->data, noted->data + sent, noted->size -= (size_t)sent);
+  if (sent > 0) memmove(queued->data, queued->data + sent, queued->size -= (size_t)sent);
   socket_writer->is_sending = 0;
   socket_writer->is_full = sent != (ssize_t)size; /* or broken, which the transport will also see */
   if (socket_writer->is_full) eventfd_write(self->notifier, 1);
@@ -107,7 +107,7 @@ static void *run(void *given) {
   pthread_mutex_lock(&self->lock);
   while (!self->closed) {
     SocketWriter *socket_writer = next_due(self);
-    if (socket_writer != NULL) send_noted(self, socket_writer);
+    if (socket_writer != NULL) send_queued(self, socket_writer);
     else if (!more_comes(self) && !self->closed) thread_sleep(&self->thread, &self->lock);
   }
   pthread_mutex_unlock(&self->lock);
@@ -129,12 +129,12 @@ static int settle(SocketWriter *self) {
   Sender *sender = self->sender;
   pthread_mutex_lock(&sender->lock);
   for (sender->watched = 1; self->is_sending;) pthread_cond_wait(&sender->sent, &sender->lock);
-  size_t size = self->noted.size;
-  self->noted.size = 0;
+  size_t size = self->queued.size;
+  self->queued.size = 0;
   self->is_full = sender->watched = 0;
   pthread_mutex_unlock(&sender->lock);
   if (!size) return 0;
-  PyObject *left = PyBytes_FromStringAndSize((char *)self->noted.data, (Py_ssize_t)size);
+  PyObject *left = PyBytes_FromStringAndSize((char *)self->queued.data, (Py_ssize_t)size);
   int done = to_transport(self, left);
   Py_XDECREF(left);
   return done;
@@ -147,7 +147,7 @@ static int tidy(Sender *self) {
   pthread_mutex_lock(&self->lock);
   for (int i = 0; i < self->count; i++) {
     SocketWriter *socket_writer = self->socket_writers[i];
-    if (socket_writer->noted.size) self->socket_writers[kept++] = socket_writer;
+    if (socket_writer->queued.size) self->socket_writers[kept++] = socket_writer;
     else done[dones++] = socket_writer;
     if (socket_writer->is_full) full[fulls++] = (SocketWriter *)Py_NewRef((PyObject *)socket_writer);
   }
@@ -155,7 +155,7 @@ static int tidy(Sender *self) {
   pthread_mutex_unlock(&self->lock);
   for (int i = 0; i < dones; i++) {
     done[i]->is_listed = 0;
-    buffer_free(&done[i]->noted);
+    buffer_free(&done[i]->queued);
   }
   for (int i = 0; i < fulls && !failed; i++) failed = settle(full[i]);
   while (dones) Py_DECREF(done[--dones]);
@@ -181,7 +181,7 @@ static PyObject *Sender_turn(PyObject *object, PyObject *nothing) {
   SocketWriter *due = next_due(self);
   int64_t now = now_us();
   int is_idle = now - self->turn_us < IDLE_TURN_US && self->latest_us < self->turn_us;
-  for (; due != NULL && (is_idle || now - due->noted_us > LATE_US); due = next_due(self), is_idle = 0) send_noted(self, due);
+  for (; due != NULL && (is_idle || now - due->queued_us > LATE_US); due = next_due(self), is_idle = 0) send_queued(self, due);
   pthread_mutex_unlock(&self->lock);
   self->has_turn = 0;
   self->turn_us = now_us();
@@ -225,14 +225,14 @@ static int note(SocketWriter *self, const char *bytes, size_t size) {
   Sender *sender = self->sender;
   if (size == 0 || (!self->is_listed && sender->count == SOCKET_WRITERS_MAX) || !transport_is_empty(self)) return 0;
   pthread_mutex_lock(&sender->lock);
-  Buffer *noted = &self->noted;
-  size_t room = self->is_full ? 0 : self->is_sending && noted->capacity < NOTED_BYTES_MAX ? noted->capacity : NOTED_BYTES_MAX;
-  if (noted->size + size > room || !thread_runs(&sender->thread, run, sender) || buffer_room(noted, size) == NULL) {
+  Buffer *queued = &self->queued;
+  size_t room = self->is_full ? 0 : self->is_sending && queued->capacity < QUEUED_BYTES_MAX ? queued->capacity : QUEUED_BYTES_MAX;
+  if (queued->size + size > room || !thread_runs(&sender->thread, run, sender) || buffer_room(queued, size) == NULL) {
     pthread_mutex_unlock(&sender->lock);
     return 0;
   }
-  if (noted->size == 0) self->noted_us = sender->latest_us;
-  buffer_put(noted, bytes, size);
+  if (queued->size == 0) self->queued_us = sender->latest_us;
+  buffer_put(queued, bytes, size);
   if (!self->is_listed) sender->socket_writers[sender->count++] = (SocketWriter *)Py_NewRef((PyObject *)self);
   self->is_listed = 1;
   sender->notes++;
@@ -265,7 +265,7 @@ static PyObject *SocketWriter_release(PyObject *object, PyObject *nothing) {
 static void SocketWriter_dealloc(PyObject *object) {
   SocketWriter *self = (SocketWriter *)object;
   PyTypeObject *type = Py_TYPE(object);
-  buffer_free(&self->noted);
+  buffer_free(&self->queued);
   Py_XDECREF((PyObject *)self->sender);
   Py_XDECREF(self->write);
   Py_XDECREF(self->buffered);
@@ -331,7 +331,7 @@ static PyObject *Sender_close(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Sender *self = (Sender *)object;
   end(self);
-  for (int i = 0; i < self->count; i++) self->socket_writers[i]->is_full = self->socket_writers[i]->noted.size != 0;
+  for (int i = 0; i < self->count; i++) self->socket_writers[i]->is_full = self->socket_writers[i]->queued.size != 0;
   return tidy(self) < 0 || tidy(self) < 0 ? NULL : Py_NewRef(Py_None); /* to their transports, then off the list */
 }
 

@@ -296,5 +296,7 @@ def _rows(
     if states:  # each shard's rows are opened in turn
         read, read_past = _keeping(session, states, read), _keeping(session, states, read_past)
     context = session.diagnostics.context
-    run = scatter_gather.Run(read, args, session.supply, context, session.watch, locking, session.statement.noted, read_past)
+    run = scatter_gather.Run(
+        read, args, session.supply, context, session.watch, locking, session.statement.fetch_stats, read_past
+    )
     return scatter_gather.rows_of(session.instance.means, step, run, done)

@@ -46,7 +46,7 @@ class Statement:
     constants_by_row  it is planned so that an invalid constant fails only when a row needs it
     times             the points in time that it names
     past_states       the tables that it reads, each with its AS OF time
-    noted             collects the fetches from several shards, for EXPLAIN ANALYZE
+    fetch_stats       collects the fetches from several shards, for EXPLAIN ANALYZE
     used              the tables of the enclosing statements, by database and name
     writes            it, or an enclosing statement, is a write that calls functions or fires triggers
     selects           it, or the statement whose function it is part of, is a SELECT that calls functions
@@ -66,7 +66,7 @@ class Statement:
     """
 
     __slots__ = (
-        "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "retried", "runs",
+        "calls", "constants_by_row", "has_context", "inline", "note", "fetch_stats", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
         "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects",
     )  # fmt: skip
@@ -80,7 +80,7 @@ class Statement:
         self.retried = self.has_context = self.calls = self.wide = self.constants_by_row = False
         self.times: list[int | None] = []
         self.past_states: list[tuple[int, int]] = []
-        self.noted: list[Fetched] | None = None
+        self.fetch_stats: list[Fetched] | None = None
         self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES

@@ -82,6 +82,6 @@ class ChainedShard(Shard, Protocol):
         """Begin a shadow table without a source. `terms` are those of its batches."""
         ...
 
-    def noted(self, key: str, value: str) -> str:
+    def meta_or_default(self, key: str, value: str) -> str:
         """Return the file's metadata value for `key`, first storing `value` if there is none."""
         ...

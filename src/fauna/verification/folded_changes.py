@@ -116,10 +116,10 @@ class FoldedChanges:
     def _note_retention(self, encoded: bytes) -> None:
         """Record a table's retention before and after a catalog change."""
         change = decode_change(encoded)
-        for row, noted in ((change.row_before, self._were), (change.row_after, self._are)):
+        for row, recorded in ((change.row_before, self._were), (change.row_after, self._are)):
             found = _retention_in(row) if row is not None else None
             if found is not None:
-                noted[found[0]] = found[1]
+                recorded[found[0]] = found[1]
 
     def _end_retentions(self) -> None:
         if not self._were and not self._are:

@@ -55,14 +55,14 @@ def disallowed(table: str, sums: TableSums, terms: RetentionHistory, now_us: int
     return f"changes made at {shown(sums.pruned_us)} UTC were pruned, but the table's retention keeps changes {kept}"
 
 
-def differences(noted: Sequence[Any] | None, sums: TableSums, height: int) -> Iterator[str]:
+def differences(recorded: Sequence[Any] | None, sums: TableSums, height: int) -> Iterator[str]:
     """Yield the differences between a row of `fauna_pruned` (None if absent) and a chain of `height` blocks."""
-    if noted is None:
+    if recorded is None:
         if sums.pruned_all:
             yield f"{sums.pruned_all} changes are pruned, but no pruning is recorded"
         return
-    _, until_us, last, looked, changes = noted
-    if not all(isinstance(each, int) for each in noted[1:]):
+    _, until_us, last, looked, changes = recorded
+    if not all(isinstance(each, int) for each in recorded[1:]):
         yield "the record of pruned changes cannot be read"
         return
     if (until_us, last) != (sums.pruned_us, sums.pruned_height):

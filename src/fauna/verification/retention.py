@@ -29,7 +29,7 @@ def check_retention(scope: Scope, shards: Mapping[int, ShardResults], now_us: in
                 what = pruned.disallowed(table, sums, terms, now_us) if terms is not None else ""
             if what:
                 scope.find(shard.number, what, block=sums.pruned_height, table=scope.names.table(table))
-        for table, height, what in _noted(scope, shard):
+        for table, height, what in _pruning_differences(scope, shard):
             scope.find(shard.number, f"fauna_pruned: {what}", block=height, table=scope.names.table(table))
 
 
@@ -42,22 +42,24 @@ def _note_pruned(scope: Scope, shard: ShardResults, table: str, sums: TableSums)
     scope.report.notes.append(f"shard {shard.number}, pruned: {sums.pruned_all} changes of table {label}{rest}")
 
 
-def _noted(scope: Scope, shard: ShardResults) -> list[tuple[str, int, str]]:
+def _pruning_differences(scope: Scope, shard: ShardResults) -> list[tuple[str, int, str]]:
     """Return (table, block, description) for each difference between the record of pruning and the chain."""
     if shard.engine is None:
         return []
-    found = _noted_in(scope, shard.chain.states[shard.height].tables, shard.engine.pruned, shard.height)
+    found = _record_differences(scope, shard.chain.states[shard.height].tables, shard.engine.pruned, shard.height)
     if found and not scope.setup.at_rest:  # a prune may have run in between: compare in one snapshot
-        found = _noted_in(scope, *scope.own.fold_pruned(shard.number))
+        found = _record_differences(scope, *scope.own.fold_pruned(shard.number))
     return found
 
 
-def _noted_in(scope: Scope, tables: Mapping[str, TableSums], rows: list[Any], height: int) -> list[tuple[str, int, str]]:
-    noted = {str(row[0]): row for row in rows}
-    names = {name for name, sums in tables.items() if sums.pruned_all and pruned.number_of(name)} | noted.keys()
+def _record_differences(
+    scope: Scope, tables: Mapping[str, TableSums], rows: list[Any], height: int
+) -> list[tuple[str, int, str]]:
+    recorded = {str(row[0]): row for row in rows}
+    names = {name for name, sums in tables.items() if sums.pruned_all and pruned.number_of(name)} | recorded.keys()
     return [
         (name, sums.pruned_height, what)
         for name in sorted(names) if scope.only in (None, name)
         for sums in [tables.get(name, NOTHING)]
-        for what in pruned.differences(noted.get(name), sums, height)
+        for what in pruned.differences(recorded.get(name), sums, height)
     ]  # fmt: skip

@@ -178,8 +178,8 @@ class Worker:
         with closing(connection):
             connection.execute("BEGIN")
             height = int(_one(connection, "SELECT coalesce(max(height), 0) FROM fauna_blocks"))
-            noted: list[Any] = connection.execute(READ_PRUNED).fetchall()
-            return self._fold_on(connection, number, 1, height).tables, noted, height
+            recorded: list[Any] = connection.execute(READ_PRUNED).fetchall()
+            return self._fold_on(connection, number, 1, height).tables, recorded, height
 
     def _fold_on(self, connection: apsw.Connection, number: int, first: int, last: int) -> Folded:
         reader = BlockReader(connection)

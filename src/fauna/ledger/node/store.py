@@ -74,7 +74,7 @@ class Store:
             self.shard = shard = shard_opener(directory, Settings(data=path), clock)(number)
             opened.callback(shard.close)
             identify(shard, cluster, number)
-            self.state = State(**json.loads(shard.noted("ledger", json.dumps(vars(State(start, start))))))
+            self.state = State(**json.loads(shard.meta_or_default("ledger", json.dumps(vars(State(start, start))))))
             self.catalog = Catalog()
             if shard.height:
                 self.catalog = store.load(self.query(store.LOAD_META)[0], self.query(store.LOAD_ENTRIES))

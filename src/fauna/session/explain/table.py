@@ -143,7 +143,7 @@ def _by_index(selects: Sequence[Select], alias: str, index: Index) -> None:
                 row.key, row.used = index.name, _parts(index, None)
 
 
-def noted(rows: Sequence[Row], note: str) -> list[Row]:
+def with_note(rows: Sequence[Row], note: str) -> list[Row]:
     """Prefix the first row's Extra with `note`, which says on which shards the step runs."""
     (*first, extra), *others = rows
     return [(*first, f"{note}; {extra!s}" if extra else note), *others]
@@ -280,9 +280,9 @@ def explain(session: State, statement: ast.Explain) -> Result:
     else:
         rows = explained(_selects(session, source, step.shard, bound), _sizes(session))
         if distribution is not None and shards > 1:
-            rows = noted(rows, _where((step.shard,)))
+            rows = with_note(rows, _where((step.shard,)))
         elif isinstance(plan, (UpdatePlan, DeletePlan)) and plan.spread:
-            rows = noted(rows, _where(to_write(plan, (), session.supply, shards).shards))
+            rows = with_note(rows, _where(to_write(plan, (), session.supply, shards).shards))
     return _explain_result(session, statement, rows, context.tables)
 
 
@@ -359,7 +359,7 @@ def _explained_gather(session: State, placed: GatherFrom, bound: Bound) -> list[
         notes.append(f"possible lookups: {', '.join(dict.fromkeys(lookup.shows for lookup in gather.lookups))}")
     if gather.first_rows is not None:
         notes.append("first rows first")
-    return noted(rows, "; ".join(notes))
+    return with_note(rows, "; ".join(notes))
 
 
 def _where(shards: Sequence[int]) -> str:
@@ -372,7 +372,7 @@ def _explain_analyze(session: State, plan: Plan) -> Result:
         raise unsupported("EXPLAIN ANALYZE of statements other than a non-locking SELECT")
     session.new_context(storing=False)
     fetched: list[Fetched] = []
-    session.statement.noted = fetched
+    session.statement.fetch_stats = fetched
     started = time.perf_counter()
     count = sum(map(len, batches(session, plan)))
     shards = session.scope.slots.shards

@@ -100,7 +100,9 @@ class RemoteRows:
         if isinstance(step, OnOneShard):
             return read(step.shard, statement.sql, statement.params.build(args, session.supply))
         context = session.diagnostics.context
-        run = scatter_gather.Run(read, args, session.supply, context, session.watch, True, session.statement.noted, expect=expect)
+        run = scatter_gather.Run(
+            read, args, session.supply, context, session.watch, True, session.statement.fetch_stats, expect=expect
+        )
         with closing(scatter_gather.rows_of(session.instance.means, step, run)) as rows:
             return buffered(chain.from_iterable(iter(partial(rows.fetch, scatter_gather.BATCH_ROWS), [])))
 

@@ -61,7 +61,7 @@ from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import WriteQueue
 from fauna.sqltypes import Row
 
-_NOTED: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
+_READ_META: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"
 _SEALED_AT: Final = (
     "SELECT header FROM fauna_transactions JOIN fauna_blocks USING (height) WHERE gtrid = ?1 ORDER BY height DESC LIMIT 1"
@@ -267,9 +267,9 @@ class SqliteShard(ShardParts):
     def refuse_writes(self, reason: str) -> None:
         self._refusal = f"on shard {self.number}: {reason}. Its writes are refused until the server is started again"
 
-    def noted(self, key: str, value: str) -> str:
+    def meta_or_default(self, key: str, value: str) -> str:
         """Return the value of `key` in `fauna_meta`, first storing `value` if there is none."""
-        rows = list(self.autocommit_query(_NOTED, (key,), inline=False))
+        rows = list(self.autocommit_query(_READ_META, (key,), inline=False))
         if rows:
             return str(rows[0][0])
         branch = locked(self)

@@ -71,7 +71,7 @@ class SearchedColumns:
         return (
             source is not None
             and source.alias == alias
-            and (isinstance(source, TableSource) or any(noted == alias for noted, _ in self.origins))
+            and (isinstance(source, TableSource) or any(known_alias == alias for known_alias, _ in self.origins))
         )
 
     def _searched(self, node: Typed) -> tuple[str, Origin] | None:

@@ -103,8 +103,8 @@ def store_time(source: SqlType, target: SqlType, reporter: Reporter) -> Converte
     if source.kind is Kind.TIME:
         return None if source.scale <= digits else lambda value: cut_time(value, digits)
     read, message = time_reader(source), message_text(source)
-    noted = source.kind in DATETIMES
-    numeric = text_reader(source) is None and not noted
+    drops_date = source.kind in DATETIMES
+    numeric = text_reader(source) is None and not drops_date
 
     def convert(value: Any) -> int:
         fields = read(value)
@@ -115,13 +115,13 @@ def store_time(source: SqlType, target: SqlType, reporter: Reporter) -> Converte
             reporter.time_out_of_range(message(value))
         elif fields.truncated:
             reporter.incorrect_temporal("time", message(value))
-        elif (noted and not value.startswith(ZERO_DATE)) or _has_date(value, numeric):
+        elif (drops_date and not value.startswith(ZERO_DATE)) or _has_date(value, numeric):
             reporter.truncated_note()
         return cut_time(fields.microseconds, digits)
 
     def _has_date(value: Any, numeric: bool) -> bool:
         if not numeric:
-            return not noted and len(value) >= 12 and "-" in value[1:] or "/" in value if isinstance(value, str) else False
+            return not drops_date and len(value) >= 12 and "-" in value[1:] or "/" in value if isinstance(value, str) else False
         return abs(_whole(value)) > 8385959
 
     whole = _whole_reader(source) if numeric else None
