@@ -190,14 +190,14 @@ static int field(const Call *call) {
 }
 
 /* (value, list, position): a value that is short enough for C needs no accounting. */
-static int tally(const Call *call) {
+static int count_item(const Call *call) {
   const Value *value = call->values;
   if (value->type == SQLITE_TEXT) return give_text(call, value->text, value->size);
   return sqlite3_result_blob64(call->context, value->text, value->size, SQLITE_TRANSIENT), 1;
 }
 
 const Scalar string_scalars[] = {
-    {"tally_", "tII|bII", tally, 0},
+    {"count_item_", "tII|bII", count_item, 0},
     {"f_char_length", "t", char_length, 0},
     {"f_ascii", "t|b", first_byte, 0},
     {"f_left", "ti", left, 0},

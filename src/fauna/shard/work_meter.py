@@ -42,8 +42,8 @@ class WorkMeter:
                     time.sleep(_PAUSE_S)
                 watch.handled(spent)
 
-    def tally(self, value: object, number: int, place: int) -> object:
-        """Implement `tally_`: count the item at `place` in the statement's list `number`, and return it unchanged."""
+    def count_item(self, value: object, number: int, place: int) -> object:
+        """Implement `count_item_`: count the item at `place` in the statement's list `number`, and return it unchanged."""
         size = len(value) if isinstance(value, (str, bytes)) else 0
         if size > SMALL_BYTES and self.watch is not None:
             self.spend(size)

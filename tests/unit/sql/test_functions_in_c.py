@@ -175,7 +175,7 @@ CALLS: Final[dict[str, list[tuple[Any, ...]]]] = {
     "f_instr": [(TEXT, NEEDLE, COLLATION)],
     "f_locate": [(NEEDLE, TEXT, COLLATION), (NEEDLE, TEXT, INTEGER, COLLATION)],
     "f_find_in_set": [(NEEDLE, TEXT, COLLATION)],
-    "tally_": [(one_of(TEXT, TEXT, b"", b"\0\xff", SMALL), SMALL, SMALL)],
+    "count_item_": [(one_of(TEXT, TEXT, b"", b"\0\xff", SMALL), SMALL, SMALL)],
     "f_field": [(WORD, WORD, NEEDLE, COLLATION, "sss"), (SMALL, SMALL, SMALL, COLLATION, "iii"), (SMALL, "1", COLLATION, "is")],
     "f_json_valid f_json_type f_json_unquote json_number": [(JSON,), (damaged(JSON_SCALAR),), (TEXT,)],
     "f_json_extract f_json_value f_json_query f_json_exists": [(JSON, PATH)],

@@ -282,7 +282,7 @@ def register_all(connection: apsw.Connection) -> None:
             library.register_variance(connection, f"a_{name.lower()}", *VARIANCES[name])
         else:
             connection.create_window_function(f"a_{name.lower()}", _window_factory(aggregate, pace))
-    register_scalar(connection, "tally_", pace.tally, 3)
+    register_scalar(connection, "count_item_", pace.count_item, 3)
     connection.create_scalar_function("with_setting", MethodType(_with_setting, pace), deterministic=True)
     connection.create_scalar_function("d_arg", _decimal_argument, 2, deterministic=True)
     connection.create_scalar_function("u_arg", _unsigned_argument, 1, deterministic=True)

@@ -151,7 +151,7 @@ class Emitter:
         self._unindexed_ctes: set[str] = set()
         self._cte_columns: dict[str, tuple[str, ...]] = {}
         self._has_sorted = False  # a query with ORDER BY has been written
-        self._tallied = 0  # how many lists have been written with memory accounting
+        self._counted_lists = 0  # how many lists have been written with memory accounting
         self._volatile = 0  # how many volatile calls have been written
 
     def place(self, source: ParamSource) -> str:
@@ -280,11 +280,11 @@ class Emitter:
         places = counted_places(items)
         if not places:
             return items
-        self._tallied += 1
+        self._counted_lists += 1
         found = list(items)
         for place in places:
-            item, tally = items[place], CallbackFunction("tally_", last=(self._tallied, place))
-            found[place] = Op(item.type, item.nullable, "TALLY", (item,), tally)
+            item, count_item = items[place], CallbackFunction("count_item_", last=(self._counted_lists, place))
+            found[place] = Op(item.type, item.nullable, "COUNT ITEM", (item,), count_item)
         return tuple(found)
 
     def _once(self, node: Op, operation: Operation, args: list[str]) -> str:

@@ -1,7 +1,7 @@
 """Memory accounting for select lists and argument lists that have many long strings.
 
 SQLite computes a whole list before any callback sees it, so a list that names one 30 MB value fifty times would be copied before
-max_statement_memory applies.  Such items pass through `tally_`; see `WorkMeter.tally`.
+max_statement_memory applies.  Such items pass through `count_item_`; see `WorkMeter.count_item`.
 """
 
 from __future__ import annotations
