@@ -56,7 +56,7 @@ class NodeServices:
     def ask_shard(self, shard: int, query: str) -> Sequence[RawRow]:
         if not self._shards.is_up(shard):
             return ()
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             return ask(server, query)[0].rows
 
     def shard_facts(self, shard: int) -> ShardFacts:

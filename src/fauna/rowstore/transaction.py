@@ -269,7 +269,7 @@ class RemoteTransaction:
     def pause(self) -> None:
         self.numbers.clear()
 
-    def aside(self) -> AbstractContextManager[None]:
+    def nested_statements(self) -> AbstractContextManager[None]:
         return nullcontext()
 
     def lock(self) -> None:

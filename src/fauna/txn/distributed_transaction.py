@@ -308,10 +308,10 @@ class DistributedTransaction:
             self._branches[shard].end_statement(keep=keep)
 
     @contextmanager
-    def aside(self) -> Iterator[None]:
+    def nested_statements(self) -> Iterator[None]:
         with ExitStack() as stack:
             for branch in self._branches.values():
-                stack.enter_context(branch.aside())
+                stack.enter_context(branch.nested_statements())
             yield
 
     # ── commit and rollback ──

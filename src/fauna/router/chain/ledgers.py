@@ -135,7 +135,7 @@ class ShardLedgers:
     def close_time(self, time_us: int) -> None:
         """Commit the two ticks after which the ledgers seal a time. If they fail, the primary's own ticks follow."""
         try:
-            with self._groups.aside(self.number) as server:
+            with self._groups.admin_connection(self.number) as server:
                 ask(server, tick(time_us), tick(time_us), effect=Effect.AUTOCOMMITS)
         except SqlError as problem:
             if problem.errno not in _TICK_AGAIN:
@@ -144,7 +144,7 @@ class ShardLedgers:
     def close_commits(self) -> int:
         """Close and return a time that is sealed only after all commits so far, even if this node's clock is behind."""
         self._groups.bridge.must_be_in_thread()
-        with self._groups.aside(self.number) as server:
+        with self._groups.admin_connection(self.number) as server:
             rows = ask(server, f"SELECT closed FROM {CLOCK} LOCK IN SHARE MODE WAIT 5")[0].rows
         time_us = max([time.time_ns() // 1000, *[int(row[0] or 0) + 1 for row in rows]])
         self.close_time(time_us)

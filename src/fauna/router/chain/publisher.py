@@ -57,7 +57,7 @@ class Publisher:
         """Tell whether some shard lacks the loaded catalog. This needs no lock."""
         current = [self._digest(self._shards.cache.loaded.catalog), ""]
         for group in self._groups(self._shards.count):
-            with suppress(BackendClosed, FaunaError), self._shards.aside(group.shard) as server:
+            with suppress(BackendClosed, FaunaError), self._shards.admin_connection(group.shard) as server:
                 if _state_of(server) != current:
                     return True
         return False
@@ -80,7 +80,7 @@ class Publisher:
         after = after or before
         for group in self._groups(max(count, before.slots.shards, after.slots.shards)):
             try:
-                with self._shards.aside(group.shard) as server:
+                with self._shards.admin_connection(group.shard) as server:
                     self._send(server, group.shard, before, after, phase)
             except (BackendClosed, FaunaError) as problem:
                 if phase == schema.MOVING:  # the ledgers would take moved rows for changes

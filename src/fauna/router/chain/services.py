@@ -94,7 +94,7 @@ class ClusterChain(ChainServices):
     def _signing_key(self) -> Ed25519PrivateKey:
         """Return the key with which all query nodes sign checkpoints."""
         self._shards()[0].ledgers.must_have_chain()
-        with self._groups.aside(0) as server:
+        with self._groups.admin_connection(0) as server:
             insert = f"INSERT IGNORE INTO {SIGNING_KEY} VALUES (1, X'{secrets.token_hex(32)}')"
             rows = ask(server, insert, f"SELECT secret FROM {SIGNING_KEY} LOCK IN SHARE MODE", effect=Effect.AUTOCOMMITS)[1].rows
         return Ed25519PrivateKey.from_private_bytes(rows[0][0] or b"")

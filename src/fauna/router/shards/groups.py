@@ -185,7 +185,7 @@ class ShardGroups:
             return Link(self.groups[shard].target, _SYSTEM_SESSION)
 
     @contextlib.contextmanager
-    def aside(self, shard: int) -> Iterator[Link]:
+    def admin_connection(self, shard: int) -> Iterator[Link]:
         link, idle = self.dedicated(shard), self.groups[shard].idle
         try:
             yield link

@@ -289,7 +289,7 @@ class ShardedIntents(Intents):
 
     def _counts(self, query: str, shards: int) -> Iterator[int]:
         for shard in range(shards):
-            with self._shards.aside(shard) as server:
+            with self._shards.admin_connection(shard) as server:
                 count = int(ask(server, query)[0].rows[0][0] or 0)
             yield count
 

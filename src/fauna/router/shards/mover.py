@@ -113,7 +113,7 @@ class ClusterMover:
         self._is_wanted = True
 
     def _ask(self, *statements: str, effect: Effect = Effect.AUTOCOMMITS) -> list[Reply]:
-        with self._shards.aside(0) as server:
+        with self._shards.admin_connection(0) as server:
             return ask(server, *statements, effect=effect)
 
     def _read(self) -> _Stored:
@@ -234,7 +234,7 @@ class ClusterMover:
             last = SlotMap(shards, now.owners, now.version + 1)
             changes.install(last, last)
             for shard in range(shards):
-                with self._shards.aside(shard) as server:
+                with self._shards.admin_connection(shard) as server:
                     ask(server, f"DELETE FROM {MOVING_ROWS}", effect=Effect.WRITES)
         self._report(stored, ends=True, state="done", problem="", slots_moved=stored.progress.slots_total)
 

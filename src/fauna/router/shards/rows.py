@@ -49,7 +49,7 @@ class Rows:
         reason = self._stop()
         if reason is not None:
             raise reason
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             return ask(server, _COMMITTED, text, effect=effect)[1].rows
 
     def scan(self, shard: int, table: Table, positions: Sequence[int] = ()) -> Iterator[Row]:
@@ -88,7 +88,7 @@ class Rows:
         own = self._settings(layout)
         if not layout.stored_generated:
             return [(own, rows)]
-        with self._shards.aside(0) as server:
+        with self._shards.admin_connection(0) as server:
             groups = by_settings(server, layout, rows, own)
         if None in groups and not self._zone:
             raise unsupported(

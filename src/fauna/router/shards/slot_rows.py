@@ -57,7 +57,7 @@ class SlotRows:
     def counts(self, shard: int) -> list[int]:
         """Return the number of entries of each slot."""
         counts = [0] * SLOTS
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             for slot, count in ask(server, f"SELECT slot, COUNT(*) FROM {MOVING_ROWS} WHERE slot >= 0 GROUP BY slot")[0].rows:
                 counts[int(slot or 0)] = int(count or 0)
         return counts
@@ -99,7 +99,7 @@ class SlotRows:
 
     def _must_not_collide(self, shard: int, layout: Layout, writes: Iterable[str]) -> None:
         try:
-            with self._shards.aside(shard) as server:
+            with self._shards.admin_connection(shard) as server:
                 for statement in chain(["START TRANSACTION"], writes):
                     ask(server, statement, effect=Effect.WRITES)
                 ask(server, ROLLBACK, effect=Effect.ROLLS_BACK)
@@ -122,7 +122,7 @@ class SlotRows:
 
     def _entries(self, shard: int, condition: str, waiting: str) -> Sequence[RawRow]:
         query = f"SELECT slot, id, tag, row_key FROM {MOVING_ROWS} WHERE {condition} LIMIT {_ENTRIES_AT_ONCE} FOR UPDATE{waiting}"
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             return ask(server, query)[0].rows
 
     def _by_table(self, entries: Sequence[RawRow]) -> list[tuple[Layout, list[Key]]]:
@@ -134,7 +134,7 @@ class SlotRows:
 
     def _write(self, shard: int, statements: Sequence[str]) -> None:
         if statements:
-            with self._shards.aside(shard) as server:
+            with self._shards.admin_connection(shard) as server:
                 ask(server, "START TRANSACTION", *statements, effect=Effect.WRITES)
                 ask(server, COMMIT, effect=Effect.COMMITS)
 

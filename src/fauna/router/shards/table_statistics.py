@@ -48,7 +48,7 @@ class ShardedFacts:
         return {int(table or 0): int(following or 0) for table, following in rows}
 
     def _ask(self, shard: int, query: str) -> Sequence[Row]:
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             rows = ask(server, query)[0].rows
         return [tuple([None if cell is None else cell.decode("utf-8", "surrogateescape") for cell in row]) for row in rows]
 
@@ -63,6 +63,6 @@ def facts_of(shards: Shards, shard: int, catalog: Catalog) -> ShardFacts:
         f"SELECT SUM(TABLE_ROWS), SUM(DATA_LENGTH + INDEX_LENGTH), {status.format('BINLOG_COMMITS')}, {status.format('UPTIME')} "
         f"FROM information_schema.TABLES WHERE TABLE_SCHEMA IN ({names}) AND TABLE_TYPE = 'BASE TABLE'"
     )
-    with shards.aside(shard) as server:
+    with shards.admin_connection(shard) as server:
         rows, size, commits, seconds = [int(number or 0) for number in ask(server, query)[0].rows[0]]
     return ShardFacts(rows, size, commits, seconds, "mariadb")

@@ -36,7 +36,7 @@ def held(
     deadline_s = time.monotonic() + wait_s
     while True:
         with ExitStack() as stack:
-            servers = {shard: stack.enter_context(node.aside(shard)) for shard in sorted(shards)}
+            servers = {shard: stack.enter_context(node.admin_connection(shard)) for shard in sorted(shards)}
             orphans = _lock(servers, recovery)
             if orphans == []:
                 yield

@@ -171,7 +171,7 @@ class Branch(LoggedTransaction):
         """Tell whether these queries meet no row and no lock. They run on another connection, so they keep no locks."""
         self.whole.use(self.shard)
         self._check_cancelled()
-        with self.whole.node.shards.aside(self.shard) as server:
+        with self.whole.node.shards.admin_connection(self.shard) as server:
             return not any(reply.error is not None or reply.rows for reply in server.run(probes, Effect.READS))
 
     def peek(self, layout: Layout, query: str) -> Sequence[RawRow]:
@@ -180,7 +180,7 @@ class Branch(LoggedTransaction):
         if layout.table.id in self._has_locks_in or self.isolation is Isolation.SERIALIZABLE or store.holds_table_locks:
             raise CannotPeek
         self._check_cancelled()
-        with self.whole.node.shards.aside(self.shard) as server:
+        with self.whole.node.shards.admin_connection(self.shard) as server:
             text = self.prefix(layout, innodb_snapshot_isolation=0, lock_wait_timeout=0) + query
             (reply,) = server.run([text], Effect.READS, partial(self._must_be_planned, layout.table))
         if reply.error is not None:

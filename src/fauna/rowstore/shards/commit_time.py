@@ -56,7 +56,7 @@ def announce_commit(shards: Shards, gtrid: str, own: Mapping[int, CommitStamp]) 
 
     Any query node may hold those branches, so the stamp travels with a transient redo row instead."""
     with ExitStack() as stack:
-        servers = {shard: stack.enter_context(shards.aside(shard)) for shard in own}
+        servers = {shard: stack.enter_context(shards.admin_connection(shard)) for shard in own}
         for server in servers.values():
             ask(server, "START TRANSACTION")
         stamps = finish(common_stamps(gtrid, own, {shard: partial(asking, each) for shard, each in servers.items()}))

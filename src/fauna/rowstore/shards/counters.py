@@ -26,7 +26,7 @@ def counter_on_shards(shards: Shards, table: Table) -> int:
     name = f"TABLE_SCHEMA = {quote_text(table.schema)} AND TABLE_NAME = {quote_text(table.name)}"
     found = [1]
     for shard in range(shards.count):
-        with shards.aside(shard) as server:
+        with shards.admin_connection(shard) as server:
             (reply,) = ask(server, f"SELECT AUTO_INCREMENT FROM information_schema.TABLES WHERE {name}")
         found += [int(number or 0) for (number,) in reply.rows]
     return max(found)
@@ -77,12 +77,12 @@ class Counters:
             f"UPDATE {COUNTERS} SET next = GREATEST(next, {following}) WHERE id = {counter}",
             COMMIT,
         )
-        with self._shards.aside(0) as server:
+        with self._shards.admin_connection(0) as server:
             rows = ask(server, *statements, effect=Effect.WRITES)[1].rows
         return (int(rows[0][0] or 0), int(rows[0][1] or 0)) if rows else None
 
     def _create(self, counter: int, start: int) -> None:
-        with self._shards.aside(0) as server:
+        with self._shards.admin_connection(0) as server:
             ask(server, f"INSERT IGNORE INTO {COUNTERS} VALUES ({counter}, {start})", effect=Effect.WRITES)
 
     def row_id(self) -> int:

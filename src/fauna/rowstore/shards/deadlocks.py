@@ -103,7 +103,7 @@ class WaitGraph:
             if time.monotonic() > self._read_s + _FRESH_S:
                 self._waits = {}
                 for shard in filter(self._shards.is_up, range(self._shards.count)):
-                    with suppress(SqlError), self._shards.aside(shard) as server:
+                    with suppress(SqlError), self._shards.admin_connection(shard) as server:
                         self._waits[shard] = waits_on(server)
                 self._read_s = time.monotonic()
             return self._waits

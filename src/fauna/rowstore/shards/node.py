@@ -19,14 +19,14 @@ class Shards(Protocol):
         """Return the catalog version that is loaded. This does not block."""
         ...
 
-    def aside(self, shard: int) -> AbstractContextManager[ShardServer]:
+    def admin_connection(self, shard: int) -> AbstractContextManager[ShardServer]:
         """Provide a connection that belongs to no session. It is in autocommit mode, at READ UNCOMMITTED.
 
         Its locking reads therefore take no gap locks. A transaction that is left open on it is rolled back."""
         ...
 
     def dedicated(self, shard: int) -> ShardServer:
-        """Return a connection like those of `aside`, which the caller must close."""
+        """Return a connection like those of `admin_connection`, which the caller must close."""
         ...
 
     def create_xa_tables(self) -> None: ...

@@ -87,7 +87,7 @@ class Recovery:
         return finish(self._reading_status(shard))
 
     def _reading_status(self, shard: int) -> Steps[ShardStatus]:
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             orphans, state = yield from asking(server, ORPHANS, _STATE)  # in this order: recovery changes the generation first
         generation, version = [int(number or 0) for number in state.rows[0]]
         self.generations[shard] = generation
@@ -125,7 +125,7 @@ class Recovery:
 
     def is_committed(self, gtrid: str) -> bool:
         """Return the decision of a transaction that has a redo row, waiting for it if it is not made yet."""
-        with self._shards.aside(int(gtrid.partition(".")[0])) as server:
+        with self._shards.admin_connection(int(gtrid.partition(".")[0])) as server:
             return bool(ask(server, f"SELECT 1 FROM {DECISIONS} WHERE gtrid = '{gtrid}' LOCK IN SHARE MODE")[0].rows)
 
     def complete_all(self, shard: int) -> None:
@@ -138,7 +138,7 @@ class Recovery:
             self.xa.settle(shard, gtrid)
             return
         is_committed = self.is_committed(gtrid)
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             parts = ask(server, "START TRANSACTION", redo_rows.select(gtrid))[1].rows
             if parts and is_committed:
                 self.repeat(shard, gtrid, server, parts)
@@ -160,13 +160,13 @@ class Recovery:
         server.on_wait = None
 
     def renew_generation(self, shard: int) -> None:
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             ask(server, _new_generation(), effect=Effect.AUTOCOMMITS)
         self.status(shard)
 
     def _end_blockers(self, shard: int, thread: int) -> None:
         """Close the connections that have locked an orphan's rows. Their transactions could not commit anyway."""
-        with suppress(SqlError), self._shards.aside(shard) as server:
+        with suppress(SqlError), self._shards.admin_connection(shard) as server:
             for blocker in {wait.holder for wait in waits_on(server) if wait.waiter == thread}:
                 ask(server, f"KILL CONNECTION {blocker}")
 
@@ -178,9 +178,9 @@ class Recovery:
                 decided.difference_update(self.committed_gtrids(other, f"{REDO} WHERE part = 0"))
         if decided:
             listed = ", ".join([f"'{gtrid}'" for gtrid in sorted(decided)])
-            with self._shards.aside(shard) as server:
+            with self._shards.admin_connection(shard) as server:
                 ask(server, f"DELETE FROM {DECISIONS} WHERE gtrid IN ({listed})", effect=Effect.WRITES)
 
     def committed_gtrids(self, shard: int, source: str) -> list[str]:
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             return gtrids_in(ask(server, _COMMITTED, f"SELECT gtrid FROM {source}")[1].rows)

@@ -23,7 +23,7 @@ def marker(gtrid: str) -> str:
 def storing(shards: Shards, shard: int, gtrid: str, parts: Sequence[bytes], comment: str = "") -> Steps[None]:
     """Commit the redo rows on a connection of their own."""
     inserts = [f"{comment}INSERT INTO {REDO} VALUES ('{gtrid}', {number}, X'{part.hex()}')" for number, part in enumerate(parts)]
-    with shards.aside(shard) as server:
+    with shards.admin_connection(shard) as server:
         if len(inserts) > 1:
             for statement in ["START TRANSACTION", *inserts]:
                 yield from asking(server, statement, effect=Effect.WRITES)

@@ -422,7 +422,7 @@ class ShardedTransaction:
     def restarting(self) -> AbstractContextManager[None]:
         return nullcontext()
 
-    def aside(self) -> AbstractContextManager[None]:
+    def nested_statements(self) -> AbstractContextManager[None]:
         return nullcontext()
 
     def lock(self) -> None:

@@ -112,7 +112,7 @@ class XaHolder:
         return False
 
     def _discard(self, shard: int, gtrid: str) -> None:
-        with self._shards.aside(shard) as server:
+        with self._shards.admin_connection(shard) as server:
             ask(server, f"DELETE FROM {REDO} WHERE gtrid = '{gtrid}'", effect=Effect.AUTOCOMMITS)
 
     def has_branch(self, shard: int, gtrid: str) -> bool:

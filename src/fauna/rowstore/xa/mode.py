@@ -45,7 +45,7 @@ class XaMode:
         self._shards = shards
 
     def _ask(self, *statements: str, effect: Effect = Effect.AUTOCOMMITS) -> list[Reply]:
-        with self._shards.aside(0) as server:
+        with self._shards.admin_connection(0) as server:
             return ask(server, *statements, effect=effect)
 
     def enter(self, wait_s: float, stop: Stop) -> None:
@@ -79,7 +79,7 @@ class XaMode:
     def leave_if_idle(self) -> None:
         """End the mode if there is no record, and nobody has entered it for about a minute."""
         idle, any_record = f"FROM {XA_MODE} WHERE used < UNIX_TIMESTAMP() - {_IDLE_S}", f"SELECT 1 FROM {XA_RECORDS} LIMIT 1"
-        with self._shards.aside(0) as server:
+        with self._shards.admin_connection(0) as server:
             if not ask(server, f"SELECT 1 {idle} AND NOT EXISTS ({any_record})")[0].rows:
                 return
             _, deleted, records = ask(server, "START TRANSACTION", f"DELETE {idle}", any_record, effect=Effect.WRITES)

@@ -49,7 +49,7 @@ class Records:
         self._shards = shards
 
     def _ask(self, statement: str, effect: Effect = Effect.AUTOCOMMITS) -> Reply:
-        with self._shards.aside(0) as server:
+        with self._shards.admin_connection(0) as server:
             return ask(server, statement, effect=effect)[0]
 
     def insert(self, gtrid: str, xid: Xid, tables: Collection[int]) -> None:

@@ -475,7 +475,7 @@ class SqliteBranch:
         self.work.savepoints.begin_statement()
 
     @contextmanager
-    def aside(self) -> Iterator[None]:
+    def nested_statements(self) -> Iterator[None]:
         results, reader = self.results, self.snapshot.reader
         if self.work.locked:
             self.work.writer.handle.renew_cursor()
