@@ -396,19 +396,19 @@ class ChangeReader:
         """Return True once there may be something that `fetch` has not looked at; False after `timeout_s`."""
         if self.is_behind:
             return True
-        ticket = self.news(time.monotonic() + timeout_s)
+        ticket = self.next_commit(time.monotonic() + timeout_s)
         try:
             ticket.wait()
         finally:
             ticket.complete()
         return self.is_behind
 
-    def news(self, deadline_s: float) -> TimedWait:
+    def next_commit(self, deadline_s: float) -> TimedWait:
         """Return a ticket that completes once there may be unread changes, or at `deadline_s` (`time.monotonic`).
 
         The caller completes the ticket when it stops waiting.
         """
-        ticket = self._source.growth.news(deadline_s)
+        ticket = self._source.growth.next_commit(deadline_s)
         if self._has_new_commits():
             ticket.complete()
         return ticket

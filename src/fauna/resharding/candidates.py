@@ -115,11 +115,11 @@ class Candidates:
 
     def catch_up(self) -> None:
         """Add the rows committed since the last call."""
-        news = self._watch.news()
-        if news is None:
+        new_changes = self._watch.new_changes()
+        if new_changes is None:
             self._tables.clear()  # too many changes: scan again
             return
-        for table, rowids in news.items():
+        for table, rowids in new_changes.items():
             move = self._tables.get(table)
             if move is None:
                 continue

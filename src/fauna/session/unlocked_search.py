@@ -48,8 +48,8 @@ def narrowed(
             return plan
         _await_locks(lock, len(numbers))
         for watch in watches:
-            news = watch.news()
-            changed = news.get(table, set()) if news is not None else None
+            new_changes = watch.new_changes()
+            changed = new_changes.get(table, set()) if new_changes is not None else None
             if changed is None:
                 return plan
             rowids |= changed

@@ -793,7 +793,7 @@ class PreparedBranches(Protocol):
 
 
 class ChangeWatch(Protocol):
-    def news(self) -> dict[str, set[int] | None] | None:
+    def new_changes(self) -> dict[str, set[int] | None] | None:
         """Return the rowids changed since the last call, by table (None: any row), or None if they are no longer known.
 
         A change may be reported more than once.

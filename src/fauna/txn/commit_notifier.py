@@ -26,7 +26,7 @@ class CommitNotifier:
     def now_s(self) -> float:
         return self._clock.monotonic_s()
 
-    def news(self, deadline_s: float) -> TimedWait:
+    def next_commit(self, deadline_s: float) -> TimedWait:
         """Return a ticket for the next commit. To miss none, get the ticket first, then check for data, then wait."""
         ticket = TimedWait(deadline_s)
         with self._lock:

@@ -165,18 +165,18 @@ class StatisticsGatherer:
 
     def _publish(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:
         known = shard.statistics.published()
-        news: dict[str, TableStatistics] = {}
+        updated: dict[str, TableStatistics] = {}
         for schema in {table.schema for table in state.unsaved.values()}:
             names = [table.physical for table in _tables_of(catalog, schema)]
             found = {name: state.measured[name].statistics for name in names if name in state.measured}
             if any(name in known or _rows(each) >= LARGE_ROWS for name, each in found.items()):
-                news |= {
+                updated |= {
                     name: each
                     for name, each in found.items()
                     if each and (name not in known or name in state.unsaved and _differ(each, known[name]))
                 }
-        if news:
-            shard.statistics.publish(news, _LOCK_WAIT_S)
+        if updated:
+            shard.statistics.publish(updated, _LOCK_WAIT_S)
         state.unsaved.clear()
 
 

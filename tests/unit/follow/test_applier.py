@@ -189,16 +189,16 @@ def test_large_payloads_are_kept_in_parts(tmp_path: Path) -> None:
 def test_news() -> None:
     clock = ManualClock()
     growth = CommitNotifier(clock)
-    first, second = growth.news(clock.monotonic_s() + 5), growth.news(clock.monotonic_s() + 5)
+    first, second = growth.next_commit(clock.monotonic_s() + 5), growth.next_commit(clock.monotonic_s() + 5)
     first.interrupt()
     with pytest.raises(SqlError, match="1317"):
         first.check()
     assert not second.done()
     growth.happened()
     assert second.done()
-    many: list[OneShot] = [growth.news(clock.monotonic_s() + 5) for _ in range(3000)]
+    many: list[OneShot] = [growth.next_commit(clock.monotonic_s() + 5) for _ in range(3000)]
     growth.close()
-    assert all(each.done() for each in many) and growth.news(9.0).done()
+    assert all(each.done() for each in many) and growth.next_commit(9.0).done()
     growth.close()
 
 

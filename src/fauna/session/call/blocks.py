@@ -141,17 +141,17 @@ def _when(session: State, wait_ms: int, enough: Callable[[Cut], bool]) -> Cut:
     chain, growth = _chain(session), session.storage.growth
     if not 0 <= wait_ms <= WAIT_MAX_MS:
         raise error("WRONG_ARGUMENTS", f"CALL: the wait time must be from 0 to {WAIT_MAX_MS} ms")
-    pending, session.calls.news = session.calls.news, None
+    pending, session.calls.next_commit = session.calls.next_commit, None
     if pending is not None:
         pending.check()  # KILL
     deadline_s = pending.deadline_s if pending is not None else growth.now_s() + wait_ms / 1000
     is_over = growth.is_over or growth.now_s() >= deadline_s
-    news = growth.news(deadline_s) if not is_over else None
+    next_commit = growth.next_commit(deadline_s) if not is_over else None
     cut = chain.cuts.now()
-    if news is None or enough(cut):
+    if next_commit is None or enough(cut):
         return cut
-    session.calls.news = news
-    session.watch.stop_waiting = news.interrupt
+    session.calls.next_commit = next_commit
+    session.watch.stop_waiting = next_commit.interrupt
     if session.watch.interrupted:  # interrupted just before `stop_waiting` was set
-        news.interrupt()
-    raise MustWait(news)
+        next_commit.interrupt()
+    raise MustWait(next_commit)

@@ -86,7 +86,7 @@ class OpenStream:
             if time.monotonic() >= self._deadline_s:
                 self._begin = self._reader.position
                 return [(self._begin, None)]
-            self._ticket = ticket = self._reader.news(self._deadline_s)
+            self._ticket = ticket = self._reader.next_commit(self._deadline_s)
             session.watch.stop_waiting = ticket.interrupt
             raise MustWait(ticket)
 

@@ -15,16 +15,16 @@ class UnfinishedCalls:
     """The resumable CALL state of a session.
 
     procedure  a CALL that is waiting for a lock
-    news       the wait of fauna.chain_heads or fauna.blocks for new blocks
+    next_commit  the wait of fauna.chain_heads or fauna.blocks for new blocks
     stream     the client's position in the change stream
     using      the arguments of the running EXECUTE, which receive a prepared CALL's output; None if the client bound the
                arguments and receives a row
     """
 
-    __slots__ = ("news", "procedure", "stream", "using")
+    __slots__ = ("next_commit", "procedure", "stream", "using")
 
     def __init__(self) -> None:
         self.procedure: object | None = None
-        self.news: TimedWait | None = None
+        self.next_commit: TimedWait | None = None
         self.stream: object | None = None
         self.using: Sequence[ast.Expr] | None = None

@@ -221,8 +221,8 @@ class ShadowTable(_Shadow):
         return self.is_built and len(self._stale) + len(self._missing) <= self._batch_rows
 
     def _read_commits(self) -> None:
-        news = self._commits.news()
-        changed = news.get(self._plan.source, set()) if news is not None else None
+        new_changes = self._commits.new_changes()
+        changed = new_changes.get(self._plan.source, set()) if new_changes is not None else None
         if changed is None or len(self._stale) + len(self._missing) > _BACKLOG_MAX:
             raise ShadowOutdated
         behind = [rowid for rowid in changed if rowid < self._next_rowid and rowid not in self._missing]

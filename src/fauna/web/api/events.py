@@ -61,9 +61,9 @@ async def _send(call: Call, watcher: _Watcher) -> None:
         except SqlError as problem:
             await call.channel.send(_event("end", Failure(Problem.of(problem))))
             return
-        news, watcher.news = watcher.news, {}
-        if news or time.monotonic() - sent_s > HEARTBEAT_S:
-            await call.channel.send(b"".join(_event(*each) for each in news.items()) or b":\n\n")
+        unsent, watcher.unsent = watcher.unsent, {}
+        if unsent or time.monotonic() - sent_s > HEARTBEAT_S:
+            await call.channel.send(b"".join(_event(*each) for each in unsent.items()) or b":\n\n")
             sent_s = time.monotonic()
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(call.ending.wait(), TICK_S / 2)
@@ -89,10 +89,10 @@ def latest_commit(
 
 
 class _Watcher:
-    """The sources of one stream's events. `news` holds the latest unsent document of each event."""
+    """The sources of one stream's events. `unsent` holds the latest unsent document of each event."""
 
     def __init__(self, call: Call, heights: Mapping[int, int]) -> None:
-        self.news: dict[str, object] = {}
+        self.unsent: dict[str, object] = {}
         self._call = call
         self._deployment = call.services.deployment
         self._samples = self._deployment.series.count
@@ -116,7 +116,7 @@ class _Watcher:
         if series.count != self._samples:
             self._samples = series.count
             await self._deployment.must_monitor(self._call.login.identity, self._call.request)
-            self.news["metrics"] = Sample(*series.samples(1)[0])
+            self.unsent["metrics"] = Sample(*series.samples(1)[0])
 
     async def commits(self) -> None:
         before, self._heights = self._heights, await self._deployment.heights()
@@ -125,10 +125,10 @@ class _Watcher:
         async with self._call.services.sessions.temporary(self._call.login, self._call.request) as session:
             commit = await session.call(lambda runner: latest_commit(runner.rows, self._heights), self._call.ending)
         if commit is not None:
-            self.news["commit"] = commit
+            self.unsent["commit"] = commit
 
     async def cluster(self) -> None:
         if self._deployment.kind == "cluster":
             found = await topology(self._call)
             if found != self._topology:
-                self.news["topology"] = self._topology = found
+                self.unsent["topology"] = self._topology = found

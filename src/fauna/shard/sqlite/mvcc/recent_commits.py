@@ -162,7 +162,7 @@ class CommitWatch:
         self._recent_commits = recent_commits
         self._position = recent_commits.pin()
 
-    def news(self) -> dict[str, set[int] | None] | None:
+    def new_changes(self) -> dict[str, set[int] | None] | None:
         recent_commits, before = self._recent_commits, self._position
         self._position = recent_commits.pin()
         commits = recent_commits.since(before)
