@@ -23,7 +23,7 @@ class FixedPrimary:
     def __init__(self, cluster: Cluster) -> None:
         self.group = Group.from_json((cluster.directory / "group").read_bytes())
         self.address = self.group.members["node1"].address
-        self.look: Callable[[], None] = lambda: None
+        self.refresh: Callable[[], None] = lambda: None
         self.changed = asyncio.sleep
 
 

@@ -24,7 +24,7 @@ _Seen = tuple[tuple[int, int, int] | None, ...]
 
 
 class TlsFiles:
-    """The loaded TLS files.  `look` and `renew` may be called from any thread.
+    """The loaded TLS files.  `reload_if_changed` and `renew` may be called from any thread.
 
     context  the SSL context for new connections
     """
@@ -39,7 +39,7 @@ class TlsFiles:
         self._logged_at = 0.0
         self._log_validity()
 
-    def look(self) -> None:
+    def reload_if_changed(self) -> None:
         """Reload changed files once they stop changing, and warn about an expiring certificate.  Called periodically."""
         seen, self._seen = self._seen, self._stamps()
         if self._seen != self._read and self._seen == seen:

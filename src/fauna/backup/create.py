@@ -356,7 +356,7 @@ class _BackupRun:
         )
 
 
-def told(taken: Taken) -> str:
+def summary_of(taken: Taken) -> str:
     """Describe what a run added."""
     size = sum(element.size for element in taken.elements)
     blocks = sum(element.last - element.first + 1 for element in taken.elements if element.kind == BLOCKS)

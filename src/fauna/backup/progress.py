@@ -36,9 +36,9 @@ def unwatched(step: Step) -> None:
 def stopping(watcher: Watcher, asked: Callable[[], bool]) -> Watcher:
     """Wrap a watcher so that it raises `Stopped` once `asked()` is true."""
 
-    def look(step: Step) -> None:
+    def on_step(step: Step) -> None:
         if asked():
             raise Stopped("the backup was stopped")
         watcher(step)
 
-    return look
+    return on_step

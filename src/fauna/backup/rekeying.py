@@ -91,10 +91,10 @@ def _write_all(data: Path, given: bytes, on_progress: ProgressCallback) -> int:
     for path in databases:
         size = _size(path)
 
-        def tell(written: int, of: int, done: int = done, size: int = size, name: str = path.name) -> None:
+        def report(written: int, of: int, done: int = done, size: int = size, name: str = path.name) -> None:
             on_progress((done + size * written / max(of, 1)) / total, name)
 
-        _write_database(path, place / path.name, tell)
+        _write_database(path, place / path.name, report)
         done += size
     keys = list(_private_keys(data))
     for path in keys:

@@ -64,7 +64,7 @@ class _SharedProgress:
         self._began = time.monotonic()
         self._progress = Progress(RUNNING, str(target))
 
-    def look(self, step: Step) -> None:
+    def on_step(self, step: Step) -> None:
         self._progress = replace(self._progress, what=step.what, done=step.done, total=step.total, unit=step.unit)
 
     def end(self, state: str, problem: str = "", taken: Taken | None = None) -> None:
@@ -150,32 +150,32 @@ class Backups:
             )
 
     def _take(
-        self, told: _SharedProgress, target: Path, secret: Secret | None, *, full: bool, stopped: Callable[[], bool]
+        self, shared: _SharedProgress, target: Path, secret: Secret | None, *, full: bool, stopped: Callable[[], bool]
     ) -> None:  # fmt: skip
         try:
-            taken = take(self.source, target, secret, full=full, watcher=stopping(told.look, stopped))
+            taken = take(self.source, target, secret, full=full, watcher=stopping(shared.on_step, stopped))
         except Stopped:
-            told.end(STOPPED, "stopped before completion; the backup directory is unchanged")
+            shared.end(STOPPED, "stopped before completion; the backup directory is unchanged")
         except FaunaError as problem:
-            told.end(FAILED, str(problem))
+            shared.end(FAILED, str(problem))
         except Exception as problem:  # noqa: BLE001
             # A failed backup must not stop the server.
             _LOG.exception("a backup failed")
-            told.end(FAILED, f"internal error, {type(problem).__name__}: {problem}")
+            shared.end(FAILED, f"internal error, {type(problem).__name__}: {problem}")
         else:
-            told.end(DONE, taken=taken)
+            shared.end(DONE, taken=taken)
 
     def _archive(self, target: Path, interval_s: float, secret: Secret | None) -> None:
         saved: tuple[int, ...] = ()
-        told = self._archive_progress
+        shared = self._archive_progress
         while True:
             is_last = self._closing.is_set()
             with self._turn:
                 heights = self._heights()
                 if heights != saved:
-                    told.begin(target)
-                    self._take(told, target, secret, full=False, stopped=lambda: time.monotonic() > self._archive_deadline)
-                    found = told.now()
+                    shared.begin(target)
+                    self._take(shared, target, secret, full=False, stopped=lambda: time.monotonic() > self._archive_deadline)
+                    found = shared.now()
                     self.is_archive_failing = found.state != DONE
                     if found.state == DONE:
                         saved = heights

@@ -29,32 +29,32 @@ def of_event(source: ChangeSource, text: str) -> list[Place]:
     Events follow the primary key, and blocks the stored row. So two changes may record one event: the first place has its new
     row, and the second its old row.
     """
-    told = _event(source, text)
-    if told.op in (event.DDL, event.TRUNCATE):
-        return [Place(told.header.shard, told.header.height, None)]
+    pending = _event(source, text)
+    if pending.op in (event.DDL, event.TRUNCATE):
+        return [Place(pending.header.shard, pending.header.height, None)]
     of_new: list[Place] = []
     of_old: list[Place] = []
-    with contextlib.closing(_changes_of(source, told)) as changes:
+    with contextlib.closing(_changes_of(source, pending)) as changes:
         for place, change in changes:
-            if (change.before or b"", change.after or b"") == (told.before or b"", told.after or b""):
+            if (change.before or b"", change.after or b"") == (pending.before or b"", pending.after or b""):
                 return [place]
-            if told.after and change.after == told.after and not of_new:
+            if pending.after and change.after == pending.after and not of_new:
                 of_new.append(place)
-            if told.before and change.before == told.before and not of_old:
+            if pending.before and change.before == pending.before and not of_old:
                 of_old.append(place)
-    if not (of_new if told.after else of_old):
+    if not (of_new if pending.after else of_old):
         raise error("WRONG_POSITION", text, "this row was not written by the commit, which only added a column; prove its block")
     return of_new + of_old
 
 
-def _changes_of(source: ChangeSource, told: PendingEvent) -> Generator[tuple[Place, Change], None, None]:
+def _changes_of(source: ChangeSource, pending: PendingEvent) -> Generator[tuple[Place, Change], None, None]:
     """Yield the changes that the event's transaction has made to its table."""
     shards = source.shards()
-    for number in dict.fromkeys([told.header.shard, *told.header.shards]):
+    for number in dict.fromkeys([pending.header.shard, *pending.header.shards]):
         with shards[number].chain.reading() as blocks:
-            height = blocks.height_at(told.header.time_us)
+            height = blocks.height_at(pending.header.time_us)
             for index, change in enumerate(map(decode_change, blocks.changes_at(height))):
-                if change.table == told.table.physical:
+                if change.table == pending.table.physical:
                     yield Place(number, height, index), change
 
 
@@ -62,10 +62,10 @@ def _event(source: ChangeSource, text: str) -> PendingEvent:
     wanted = position.parse(text)
     found: list[PendingEvent] = []
 
-    def note(told: PendingEvent) -> PendingEvent:
+    def note(pending: PendingEvent) -> PendingEvent:
         if not found:
-            found.append(told)
-        return told
+            found.append(pending)
+        return pending
 
     if isinstance(wanted, position.Position) and wanted.event:
         before = position.Position(wanted.time_us, wanted.event - 1)

@@ -50,8 +50,8 @@ _BYTES_MAX: Final = 4 << 20
 EventFilter = Callable[[PendingEvent], PendingEvent | None]
 
 
-def _all(told: PendingEvent) -> PendingEvent | None:
-    return told
+def _all(pending: PendingEvent) -> PendingEvent | None:
+    return pending
 
 
 class Shard(Protocol):
@@ -279,42 +279,42 @@ class ChangeReader:
                     break
                 blocks += 1
             assert self._pending_events is not None
-            told = next(self._pending_events, None)
-            if told is None:
+            pending = next(self._pending_events, None)
+            if pending is None:
                 self._pending_events = None
                 self._at = Position(self._pending_us + 1)
                 continue
             looked_at += 1
-            if self._pending_us == self._begun.time_us and told.number <= self._begun.event:
+            if self._pending_us == self._begun.time_us and pending.number <= self._begun.event:
                 continue  # already delivered before this position
-            self._at = Position(self._pending_us, told.number)
-            if not self._is_wanted(told):
+            self._at = Position(self._pending_us, pending.number)
+            if not self._is_wanted(pending):
                 continue
-            if told.op == GONE:
+            if pending.op == GONE:
                 if self._whole:
-                    removed = f"retention has removed changes of {told.table.schema}.{told.table.name} after this position"
+                    removed = f"retention has removed changes of {pending.table.schema}.{pending.table.name} after this position"
                     raise error(
                         "WRONG_POSITION",
                         self._begin_text,
                         f"{removed}; use a later position, or 'start' to read the remaining changes",
                     )
                 continue
-            seen = self._visible(told)
+            seen = self._visible(pending)
             text = seen.json(self._source.name, str(self._at)) if seen is not None else None
             if text is not None:
                 events.append(ChangeEvent(str(self._at), text))
                 size += len(text)
         return events
 
-    def _is_wanted(self, told: PendingEvent) -> bool:
+    def _is_wanted(self, pending: PendingEvent) -> bool:
         """Return whether the event's table is selected. The audit trail is included only if it is named."""
         if not self._tables:
-            return told.table.schema != fauna_schema.SCHEMA
-        if not told.ddl:
-            return (told.table.schema, told.table.name) in self._tables
+            return pending.table.schema != fauna_schema.SCHEMA
+        if not pending.ddl:
+            return (pending.table.schema, pending.table.name) in self._tables
         return any(
             (table.schema, table.name) in self._tables
-            for change in told.ddl for table in (change.before, change.after) if table is not None
+            for change in pending.ddl for table in (change.before, change.after) if table is not None
         )  # fmt: skip
 
     def _next_transaction(self) -> bool:
@@ -341,7 +341,7 @@ class ChangeReader:
                     resets = transaction_events.resets_of(changes)
         self._definitions = after
         self._pending_us = earliest
-        self._pending_events = TransactionEvents(parts, before, after, resets).told(self._source.has_one_clock)
+        self._pending_events = TransactionEvents(parts, before, after, resets).in_order(self._source.has_one_clock)
         return True
 
     def _earliest(self) -> int | None:

@@ -109,7 +109,7 @@ class TransactionEvents:
         self._shapes: dict[tuple[int, str], RowShape | None] = {}
         self._rebuilt: set[str] = set()  # tables whose rows this transaction rewrote
 
-    def told(self, has_one_clock: bool) -> Iterator[PendingEvent]:
+    def in_order(self, has_one_clock: bool) -> Iterator[PendingEvent]:
         """Yield the transaction's events in order."""
         of_table: dict[str, int] = {}
         groups = by_transaction([part.header for part in self._parts], has_one_clock)
@@ -126,7 +126,7 @@ class TransactionEvents:
         if not netted:
             for part in self._parts:
                 for change, table, shape in self._rows(part):
-                    yield self._told(part.header, change, table, shape)
+                    yield self._row_event(part.header, change, table, shape)
             return
         netting = Netting()
         try:
@@ -135,7 +135,7 @@ class TransactionEvents:
                     if change.table in netted and change.kind != PRUNED:
                         _net(netting, place, change, shape)
                     else:
-                        yield self._told(part.header, change, table, shape)
+                        yield self._row_event(part.header, change, table, shape)
             yield from self._brought_together(netting)
         finally:
             netting.close()
@@ -172,7 +172,7 @@ class TransactionEvents:
             if shape is not None:
                 yield change, shape.table, shape
 
-    def _told(self, header: Header, change: Change, table: Table, shape: RowShape) -> PendingEvent:
+    def _row_event(self, header: Header, change: Change, table: Table, shape: RowShape) -> PendingEvent:
         op = self._reported_op(_OPS[change.kind], table.physical)
         return PendingEvent(op, table, header, shape=shape, row_id=change.key, before=change.before, after=change.after)
 
@@ -250,7 +250,7 @@ def _net(netting: Netting, part: int, change: Change, shape: RowShape) -> None:
         netting.add(change.table, after, part, None, change.after)
 
 
-def _told(column: Column) -> Convert:
+def _event_value(column: Column) -> Convert:
     """Return a column's converter. HASHED values are masked, since the reader may lack the privilege to see hashes."""
     if column.is_hashed:
         return lambda value: MASK
@@ -274,7 +274,7 @@ class RowShape:
         self._layout = layout
         self._width = len(layout)
         self._columns: list[tuple[str, int, Convert]] = [
-            (column.name, place[column.physical], _told(column))
+            (column.name, place[column.physical], _event_value(column))
             for column in table.declared_columns if column.physical in place
         ]  # fmt: skip
         key = table.primary_key

@@ -59,7 +59,7 @@ def given_secret(args: argparse.Namespace) -> Secret | None:
 def progress_watcher(progress: Progress) -> Watcher:
     """Return a callback that displays the steps of a backup or restore."""
 
-    def tell(step: Step) -> None:
+    def report(step: Step) -> None:
         if not step.total:
             what = f"{step.what}: {shown_bytes(step.done)}"
         elif step.unit == "bytes":
@@ -68,7 +68,7 @@ def progress_watcher(progress: Progress) -> Watcher:
             what = f"{step.what}: {step.done:,} of {step.total:,} {step.unit}"
         progress(step.done / step.total if step.total else 0.0, what)
 
-    return tell
+    return report
 
 
 def time_us_of(text: str) -> int:

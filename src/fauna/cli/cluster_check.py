@@ -66,8 +66,8 @@ def _versions(nodes: list[NodeStatus]) -> Finding:
             problem = f"{', '.join(older)} has an older MariaDB than the primary '{primary.name}': replication may fail"
             advice = f"install the newer MariaDB there, then run faunadb cluster upgrade {' '.join(older)}"
             return Finding("versions", "wrong", problem, advice)
-    said = "; ".join(f"{name}: {' on MariaDB '.join(versions)}" for name, versions in running.items())
-    return Finding("versions", "warning", f"{said}. Versions may differ only during an upgrade, replicas first",
+    details = "; ".join(f"{name}: {' on MariaDB '.join(versions)}" for name, versions in running.items())
+    return Finding("versions", "warning", f"{details}. Versions may differ only during an upgrade, replicas first",
                    "install the newer versions everywhere, then run faunadb cluster upgrade")  # fmt: skip
 
 

@@ -68,7 +68,7 @@ def run(args: argparse.Namespace) -> int:
         source = Snapshot(link, str(database), () if args.query is not None else args.tables or None)
         total = max(sum(size for size, _ in source.sizes().values()), 1)
 
-        def told(table: str, count: int) -> None:
+        def on_rows(table: str, count: int) -> None:
             counts[table] = count
             progress(min(sum(counts.values()) / total, 1.0), f"{table}: {count:,} rows")
 
@@ -76,7 +76,7 @@ def run(args: argparse.Namespace) -> int:
             left_out = (
                 [] if args.tables or args.query is not None else hidden_objects(source, programs=form not in ("sqlite", "xlsx"))
             )
-            left_out += _export(source, form, args, told)
+            left_out += _export(source, form, args, on_rows)
         finally:
             progress.end()
     _print_summary(args, str(database), counts, left_out)
@@ -125,28 +125,28 @@ def _text_form(form: str, args: argparse.Namespace) -> tables.Form:
     return tables.Form(form, delimited.Form(delimiter, args.formulas), encoding, args.replace)
 
 
-def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.ProgressCallback) -> list[str]:
+def _export(source: Snapshot, form: str, args: argparse.Namespace, on_rows: tables.ProgressCallback) -> list[str]:
     """Write the export and return the objects that this format cannot represent."""
     path = Path(args.output) if args.output else None
     if form == "sqlite" and path is not None:
         with complete(path, replace=args.replace) as partial:
-            lost = sqlite_file.write_database(source, partial, told)
+            lost = sqlite_file.write_database(source, partial, on_rows)
             for suffix in ("-wal", "-shm", "-journal"):  # SQLite would apply those of a replaced file to the new one
                 path.with_name(path.name + suffix).unlink(missing_ok=True)
         return lost
     left_out: list[str] = []
     if form == "sql":
         with text_output(path, replace=args.replace) as out:
-            for text in statements.statements(source, args.tables or None, progress=told, left_out=left_out):
+            for text in statements.statements(source, args.tables or None, progress=on_rows, left_out=left_out):
                 out.write(text)
     elif args.query is not None:
-        left_out = tables.write_query_result(source, args.query, path, _text_form(form, args), told)
+        left_out = tables.write_query_result(source, args.query, path, _text_form(form, args), on_rows)
     elif form == "xlsx" and path is not None:
-        left_out = tables.write_workbook(source, args.tables, path, _text_form(form, args), told)
+        left_out = tables.write_workbook(source, args.tables, path, _text_form(form, args), on_rows)
     elif path is not None and args.output.endswith("/"):
-        left_out = tables.write_tables(source, args.tables, path, _text_form(form, args), told)
+        left_out = tables.write_tables(source, args.tables, path, _text_form(form, args), on_rows)
     else:
-        left_out = tables.write_table(source, args.tables[0], path, _text_form(form, args), told)
+        left_out = tables.write_table(source, args.tables[0], path, _text_form(form, args), on_rows)
     return left_out
 
 

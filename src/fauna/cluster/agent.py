@@ -324,7 +324,7 @@ class Agent:
                 "address": members[self.node.name].replication,
                 "user": replica_user(name),
             }
-            self._peers.tell(address, question, _FENCED_S_MAX)
+            self._peers.send_without_reply(address, question, _FENCED_S_MAX)
         until_s = boottime_s() + _ATTACHED_S_MAX
         while not self.server.sql.acknowledgements().listeners and boottime_s() < until_s:
             self._pause(_BUSY_S / 5)
@@ -360,7 +360,7 @@ class Agent:
         self.fence_state.open_for(group.epoch, group.catalog, is_primary=True, until_s=self.leader_lease.until_s)
         self._observer.publish(group)
 
-    def _tell_alone(self, _: str) -> None:
+    def _report_no_replica(self, _: str) -> None:
         assert self._observer.group is not None
         self._observer.publish(replace(self._observer.group, alone=not self._observer.group.alone))
 

@@ -81,7 +81,7 @@ class Peers:
             found |= {left.pop(future): future.result() for future in done}
         return found | {name: Unreachable("the node has not replied yet") for name in left.values()}
 
-    def tell(self, address: str, question: Reply, answer_s_max: float) -> None:
+    def send_without_reply(self, address: str, question: Reply, answer_s_max: float) -> None:
         """Send a request without waiting for the reply."""
         self._threads.submit(self.ask, address, question, answer_s_max)
 

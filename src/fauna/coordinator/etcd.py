@@ -157,7 +157,7 @@ class EtcdCoordinator(Coordinator):
 
     def _write(self, compare: list[Reply], puts: list[Reply]) -> int:
         """Write conditionally; return the new revision, or 0 if a comparison failed."""
-        answer = self._gateway.tell("/v3/kv/txn", {"compare": compare, "success": puts})
+        answer = self._gateway.call_once("/v3/kv/txn", {"compare": compare, "success": puts})
         return int(answer["header"]["revision"]) if answer.get("succeeded") else 0
 
 

@@ -63,7 +63,7 @@ class EtcdGateway:
             time.sleep(_PAUSE_S)
         raise CoordinatorUnreachable(f"etcd at {self} cannot be reached: {problem}")
 
-    def tell(self, path: str, body: Reply) -> Reply:
+    def call_once(self, path: str, body: Reply) -> Reply:
         """Make a call that must not be repeated; raise OutcomeUnknown if it was sent but not answered."""
         problem = ""
         for _ in self._members:

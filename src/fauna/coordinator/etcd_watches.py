@@ -61,7 +61,7 @@ class EtcdWatches:
             self._revision = int(result["compact_revision"])
             self._watchers.notify_all_names()
         if events := result.get("events"):
-            self._watchers.tell(self._names(events))
+            self._watchers.notify(self._names(events))
             self._revision = max(int(event["kv"]["mod_revision"]) for event in events) + 1
 
     def _names(self, events: Iterable[Reply]) -> set[str]:

@@ -54,7 +54,7 @@ class LocalCoordinator(Coordinator):
             if version != (rows[0][0] if rows else 0):
                 return None
             local_rows.put(connection, local_rows.ENTRIES, name, version + 1, value)
-        self._watchers.tell([name])
+        self._watchers.notify([name])
         return Versioned(value, version + 1)
 
     def watch(self, name: str, changed: Callable[[], None]) -> Callable[[], None]:

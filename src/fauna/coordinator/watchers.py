@@ -28,10 +28,10 @@ class Watchers:
             if not watching:
                 self._watching.pop(name, None)
 
-    def tell(self, names: Iterable[str]) -> None:
+    def notify(self, names: Iterable[str]) -> None:
         with self._lock:
-            told = [(name, changed) for name in names for changed in self._watching.get(name, ())]
-        for name, changed in told:
+            callbacks = [(name, changed) for name in names for changed in self._watching.get(name, ())]
+        for name, changed in callbacks:
             try:
                 changed()
             except Exception:  # noqa: BLE001
@@ -41,4 +41,4 @@ class Watchers:
     def notify_all_names(self) -> None:
         with self._lock:
             names = tuple(self._watching)
-        self.tell(names)
+        self.notify(names)

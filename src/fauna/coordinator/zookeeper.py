@@ -67,9 +67,9 @@ class ZooKeeperCoordinator(Coordinator):
         path, client = self._path("values", name), self._session.client
         try:
             if version:
-                stat = self._session.tell(lambda: client.set_async(path, value, version - 1))
+                stat = self._session.call_once(lambda: client.set_async(path, value, version - 1))
                 return Versioned(value, stat.version + 1)
-            self._session.tell(lambda: client.create_async(path, value, makepath=True))
+            self._session.call_once(lambda: client.create_async(path, value, makepath=True))
             return Versioned(value, 1)
         except (BadVersionError, NodeExistsError, NoNodeError):
             return None

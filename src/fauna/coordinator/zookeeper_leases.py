@@ -69,7 +69,7 @@ class ZooKeeperLeases:
             change.delete(f"{path}/holder")
         change.create(f"{path}/holder", _value(lease), ephemeral=True)
         try:
-            done = not any(isinstance(each, Exception) for each in session.tell(change.commit_async))
+            done = not any(isinstance(each, Exception) for each in session.call_once(change.commit_async))
         except BaseException:
             self._close_soon(session)
             raise
@@ -91,7 +91,7 @@ class ZooKeeperLeases:
         change = held.session.client.transaction()
         change.check(path, lease.epoch)
         change.set_data(f"{path}/holder", _value(lease))
-        if any(isinstance(each, Exception) for each in held.session.tell(change.commit_async)):
+        if any(isinstance(each, Exception) for each in held.session.call_once(change.commit_async)):
             return False
         held.ends_s = begun_s + duration_s
         return True

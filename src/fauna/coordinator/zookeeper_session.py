@@ -33,7 +33,7 @@ _LOST: Final = (ConnectionLoss, SessionExpiredError, KazooTimeoutError)
 
 
 class ZooKeeperSession:
-    """A ZooKeeper session. `ask` and `tell` wait for asynchronous calls of `client`."""
+    """A ZooKeeper session. `ask` and `call_once` wait for asynchronous calls of `client`."""
 
     def __init__(self, members: Sequence[tuple[str, int]], timeout_s: float, access: Access) -> None:
         """Connect. The session and its ephemeral nodes expire after `timeout_s` of silence."""
@@ -60,7 +60,7 @@ class ZooKeeperSession:
                 if time.monotonic() >= ends_s:
                     raise CoordinatorUnreachable(f"ZooKeeper at {self._hosts} does not answer: {_shown(problem)}") from None
 
-    def tell(self, call: Callable[[], Any]) -> Any:
+    def call_once(self, call: Callable[[], Any]) -> Any:
         """Return the result of a call that must not be repeated; raise OutcomeUnknown if it is not answered."""
         self._wait_live(time.monotonic() + _PATIENCE_S)
         try:

@@ -54,7 +54,7 @@ class ZooKeeperWatches:
                 self._set(name)
             except FaunaError:
                 continue  # disconnected: the name is reported again after reconnecting
-            self._watchers.tell([name])
+            self._watchers.notify([name])
 
     def close(self) -> None:
         self._changed.put(None)

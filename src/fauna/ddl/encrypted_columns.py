@@ -135,10 +135,10 @@ def check(table: Table, catalog: Catalog, context: DdlContext) -> None:
         for name, other in zip(key.columns, referred, strict=False):
             if other is not None and other.is_encrypted != (name.lower() in secret):
                 plain, hidden = (name, other.name) if other.is_encrypted else (other.name, name)
-                told = (
+                description = (
                     f"'{plain}' would store the values of the ENCRYPTED column '{hidden}' in plain text; make both DETERMINISTIC"
                 )
-                raise unsupported(f"this foreign key: {told}")
+                raise unsupported(f"this foreign key: {description}")
 
 
 def _check_columns(table: Table, secret: dict[str, Column], context: DdlContext) -> None:
@@ -170,8 +170,10 @@ def _must_not_name(column: Column, secret: dict[str, Column], context: DdlContex
     for name in names_in(context.parse_expression(column.generated)):
         found = secret.get(name.lower())
         if found is not None:
-            told = f"'{column.name}' would store the values of the {found.secret} column '{found.name}' in plain text; use a view"
-            raise unsupported(f"this generated column: {told}")
+            description = (
+                f"'{column.name}' would store the values of the {found.secret} column '{found.name}' in plain text; use a view"
+            )
+            raise unsupported(f"this generated column: {description}")
 
 
 def _refuse(clause: str, column: Column) -> NoReturn:

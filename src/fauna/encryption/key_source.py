@@ -66,6 +66,6 @@ def output_of(command: str, setting: str) -> bytes:
     except subprocess.TimeoutExpired:
         raise StartError(f"{setting} did not print a key within {_COMMAND_S} s") from None
     if done.returncode:
-        said = done.stderr.decode("utf-8", "replace").strip().partition("\n")[0]
-        raise StartError(f"{setting} ended with exit code {done.returncode}" + (f": {said}" if said else ""))
+        details = done.stderr.decode("utf-8", "replace").strip().partition("\n")[0]
+        raise StartError(f"{setting} ended with exit code {done.returncode}" + (f": {details}" if details else ""))
     return done.stdout

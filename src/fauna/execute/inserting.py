@@ -392,14 +392,14 @@ class Inserter:
         warning count after it; begin: the count before the first.
         """
         context = self.run.context
-        said = context.warnings
-        context.warnings = said[:begin]
+        earlier_warnings = context.warnings
+        context.warnings = earlier_warnings[:begin]
         for row, end in batch:
-            context.warnings += said[begin:end]
+            context.warnings += earlier_warnings[begin:end]
             begin = end
             self.numbering.generated = 0
             self._number_and_write(row)
-        context.warnings += said[begin:]
+        context.warnings += earlier_warnings[begin:]
         del context.warnings[context.warnings_max :]
 
     def _numbered(self, row: Sequence[Stored]) -> Sequence[Stored]:

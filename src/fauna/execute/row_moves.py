@@ -14,9 +14,9 @@ def move_row(transaction: Transaction, move: RowMove, shard: int, rowid: Stored)
     """
     here = transaction.writer(shard)
     (row,) = here.query(move.select, (rowid,), (), inline=False)
-    there = move.shard_of([row[position] for position in move.positions])
-    if there != shard:
+    target_shard = move.shard_of([row[position] for position in move.positions])
+    if target_shard != shard:
         # Insert first, so that an error can describe the row that is still here
-        transaction.writer(there).write(move.insert, row)
+        transaction.writer(target_shard).write(move.insert, row)
         here.write(move.delete, (rowid,))
-    return there
+    return target_shard

@@ -284,20 +284,20 @@ def _masked_lines(definition: str) -> Iterator[str]:
 
 def make(run: Run, definition: str) -> list[str]:
     """Run a CREATE or ALTER, if necessary without the features that the server lacks; return what was removed or changed."""
-    told: list[str] = []
+    messages: list[str] = []
     tried = {definition}
     while True:
         try:
             run(definition)
-            return told
+            return messages
         except Error as problem:
             changed = _with_known_collation(definition, problem) or _without_option(definition, problem)
             changed = changed or substituted(definition, problem)
             if changed is None or changed[0] in tried:
-                return told + _with_indexes_added_later(run, definition, problem)
+                return messages + _with_indexes_added_later(run, definition, problem)
             definition, what = changed
             tried.add(definition)
-            told.append(what)
+            messages.append(what)
 
 
 def _with_known_collation(definition: str, problem: Error) -> tuple[str, str] | None:
@@ -368,15 +368,15 @@ def _with_indexes_added_later(run: Run, definition: str, problem: Error) -> list
     table = _TABLE_NAME.search(mask)
     if table is None or not indexes:
         raise problem
-    told = make(run, replaced(definition, _FUNCTIONAL_INDEX, lambda found: ""))
+    messages = make(run, replaced(definition, _FUNCTIONAL_INDEX, lambda found: ""))
     for index in indexes:
         try:
-            told += make(run, f"ALTER TABLE {definition[table.start(1) : table.end(1)]} ADD {index}")
+            messages += make(run, f"ALTER TABLE {definition[table.start(1) : table.end(1)]} ADD {index}")
         except Error as refusal:
             why = "multi-valued indexes are not supported" if " array)" in masked(index).lower() else refusal.message
             effect = "; uniqueness is no longer enforced" if index.startswith("UNIQUE") else ""
-            told.append(f"{index[:120]}: {why}{effect}")
-    return told
+            messages.append(f"{index[:120]}: {why}{effect}")
+    return messages
 
 
 def ineffective_program(link: Link, answer: Answer) -> list[str]:

@@ -96,8 +96,10 @@ def _vector(definition: str) -> Substituted | None:
         return _spliced(definition, found, ""), _part(definition, found).strip(", \n")
     if found := _VECTOR.search(mask):
         name, binary = _part(definition, found, 1), f"varbinary({int(found[2]) * _FLOAT_BYTES})"
-        told = f"the type vector({found[2]}) of the column {name}: it is {binary} with the same bytes, without vector functions"
-        return _spliced(definition, found, f"{name} {binary}"), told
+        description = (
+            f"the type vector({found[2]}) of the column {name}: it is {binary} with the same bytes, without vector functions"
+        )
+        return _spliced(definition, found, f"{name} {binary}"), description
     return None
 
 
@@ -114,8 +116,8 @@ def _with_column_collation(definition: str, mixed: set[str]) -> Substituted | No
     for found in _DEFAULT_CAST.finditer(masked(definition)):
         others = [name for name in mixed - {found[2]} if name.startswith(f"{found[1]}_")]
         if found[2] in mixed and len(others) == 1:
-            told = f"the collation {found[2]} of a cast, which conflicts with a column's: the cast uses {others[0]}"
-            return _spliced(definition, found, others[0], 2), told
+            description = f"the collation {found[2]} of a cast, which conflicts with a column's: the cast uses {others[0]}"
+            return _spliced(definition, found, others[0], 2), description
     return None
 
 
@@ -125,8 +127,8 @@ def _json_cast(definition: str) -> Substituted | None:
         end = group_end(mask, found.end())
         if mask.startswith(" as json)", end):
             value = definition[found.end() : end]
-            told = f'the JSON type of {value[:80]}: values such as true and "7" convert and compare differently'
-            return definition[: found.start()] + value + definition[group_end(mask, found.start()) :], told
+            description = f'the JSON type of {value[:80]}: values such as true and "7" convert and compare differently'
+            return definition[: found.start()] + value + definition[group_end(mask, found.start()) :], description
     return None
 
 
@@ -163,8 +165,10 @@ def _newer_uuid(definition: str) -> Substituted | None:
     found = _NEWER_UUID.search(masked(definition))
     if found is None:
         return None
-    told = f"{found[2]}() in the default of the column {_part(definition, found, 1)}: new rows get uuid(), which is predictable"
-    return _spliced(definition, found, "uuid", 2), told
+    description = (
+        f"{found[2]}() in the default of the column {_part(definition, found, 1)}: new rows get uuid(), which is predictable"
+    )
+    return _spliced(definition, found, "uuid", 2), description
 
 
 def _period(definition: str) -> Substituted | None:
@@ -183,8 +187,8 @@ def _unversioned(definition: str) -> Substituted | None:
     found = _UNVERSIONED.search(masked(definition))
     if found is None:
         return None
-    told = f"WITHOUT SYSTEM VERSIONING of the column {_part(definition, found, 1)}: every column has a history here"
-    return _spliced(definition, found, "", 2), told
+    description = f"WITHOUT SYSTEM VERSIONING of the column {_part(definition, found, 1)}: every column has a history here"
+    return _spliced(definition, found, "", 2), description
 
 
 def _row_times(definition: str) -> Substituted | None:
@@ -206,8 +210,8 @@ def _sequence_type(definition: str) -> Substituted | None:
         return None
     maximum = min(int(found[3]), _SEQUENCE_MAX)
     bounded = _spliced(definition, found, str(maximum), 3)
-    told = f"{found[2].strip().upper()} of the sequence {_part(definition, found, 1)}: it is a BIGINT up to {maximum}"
-    return _spliced(bounded, found, "", 2), told
+    description = f"{found[2].strip().upper()} of the sequence {_part(definition, found, 1)}: it is a BIGINT up to {maximum}"
+    return _spliced(bounded, found, "", 2), description
 
 
 def _generated_primary_key(definition: str) -> Substituted | None:
@@ -256,8 +260,10 @@ def _unassigned_default(definition: str) -> Substituted | None:
             continue
         text = bytes.fromhex(found[2][2:]).decode(charset.codec, "replace")
         if "\ufffd" in text:
-            told = f"in the default {found[2]} of the column {_part(definition, found, 1)}, unassigned {name} codes: they are ?"
-            return _spliced(definition, found, f"0x{text.encode(charset.codec, 'replace').hex()}", 2), told
+            description = (
+                f"in the default {found[2]} of the column {_part(definition, found, 1)}, unassigned {name} codes: they are ?"
+            )
+            return _spliced(definition, found, f"0x{text.encode(charset.codec, 'replace').hex()}", 2), description
     return None
 
 

@@ -52,12 +52,12 @@ static PyTypeObject *RelayOffloadType;
 /* --- the thread ---------------------------------------------------------------------------------------------------------- */
 
 /* Return the offset of the byte that says whether parameter types follow. */
-static size_t types_told_at(const Relayed *statement) { return EXECUTE_HEAD_BYTES + (statement->types.size / 2 + 7) / 8; }
+static size_t types_flag_at(const Relayed *statement) { return EXECUTE_HEAD_BYTES + (statement->types.size / 2 + 7) / 8; }
 
 static int is_relayed(const Relayed *statement, const unsigned char *payload, size_t size) {
   if (statement->template_size)
     return payload[0] == COM_QUERY && text_fits(statement->template, (size_t)statement->template_size, (const char *)payload + 1, size - 1);
-  size_t at = types_told_at(statement);
+  size_t at = types_flag_at(statement);
   if (statement_executed(payload, size) != statement->id) return 0;
   return !statement->types.size || (size > at && (payload[at] == 0 || (payload[at] == 1 && size > at + statement->types.size)));
 }
@@ -99,7 +99,7 @@ static int shard_of(RelayOffload *self, const Relayed *statement, const unsigned
 static Line *server_of(RelayOffload *self) { return line_at(&self->offload, self->shard < 0 ? 1 : 1 + self->shard); }
 
 static void make_it_the_servers(Relayed *statement, int shard, unsigned char *payload) {
-  size_t at = types_told_at(statement);
+  size_t at = types_flag_at(statement);
   if (statement->types.size && payload[at]) memcpy(statement->types.data, payload + at + 1, statement->types.size);
   for (int i = 0; i < 4; i++) payload[1 + i] = (unsigned char)(statement->there[shard] >> 8 * i);
 }

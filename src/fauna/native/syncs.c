@@ -70,7 +70,7 @@ static PyType_Spec Notifier_spec = {"fauna.native.library.Notifier", sizeof(Noti
 
 typedef struct {
   Notifier *notifier; /* kept to the end, so that its descriptor is not reused while it can be signalled */
-  uint64_t asked, told;
+  uint64_t asked, notified;
 } Listener;
 
 typedef struct {
@@ -107,8 +107,8 @@ static int due(Syncs *self, int *descriptors) {
   uint64_t synced = atomic_load(&self->synced);
   for (int i = 0; i < NOTIFIERS_MAX && self->listeners[i].notifier != NULL; i++) {
     Listener *listener = &self->listeners[i];
-    if (listener->asked <= listener->told || (synced <= listener->told && !failed)) continue;
-    listener->told = failed ? listener->asked : synced;
+    if (listener->asked <= listener->notified || (synced <= listener->notified && !failed)) continue;
+    listener->notified = failed ? listener->asked : synced;
     descriptors[count++] = listener->notifier->descriptor;
   }
   return count;

@@ -83,14 +83,14 @@ def value_of(source: ParamSource) -> BuildOne:
 def _conditional(maker: BuildOne, args: Sequence[Stored], supply: Supply) -> Any:
     """Compute a value that may go unused; raise ConstantRefused on any warning or error."""
     context = current()
-    said = context.warnings_count
+    earlier_warnings = context.warnings_count
     try:
         value = maker(args, supply)
     except SqlError as problem:
         raise ConstantRefused(problem) from None
-    if context.warnings_count != said:
-        del context.warnings[said:]  # they are issued again if the value is used
-        context.warnings_count = said
+    if context.warnings_count != earlier_warnings:
+        del context.warnings[earlier_warnings:]  # they are issued again if the value is used
+        context.warnings_count = earlier_warnings
         raise ConstantRefused(error("TRUNCATED_WRONG_VALUE", "constant", args))
     return value
 

@@ -107,8 +107,8 @@ def fill(new: Shard, model: Shard, catalog: Catalog, without: Sequence[str]) -> 
 
     `model` must match the catalog and have no writers. Its temporary tables and the triggers in `without` are skipped.
     """
-    there = {str(row[0]) for row in _read(new, _SCHEMA)} | set(without)
-    script: list[ScriptLine] = [(str(sql), ()) for name, sql in _read(model, _SCHEMA) if str(name) not in there]
+    present_names = {str(row[0]) for row in _read(new, _SCHEMA)} | set(without)
+    script: list[ScriptLine] = [(str(sql), ()) for name, sql in _read(model, _SCHEMA) if str(name) not in present_names]
     script = atomic_ddl.of_other_shards(script)
     count = int(str(_read(model, "SELECT count FROM definition_count")[0][0]))
     branch = locked(new)

@@ -133,13 +133,13 @@ class RouterCommands(CommandPhase):
     def _reply_with(self, work: Coroutine[Any, Any, bytes | None], otherwise: Callable[[], None]) -> None:
         """Send the reply that `work` returns; for None, call `otherwise` once the local session is ready."""
 
-        def tell(reply: bytes | None) -> None:
+        def send_result(reply: bytes | None) -> None:
             if reply is None:
                 self._when_ready(LOCAL, "", lambda _: otherwise())
             else:
                 self.answer(reply, last=True)
 
-        self._await(work, tell)
+        self._await(work, send_result)
 
     # --- commands ---
 
@@ -201,17 +201,17 @@ class RouterCommands(CommandPhase):
         self._when_ready(route, "", planned)
 
     def _after_steps(self, otherwise: Callable[[], None], rest: Callable[[], Result | None], blocks: bool) -> None:
-        def tell(result: Result | None) -> None:
+        def send_result(result: Result | None) -> None:
             if result is None:
                 otherwise()
             else:
-                self._texts.tell(result)
+                self._texts.send_result(result)
 
         if not blocks:
-            self.reply.end_work(lambda: tell(rest()))
+            self.reply.end_work(lambda: send_result(rest()))
             return
         try:
-            self.reply.work(rest, tell)
+            self.reply.work(rest, send_result)
         except SqlError as problem:  # the node is shutting down
             self.reply.end_work(self.reply.fail, problem)
 

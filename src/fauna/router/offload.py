@@ -129,7 +129,7 @@ class CommandOffloader:
         route = self._prepared.plain_route(number)
         if prepared is None or route is None or not prepared.is_ready:
             return None
-        return Relayed(number, prepared.there, prepared.types, b"", route.command is READ), route
+        return Relayed(number, prepared.backend_id, prepared.types, b"", route.command is READ), route
 
     def _of_text(self, text: str) -> tuple[Relayed, Route] | None:
         """Return the relayed form and route of a text.  Its literals depend on the current sql_mode and character set."""

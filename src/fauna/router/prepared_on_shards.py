@@ -73,9 +73,11 @@ class ShardPrepared:
         if key is None or codes is None or route is None:
             return None
         copies = [each.remembered.prepared.get(number) if each is not None else None for each in sessions]
-        there, *others = [each.there if each is not None and each.is_ready and each.types == types else 0 for each in copies]
+        backend_id, *others = [
+            each.backend_id if each is not None and each.is_ready and each.types == types else 0 for each in copies
+        ]
         return Relayed(
-            number, there, types, b"", True, key, codes, b"".join([each.to_bytes(4, "little") for each in others])
+            number, backend_id, types, b"", True, key, codes, b"".join([each.to_bytes(4, "little") for each in others])
         ), route
 
     def direct(self, number: int, payload: bytes) -> Steps[Result | None] | None:
@@ -104,7 +106,7 @@ class ShardPrepared:
         if prepared is None or statement is None:
             return False
         if prepared.types != statement.types:
-            prepared.types, prepared.told = statement.types, False
+            prepared.types, prepared.has_sent_types = statement.types, False
         return True
 
     async def prepare_on(self, server: BackendSession, number: int, text: str) -> None:

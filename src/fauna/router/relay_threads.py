@@ -31,7 +31,7 @@ class Relayed(NamedTuple):
     """
 
     number: int
-    there: int
+    backend_id: int
     types: bytes
     template: bytes
     is_read: bool

@@ -223,9 +223,9 @@ class InitialSql:
                     script,
                 )
         except (FaunaError, OSError) as problem:
-            said = f"ERROR {problem.errno}: {problem.message}" if isinstance(problem, SqlError) else str(problem)
+            details = f"ERROR {problem.errno}: {problem.message}" if isinstance(problem, SqlError) else str(problem)
             raise StartError(
-                f"the initial SQL failed in {where}: {' '.join(said.split())}",
+                f"the initial SQL failed in {where}: {' '.join(details.split())}",
                 "correct it; the next start runs all scripts again",
             ) from None
 

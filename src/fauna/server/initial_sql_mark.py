@@ -46,15 +46,15 @@ class ClusterMark:
 
     def is_set(self) -> bool:
         """Return whether this node is to run the scripts. While another node runs them, wait for the outcome."""
-        told = False
+        has_logged = False
         while is_pending(self._coordinator) and self._lease is None:
             self._lease = self._coordinator.acquire_lease(NAME, self._node, _LEASE_S)
             if self._lease is not None:
                 threading.Thread(target=self._renew, name="initial SQL lease", daemon=True).start()
                 continue
-            if not told:
+            if not has_logged:
                 log.info("waiting for another query node, which is running the initial SQL")
-            told = True
+            has_logged = True
             time.sleep(_POLL_INTERVAL_S)
         stored = self._coordinator.read(NAME)
         if stored is None or stored.value != _PENDING:

@@ -158,8 +158,8 @@ async def _serve(
     globals_.on_change = lambda: instance.audit.apply(rules_of(instance.variables.values))
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
-        there = capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS
-        return RouterCommands(connection, session, capabilities, RouterSession(session, there, shared))
+        backend_flags = capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS
+        return RouterCommands(connection, session, capabilities, RouterSession(session, backend_flags, shared))
 
     def open_session(client: ClientInfo, *, as_text: bool = False) -> RouterHttpSession:
         session = backend.open_session(client)

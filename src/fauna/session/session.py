@@ -150,9 +150,9 @@ class Session(State):
                 return self._run_text(text, normalized)
             except UnicodeEncodeError:  # a literal has invalid bytes: it is a binary string, and the plan is not cached
                 self.transactions.statement_failed()
-                return self._run_unlifted()
+                return self._run_uncached()
         except (MustWait, MustMove):
-            self._put_off(running)
+            self._mark_retried(running)
             raise
         except BaseException as problem:  # noqa: BLE001
             literals = partial(literals_at, normalized, self.diagnostics.context.row)
@@ -162,7 +162,7 @@ class Session(State):
             if not inline:
                 self.statement.text = text[:SHOWN_CHARACTERS_MAX]
 
-    def _put_off(self, running: Statement) -> None:
+    def _mark_retried(self, running: Statement) -> None:
         """Mark the statement as retried, so that it is counted only when it runs again."""
         self.hashes.continues = self.hashes.used
         self.called_again = self.statement.retried = running.retried = True
@@ -224,7 +224,7 @@ class Session(State):
             return self.guarded(run)
         except ListOutOfPlace:
             self.transactions.statement_failed()
-            return self._run_unlifted()
+            return self._run_uncached()
 
     def _run_rows(self, normalized: Normalized) -> Result:
         """Run a multi-row INSERT … VALUES."""
@@ -233,7 +233,7 @@ class Session(State):
         try:
             return self.guarded(lambda: run_plans.insert(self, insert_plans(self, normalized)))
         except MustPlanRowsTogether:
-            return self._run_unlifted()
+            return self._run_uncached()
 
     def _run_listed(self, listed: BulkInsert) -> Result:
         """Run a multi-row INSERT … VALUES whose rows C parses."""
@@ -250,9 +250,9 @@ class Session(State):
         try:
             return self.guarded(insert)
         except MustPlanRowsTogether:
-            return self._run_unlifted()
+            return self._run_uncached()
 
-    def _run_unlifted(self) -> Result:
+    def _run_uncached(self) -> Result:
         """Run the statement without normalizing it or caching its plan."""
         statement = self.statement
         parsed = scanned(self, partial(parse, markers=False), statement.text, self.scope.flags)
@@ -426,7 +426,7 @@ class Session(State):
             with self.prepared.at_home(statement.home) if elsewhere and statement.home else contextlib.nullcontext():
                 return self.guarded(lambda: bulk.run(self, statement, rows))
         except (MustWait, MustMove):
-            self._put_off(running)
+            self._mark_retried(running)
             raise
         except BaseException as problem:  # noqa: BLE001
             raise lifecycle.failing(running, failed(self, problem)) from None
@@ -461,7 +461,7 @@ class Session(State):
                 return result if result is not None else self.run_cached(statement, params, self.packet_forms)
             return dispatch.run(self, statement.statement)
         except (MustWait, MustMove):
-            self._put_off(running)
+            self._mark_retried(running)
             raise
         except BaseException as problem:  # noqa: BLE001
             types = [sql_type for sql_type, _ in params]

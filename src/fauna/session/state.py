@@ -164,7 +164,7 @@ class State:
         self.variables.values["pseudo_thread_id"] = client.connection_id
         if not client.knows_autocommit:
             self.variables.values["autocommit"] = True
-        self.variables.speak(client.charset_collation_id)
+        self.variables.apply_handshake(client.charset_collation_id)
         most_s = self.security.begin()
         if most_s:
             self.variables.values["max_statement_time"] = most_s

@@ -38,11 +38,11 @@ def state_changes(session: State) -> StateChanges | None:
     values = variables.values
     wanted = values["session_track_system_variables"]
     tracked = names if wanted == "*" else [name for name in wanted.split(",") if name in names]
-    told = StateChanges(
+    reported = StateChanges(
         tuple([(name, shown(values[name])) for name in tracked if name in values]),
         (session.database or "") if schema_chosen and values["session_track_schema"] else None,
         values["session_track_state_change"],
     )
     variables.names_set = {}
     variables.schema_chosen = False
-    return told if told.variables or told.schema is not None or told.any else None
+    return reported if reported.variables or reported.schema is not None or reported.any else None

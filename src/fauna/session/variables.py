@@ -173,7 +173,7 @@ class SessionVariables:
             self.set(name, known.name)
         self.values["collation_connection"] = self.results_collation = chosen
 
-    def speak(self, collation_id: int) -> None:
+    def apply_handshake(self, collation_id: int) -> None:
         """Apply the character set and collation from the handshake; an unknown number leaves the server's.
 
         An unsupported collation is replaced by the default of its character set.

@@ -73,7 +73,7 @@ def deciding(tree: object) -> frozenset[int]:
     parameters."""
     found: set[int] = set()
 
-    def look(node: object) -> None:
+    def visit(node: object) -> None:
         if isinstance(node, ast.OrderItem) and not isinstance(node.expr, ast.Variable):
             found.update(_alone(node.expr))
         elif isinstance(node, ast.AggregateCall):
@@ -85,7 +85,7 @@ def deciding(tree: object) -> frozenset[int]:
         elif isinstance(node, ast.SelectItem):
             found.update(_times_in(node.expr))
 
-    replaced(tree, look)
+    replaced(tree, visit)
     return frozenset(found)
 
 

@@ -109,12 +109,12 @@ class Xids:
         assert name.held is not None
         name.is_prepared = name.is_free = False
         ended = name.held.commit() if commit else name.held.rollback()
-        told = OneShot()
-        told.commit = ended.commit if isinstance(ended, OneShot) else ""
-        ended.on_done(lambda: self._ended(name, ended, told))
-        return told
+        done = OneShot()
+        done.commit = ended.commit if isinstance(ended, OneShot) else ""
+        ended.on_done(lambda: self._ended(name, ended, done))
+        return done
 
-    def _ended(self, name: InUse, ended: Ticket, told: OneShot) -> None:
+    def _ended(self, name: InUse, ended: Ticket, done: OneShot) -> None:
         """Release the xid, and only then answer the client."""
         if name.held is not None and name.held.is_held:
             name.is_prepared = name.is_free = True
@@ -123,9 +123,9 @@ class Xids:
         try:
             ended.check()
         except FaunaError as problem:
-            told.complete(problem)
+            done.complete(problem)
         else:
-            told.complete()
+            done.complete()
 
     def forget(self, name: InUse) -> None:
         """Remove an xid from the registry."""

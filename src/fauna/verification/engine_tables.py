@@ -51,27 +51,27 @@ def check_engine(scope: Scope, shard: ShardResults) -> None:
 def _named(scope: Scope, shard: ShardResults) -> None:
     """Report the entries of `fauna_transactions` that do not match their blocks."""
     connection, _ = scope.own.connections(shard.number)
-    told = 0
+    reported = 0
     try:
         for gtrid, height in connection.execute("SELECT gtrid, height FROM fauna_transactions"):
             found = BlockReader(connection).header(int(height)) if isinstance(height, int) else None
             if found is None or decode_header(found).gtrid != gtrid:
                 what = f"the transaction {gtrid!r} does not match block {height}"
                 scope.find(shard.number, what, block=int(height), table="fauna_transactions")
-                told += 1
+                reported += 1
         missing = "SELECT header FROM fauna_blocks WHERE height NOT IN (SELECT height FROM fauna_transactions)"
         for (encoded,) in connection.execute(missing):
             header = decode_header(encoded)
             if header.gtrid:
                 what = f"the transaction {header.gtrid!r} is missing from the list of named transactions"
                 scope.find(shard.number, what, block=header.height, transaction=header.transaction, table="fauna_transactions")
-                told += 1
+                reported += 1
     except Stopped:
         raise
     except Exception as problem:  # noqa: BLE001 (whatever is damaged: it is a finding)
         scope.find(shard.number, f"the names of transactions cannot be read: {problem}", table="fauna_transactions")
         return
-    if not told:
+    if not reported:
         scope.find(shard.number, "the names of transactions do not match the blocks", table="fauna_transactions")
 
 

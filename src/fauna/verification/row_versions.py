@@ -143,7 +143,7 @@ def _report_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> N
     seen = shard.seen[0].versions
     assert versions is not None and seen is not None
     names = version_tables(table, shard.seen[0].version_tables)
-    told = False
+    reported = False
 
     def known(_: str) -> Iterator[tuple[Any, ...]]:
         return (row[:-2] for name in names for row in rows_as_stored(versions, name) if row[-1] == CURRENT)
@@ -155,10 +155,10 @@ def _report_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> N
         try:
             for _, difference in stored:
                 report_row(scope, shard, table, columns, keys, difference, "")
-                told = True
+                reported = True
         except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
             scope.find(shard.number, f"cannot determine which rows differ: {problem}")
-    if not told:
+    if not reported:
         scope.find(shard.number, "the rows do not match their row versions", table=scope.names.table(table))
 
 
@@ -173,7 +173,7 @@ def _report_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> No
         for each in version_tables(table, names):
             yield from rows_as_stored(versions, each)
 
-    told: set[str] = set()
+    reported: set[str] = set()
     narrowing = RowLocator(connection, scope.own.hashes, tables, height)
     try:
         for table, difference in narrowing.versions(stored):
@@ -182,11 +182,11 @@ def _report_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> No
             if len(columns) != len(row) - 2:  # the table was dropped, or has other columns now
                 columns, keys = [f"c{i}" for i in range(len(row) - 2)], [0]
             report_row(scope, shard, table, [*columns, "row_start", "row_end"], [*keys, len(columns)], difference, "row version")
-            told.add(table)
+            reported.add(table)
     except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
         scope.find(shard.number, f"cannot determine which row versions differ: {problem}")
     for table in tables:
-        if table not in told:
+        if table not in reported:
             scope.find(shard.number, "the row versions do not match the chain", table=scope.names.table(table))
         elif table in narrowing.more:
             scope.find(shard.number, "more row versions of the table differ than are listed here", table=scope.names.table(table))

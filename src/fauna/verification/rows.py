@@ -42,18 +42,18 @@ def _report_rows(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
     connection, _ = scope.own.connections(shard.number)
     height = scope.own.heights[shard.number]
     narrowing = RowLocator(connection, scope.own.hashes, tables, height)
-    told: set[str] = set()
+    reported: set[str] = set()
     try:
         for table, difference in narrowing.rows(
             lambda name: rows_as_stored(connection, name), lambda name: keys_of(connection, name)[1]
         ):
             columns, keys = keys_of(connection, table)
             report_row(scope, shard, table, columns, keys, difference, "")
-            told.add(table)
+            reported.add(table)
     except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
         scope.find(shard.number, f"cannot determine which rows differ: {problem}")
     for table in tables:
-        if table not in told:
+        if table not in reported:
             scope.find(shard.number, "the rows do not match the chain", table=scope.names.table(table))
         elif table in narrowing.more:
             scope.find(shard.number, "more rows of the table differ than are listed here", table=scope.names.table(table))

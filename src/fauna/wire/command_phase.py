@@ -2,8 +2,8 @@
 
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_command_phase.html
 
-A typical command stays in one call chain: its handler calls the session, and `Execution.tell` writes the result. Suspending
-and resuming a command is the driver's job (`serving.driver`).
+A typical command stays in one call chain: its handler calls the session, and `Execution.send_result` writes the result.
+Suspending and resuming a command is the driver's job (`serving.driver`).
 """
 
 from __future__ import annotations
@@ -98,13 +98,13 @@ class CommandPhase(Phase):
 
     # --- a command comes in ----------------------------------------------------------------------------------------
 
-    def straight(self, payload: bytes) -> None:
+    def run_single_packet(self, payload: bytes) -> None:
         """Run a single-packet command from an idle client: the hot path."""
         self.reply.sequence = 1
         self._charsets.refresh()
         try:
             (self._used.get(payload[0]) or self._function(payload[0]))(payload)
-        except Exception as problem:  # noqa: BLE001 (told as 1105, logged)
+        except Exception as problem:  # noqa: BLE001 (logged, and sent as error 1105)
             self.reply.fail(problem)
 
     def payload(self, payload: bytes) -> None:
@@ -117,7 +117,7 @@ class CommandPhase(Phase):
             raise malformed("the command packet is empty")
         try:
             (self._used.get(payload[0]) or self._function(payload[0]))(payload)
-        except Exception as problem:  # noqa: BLE001 (told as 1105, logged)
+        except Exception as problem:  # noqa: BLE001 (logged, and sent as error 1105)
             self.reply.fail(problem)
         if incoming.idle:
             incoming.reader.start_command()
@@ -183,7 +183,7 @@ class CommandPhase(Phase):
     def _close(self) -> None:
         try:
             self.session.close()
-        except Exception:  # noqa: BLE001 (told as 1105, logged)
+        except Exception:  # noqa: BLE001 (logged, and sent as error 1105)
             log.exception("connection %d: the session could not be closed", self._connection.connection_id)
 
     def error_charset(self) -> Charset:

@@ -127,7 +127,7 @@ class CommandReply(LoopDriver):
         incoming = self.incoming
         incoming.idle = False
         incoming.busy = True
-        incoming.straight = False
+        incoming.run_single_packet = False
 
     def resume(self, then: Callable[..., None], *args: Any) -> None:
         """Resume a command from a callback of the loop."""
@@ -135,10 +135,10 @@ class CommandReply(LoopDriver):
             return
         try:
             then(*args)
-        except Exception as problem:  # noqa: BLE001 (told as 1105, logged)
+        except Exception as problem:  # noqa: BLE001 (logged, and sent as error 1105)
             try:
                 self.fail(problem)
-            except Exception as worse:  # noqa: BLE001 (told as 1105, logged)
+            except Exception as worse:  # noqa: BLE001 (logged, and sent as error 1105)
                 self.connection.broken(worse)
 
     def when_writable(self, then: Callable[..., None], *args: Any) -> None:

@@ -122,7 +122,11 @@ class Connection(asyncio.Protocol):
                 data = unwrap(data)
             size = len(data) - 4
             incoming = self.incoming
-            if incoming.straight and 0 < size <= incoming.straight_bytes_max and int.from_bytes(data[:4], "little") == size:
+            if (
+                incoming.run_single_packet
+                and 0 < size <= incoming.straight_bytes_max
+                and int.from_bytes(data[:4], "little") == size
+            ):
                 incoming.commands += 1
                 incoming.dispatch(data[4:])
             elif data:
@@ -150,7 +154,7 @@ class Connection(asyncio.Protocol):
         """Stop running this slow client's commands, so that its replies cannot pile up."""
         self.write_paused = True
         self.incoming.stopped = True
-        self.incoming.straight = False
+        self.incoming.run_single_packet = False
         self.since = self.server.loop.time()
 
     def resume_writing(self) -> None:
@@ -236,7 +240,7 @@ class Connection(asyncio.Protocol):
 
     def close(self) -> None:
         """End the connection once what is written has gone out."""
-        self.incoming.straight = False
+        self.incoming.run_single_packet = False
         if not self.closing:
             self.closing = self.incoming.stopped = True
             self.since = self.server.loop.time()
@@ -245,7 +249,7 @@ class Connection(asyncio.Protocol):
 
     def abort(self) -> None:
         """End the connection now."""
-        self.incoming.straight = False
+        self.incoming.run_single_packet = False
         self.closing = self.incoming.stopped = True
         self._release()
         self.transport.abort()

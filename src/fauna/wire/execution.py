@@ -34,7 +34,7 @@ class Execution:
         self._charsets = charsets
         self._cursors = cursors
         self._rows = RowSender(reply, self.run)
-        self.infile = InfileTransfer(reply, self.tell, local_files)
+        self.infile = InfileTransfer(reply, self.send_result, local_files)
 
     def packet_form(self, columns: tuple[ResultColumn, ...]) -> PacketForm | None:
         """Return the packet encoding for the running statement's rows, or None if they are not sent immediately."""
@@ -47,11 +47,11 @@ class Execution:
 
     def run(self, execute: Callable[..., Result | LocalInfile]) -> None:
         """Run `execute(inline=…)` inline or in a worker thread, and send its result."""
-        self._reply.run(partial(self._executed, execute), self.tell)
+        self._reply.run(partial(self._executed, execute), self.send_result)
 
     def move(self, execute: Callable[..., Result | LocalInfile]) -> None:
         """Run `execute` in a worker thread, and send its result."""
-        self._reply.work(partial(self._executed, execute, inline=False), self.tell)
+        self._reply.work(partial(self._executed, execute, inline=False), self.send_result)
 
     def _executed(self, execute: Callable[..., Result | LocalInfile], *, inline: bool) -> Result | LocalInfile | RowStream:
         """Execute the statement. In a worker thread, also fetch the first batch of rows to save a second hand-off."""
@@ -60,7 +60,7 @@ class Execution:
             return result
         return self._rows.begun(result, result.columns, self.formats)
 
-    def tell(self, result: Result | LocalInfile | RowStream) -> None:
+    def send_result(self, result: Result | LocalInfile | RowStream) -> None:
         """Send a result. Success is reported only once the commit is durable."""
         if type(result) is not Result:
             if isinstance(result, LocalInfile):
@@ -72,7 +72,7 @@ class Execution:
         reply = self._reply
         if result.durable is not None:
             if not result.durable.done():
-                reply.wait_for(result.durable, self.tell, result)
+                reply.wait_for(result.durable, self.send_result, result)
                 return
             result.durable.check()
         if result.columns is not None:

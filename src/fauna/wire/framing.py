@@ -262,9 +262,9 @@ class PacketReader:
         self._parts = []
         self._parts_bytes = 0
         self._expected = self.sequence = (self._expected + 1) & 0xFF
-        there = min(size, len(self._buffer) - 4)
-        del self._buffer[: there + 4]
-        self._skip = size - there
+        available = min(size, len(self._buffer) - 4)
+        del self._buffer[: available + 4]
+        self._skip = size - available
 
 
 # --- compression ---------------------------------------------------------------------------------------------------

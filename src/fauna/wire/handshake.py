@@ -91,7 +91,7 @@ def parse_handshake_response(payload: bytes, server_capabilities: int) -> Handsh
     if asked & CLIENT_SSL and not reader.left():
         answer.wants_tls = True
         return answer
-    _must_speak(answer.collation_id)
+    _check_client_charset(answer.collation_id)
     answer.user = _name(reader.until_nul(), answer.collation_id)[:USER_CHARACTERS_MAX]
     answer.response = _auth_response(reader, asked)
     if asked & CLIENT_CONNECT_WITH_DB and reader.left():
@@ -107,14 +107,14 @@ def parse_change_user(payload: bytes, capabilities: int) -> HandshakeResponse:
     response = reader.take(reader.integer(1))
     database = reader.until_nul()
     collation = reader.integer(2) if reader.left() >= 2 else 0
-    _must_speak(collation)
+    _check_client_charset(collation)
     answer = HandshakeResponse(capabilities, collation, _name(user, collation)[:USER_CHARACTERS_MAX], response)
     answer.database = _name(database, collation) or None
     _plugin_and_attributes(reader, capabilities, answer)
     return answer
 
 
-def _must_speak(collation_id: int) -> None:
+def _check_client_charset(collation_id: int) -> None:
     """Refuse character sets that are not ASCII-compatible, since they cannot carry statements."""
     charset = charset_of_collation(collation_id)
     if charset.bytes_min > 1:

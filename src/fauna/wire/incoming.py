@@ -29,7 +29,7 @@ class Phase:
     def payload(self, payload: bytes) -> None:
         raise NotImplementedError
 
-    def straight(self, payload: bytes) -> None:
+    def run_single_packet(self, payload: bytes) -> None:
         """Handle a complete command that arrived alone, with nothing buffered before it."""
         raise NotImplementedError
 
@@ -49,7 +49,7 @@ class Incoming:
     """The input state of a connection, from bytes to payloads.
 
     on_payload  the handler of the next payload
-    straight    the client is idle in the command phase with nothing buffered, so a packet may go directly to `dispatch`
+    run_single_packet  the client is idle in the command phase with nothing buffered, so a packet may go directly to `dispatch`
     busy        a command or a password check is running, so payloads wait
     idle        no command is running, and payloads are commands (not the file of a LOAD DATA LOCAL)
     stopped     no further command is run, because the client does not read its replies or the connection is closing
@@ -69,7 +69,7 @@ class Incoming:
         self.on_payload: Callable[[bytes], None] = ignore
         self.dispatch: Callable[[bytes], None] = ignore
         self.straight_bytes_max = 0
-        self.straight = False
+        self.run_single_packet = False
         self.busy = False
         self.idle = False
         self.stopped = False
@@ -84,7 +84,7 @@ class Incoming:
         self._pumping = False
 
     def feed(self, data: bytes) -> None:
-        self.straight = False
+        self.run_single_packet = False
         self.received += 1
         self.reader.feed(data)
         if not self.busy and not self.stopped:
@@ -127,7 +127,7 @@ class Incoming:
 
     def drained(self) -> None:
         """Resume reading once all buffered input has been handled."""
-        self.straight = self.idle and not self.reader.inside_packet()
+        self.run_single_packet = self.idle and not self.reader.inside_packet()
         if self._reading_paused and not self._transport.is_closing():
             self._reading_paused = False
             self._transport.resume_reading()
@@ -136,7 +136,7 @@ class Incoming:
         """Treat further payloads as commands."""
         self._phase = phase
         self.on_payload = phase.payload
-        self.dispatch = phase.straight
+        self.dispatch = phase.run_single_packet
         self.idle = True
         self.reader.payload_bytes_max = payload_bytes_max
         self.straight_bytes_max = min(payload_bytes_max, 0xFFFFFE)
@@ -146,7 +146,7 @@ class Incoming:
         """Return to the login phase for COM_CHANGE_USER; `sequence` is the reply's sequence id."""
         self._phase = None
         self.dispatch = ignore
-        self.straight = False
+        self.run_single_packet = False
         self.idle = False
         self.reader.payload_bytes_max = LOGIN_PACKET_BYTES_MAX
         self.reader.sequence = sequence
@@ -155,7 +155,7 @@ class Incoming:
     def stop(self) -> None:
         """Discard all further input after a disconnect."""
         self.stopped = True
-        self.straight = False
+        self.run_single_packet = False
         self.on_payload = ignore
         self.dispatch = ignore
 

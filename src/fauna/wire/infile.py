@@ -91,11 +91,11 @@ class InfileFeed:
 class InfileTransfer:
     """A file transfer, which requests a file from the client and feeds it to a loader in a separate thread."""
 
-    def __init__(self, reply: CommandReply, tell: Callable[[Result], None], allowed: bool) -> None:
-        """Create the transfer. `tell` receives the result of the load; `allowed` means that the client can send files."""
+    def __init__(self, reply: CommandReply, send_result: Callable[[Result], None], allowed: bool) -> None:
+        """Create the transfer. `send_result` receives the result of the load; `allowed` means that the client can send files."""
         self._reply = reply
         self._incoming = reply.incoming
-        self._tell = tell
+        self._tell = send_result
         self._allowed = allowed
         self._feed: InfileFeed | None = None
         self._loaded: Callable[[], None] | None = None
@@ -111,7 +111,7 @@ class InfileTransfer:
         incoming.idle = False
         reply.working = True
         self._loaded = None
-        incoming.straight = False
+        incoming.run_single_packet = False
         incoming.busy = False
         self._commands, incoming.on_payload = incoming.on_payload, self._payload
         reply.connection.server.submit_infile(self._load, infile, feed)
@@ -157,10 +157,10 @@ class InfileTransfer:
                     break
                 try:
                     wait.ticket.wait()
-                except Exception as problem:  # noqa: BLE001 (told as 1105, logged)
+                except Exception as problem:  # noqa: BLE001 (logged, and sent as error 1105)
                     post(partial(self._done, raise_, problem))
                     break
-            except BaseException as problem:  # noqa: BLE001 (told as 1105, logged)
+            except BaseException as problem:  # noqa: BLE001 (logged, and sent as error 1105)
                 post(partial(self._done, raise_, problem))
                 break
             else:

@@ -73,7 +73,7 @@ class SocketOffloader:
         incoming, transport, notifier = self._incoming, self._transport, self._offloads.notifier
         self._streak = self._answered = 0
         offload = None
-        if notifier is not None and incoming.straight:
+        if notifier is not None and incoming.run_single_packet:
             self._socket_writer.flush()
             if not transport.is_closing() and not transport.get_write_buffer_size():
                 descriptor = transport.get_extra_info("socket").fileno()

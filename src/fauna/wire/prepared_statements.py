@@ -165,7 +165,7 @@ class PreparedStatements:
                         self._cache_read(statement, result)
                 elif result.columns is None and statement.types:
                     self._keep_write(statement)
-            execution.tell(result)
+            execution.send_result(result)
 
     def _is_plain(self, statement: PreparedStatement, client: Charset) -> bool:
         return self._reply.sequence == 1 and statement.is_plain(client, self._charsets.client)
@@ -200,13 +200,13 @@ class PreparedStatements:
         state = reply.session_state() if reply.tracks else b""
         status = session.status
         wanted = done.affected, done.insert_id, status, done.matched, done.changed
-        told = kept.reply
+        ok_packet = kept.reply
         if state or kept.reply_for != wanted:
             info = _UPDATED % (done.matched, done.changed) if kept.write.updates else ""
-            told = replies.ok(1, done.affected, done.insert_id, status, 0, info, state)
+            ok_packet = replies.ok(1, done.affected, done.insert_id, status, 0, info, state)
             if not state:
-                kept.reply, kept.reply_for = told, wanted
-        reply.connection.write(told)
+                kept.reply, kept.reply_for = ok_packet, wanted
+        reply.connection.write(ok_packet)
         if not reply.incoming.idle:
             reply.end()
         return True

@@ -202,7 +202,7 @@ class WireServer:
                 log.exception("connection %d: the timeout check failed", connection.connection_id)
                 connection.abort()
         try:
-            self.keys.tls.look()
+            self.keys.tls.reload_if_changed()
         except Exception:  # noqa: BLE001 (logged; the certificate in use stays)
             log.exception("the TLS certificate could not be checked")
         self._sweep_timer = self.loop.call_later(SWEEP_S, self._sweep)

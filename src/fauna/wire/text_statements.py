@@ -79,13 +79,13 @@ class TextStatements:
         except MustWait as wait:
             self._reply.wait_for(wait.ticket, self.run, text)
         else:
-            execution.tell(result)
+            execution.send_result(result)
             if type(result) is Result and result.packets is not None and result.columns and not result.warnings:
                 self._offloaded.queried(whole, result.columns, result.status)
 
-    def tell(self, result: Result) -> None:
+    def send_result(self, result: Result) -> None:
         """Send the result of a write or a commit that has run elsewhere."""
-        self._execution.tell(result)
+        self._execution.send_result(result)
 
     def _read_long(self, payload: bytes) -> list[str]:
         """Decode and split a long text. This runs in a worker thread."""

@@ -45,7 +45,7 @@ class Timeouts:
         if incoming.busy or progress != self._progress:
             self._progress = progress
             connection.since = now
-        elif not incoming.straight:
+        elif not incoming.run_single_packet:
             if now - connection.since > self._seconds("net_read_timeout", settings.net_read_timeout):
                 connection.fail(error("NET_READ_INTERRUPTED"))
         # An interactive client began with interactive_timeout for its wait_timeout.

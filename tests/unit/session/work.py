@@ -20,7 +20,7 @@ from fauna.settings import Settings
 
 _STEPS: Final = 10  # counted at once
 # Functions that SQLite calls each time: with a meter there are more of them.
-_BY_STEPS: Final = frozenset({"stepped", "look", "stop_reason"})
+_BY_STEPS: Final = frozenset({"stepped", "on_progress", "stop_reason"})
 
 
 @dataclass(slots=True)

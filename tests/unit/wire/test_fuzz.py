@@ -177,7 +177,7 @@ def test_any_commands(bench: Bench, commands: list[tuple[int, bytes]]) -> None:
             before = len(transport.written)
             connection.data_received(frame(bytes((code,)) + body, 0))
             answered = len(transport.written) > before or transport.closed or connection.incoming.busy
-            assert answered or code in (0x01, 0x18, 0x19) or not connection.incoming.straight
+            assert answered or code in (0x01, 0x18, 0x19) or not connection.incoming.run_single_packet
     connection.close()
     bench.settle()
 

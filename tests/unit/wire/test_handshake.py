@@ -48,7 +48,7 @@ def test_utf16_cannot_carry_statements() -> None:
 )
 def test_what_a_session_speaks(collation_id: int, charset: str, collation: str) -> None:
     variables = SessionVariables(GlobalVariables(), SessionLocks(LockRegistry(), 1))
-    variables.speak(collation_id)
+    variables.apply_handshake(collation_id)
     names = ("character_set_client", "character_set_connection", "character_set_results", "collation_connection")
     assert [variables.get(name) for name in names] == [charset, charset, charset, collation]
     assert not variables.names_set, "nothing to tell the client: it asked for it"

@@ -205,10 +205,10 @@ class Backup:
                     return with_run(backup, replace(taken, group=id_, at_us=begun_us if since else taken.at_us))
             if problems and all(BEGINS_LATER in problem for problem in problems.values()):
                 raise ChangesGone(f"no data node still has the binlog from position {since}")
-        said = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "no member answers"
+        details = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "no member answers"
         if list(givers) == [group.primary] and len(group.voters) > 1:
-            said += "; no replica answers, and the primary needs one to acknowledge its commits: start a replica"
-        raise BackupError(f"no data node could supply a backup, and '{self._target}' is unchanged ({said})")
+            details += "; no replica answers, and the primary needs one to acknowledge its commits: start a replica"
+        raise BackupError(f"no data node could supply a backup, and '{self._target}' is unchanged ({details})")
 
     def _givers(self, group: Group) -> dict[str, str]:
         """Return the positions of the responding voters: replicas in order of lag, then the primary."""

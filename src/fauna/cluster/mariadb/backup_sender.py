@@ -76,8 +76,8 @@ def _copy(server: Server) -> Iterator[bytes]:
     try:
         yield _head(server, [SERVER])
         yield from stream(process, f"--extra-lsndir={process.run_as.seen(notes)}")
-        told = "".join(file.read_text("utf-8", "replace") for file in notes.iterdir() if file.name.endswith("_info"))
-        if (found := _GTID.search(told)) is None:
+        info = "".join(file.read_text("utf-8", "replace") for file in notes.iterdir() if file.name.endswith("_info"))
+        if (found := _GTID.search(info)) is None:
             raise CopyFailed("the copy of the data directory does not record its GTID position")
         yield packed(json.dumps({"gtid": found[1]}).encode())
     finally:

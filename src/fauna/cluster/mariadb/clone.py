@@ -117,8 +117,8 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
             "mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}", f"--tmpdir={seen}"
         )
         if unpack.returncode or subprocess.run(prepare, cwd=data, stdout=log, stderr=log, check=False).returncode:
-            said = (process.place.directory / "copy.log").read_text("utf-8", "replace")[-300:].strip()
-            raise CopyFailed(f"cannot install the copy: {said}")
+            details = (process.place.directory / "copy.log").read_text("utf-8", "replace")[-300:].strip()
+            raise CopyFailed(f"cannot install the copy: {details}")
     (data / POSITION_FILE).write_text(copied_position(data))
     (data / "incomplete").unlink()
 

@@ -135,16 +135,16 @@ class Move:
     # ── rounds ──
 
     def _follow(self) -> None:
-        has_told = False
+        has_reported = False
         while value_of(self._stream, "SELECT @@global.read_only") in ("0", "OFF"):
             began_s = time.monotonic()
             self._round(is_last=False)
             if (took_s := time.monotonic() - began_s) > _CAUGHT_UP_S:
                 self._tell(f"{took_s:.1f} s behind the source; if this does not fall, reduce the source's writes")
-                has_told = False
-            elif not has_told:
+                has_reported = False
+            elif not has_reported:
                 self._tell("caught up; to finish, run SET GLOBAL read_only = ON on the source")
-                has_told = True
+                has_reported = True
             time.sleep(_IDLE_S)
 
     def _round(self, *, is_last: bool) -> None:

@@ -34,8 +34,8 @@ class StaleCatalog(SqlError):
     """
 
     def __init__(self, version: int) -> None:
-        told = error("TABLE_DEF_CHANGED")
-        super().__init__(told.errno, told.sqlstate, told.message)
+        refusal = error("TABLE_DEF_CHANGED")
+        super().__init__(refusal.errno, refusal.sqlstate, refusal.message)
         self.version = version
 
 

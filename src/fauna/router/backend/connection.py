@@ -282,7 +282,7 @@ class BackendConnection(asyncio.Protocol):
     def send(self, payload: bytes, reader: Reader, kind: int, version: int = UNCHECKED) -> None:
         """Send a command that is tied to a catalog version.  `kind` is as in `ResponseParser.begin`."""
         self.expect(reader, kind)
-        self.tell(payload, self._tying(version))
+        self.send_without_reply(payload, self._tying(version))
 
     def expect(self, reader: Reader, kind: int) -> None:
         """Register the reader of the next reply.  An unread earlier reply ends the connection, as the two would be confused."""
@@ -294,7 +294,7 @@ class BackendConnection(asyncio.Protocol):
         self.proxy_version = 0
         self._reply_start = b"" if self._takes_commands else None
 
-    def tell(self, payload: bytes, before: bytes = b"") -> None:
+    def send_without_reply(self, payload: bytes, before: bytes = b"") -> None:
         """Send a command without expecting a reply.  `before` is sent in the same write."""
         size = len(payload)
         if size < PACKET_BYTES_MAX:

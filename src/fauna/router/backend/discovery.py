@@ -63,7 +63,7 @@ class Primary:
         except TimeoutError:
             pass
 
-    def look(self) -> None:
+    def refresh(self) -> None:
         """Read the group again now, after a backend connection has failed."""
         self._notified.set()
 

@@ -51,7 +51,7 @@ class Leader(Protocol):
     @property
     def address(self) -> str | None: ...
     @property
-    def look(self) -> Callable[[], None]: ...
+    def refresh(self) -> Callable[[], None]: ...
     @property
     def changed(self) -> Callable[[float], Coroutine[None, None, None]]: ...
 
@@ -200,7 +200,7 @@ class Pool:
                 reason = refused.message
             except BackendClosed as problem:
                 reason = str(problem)
-            self._primary.look()
+            self._primary.refresh()
             await self._primary.changed(min(left, _AGAIN_S))
 
     async def _acquire(self, session: BackendSession, deadline: float) -> BackendConnection | None:
@@ -405,10 +405,10 @@ class Pool:
             if prepared.modes != modes:  # the text was authorised as it reads in these
                 modes = prepared.modes
                 await backend.ask(f"SET {modes}")
-            prepared.there, prepared.told = 0, False
+            prepared.backend_id, prepared.has_sent_types = 0, False
             if await _enter(backend, prepared.database):
                 await backend.command(prepared.command, PREPARED)
-                prepared.there = 0 if backend.end.error else backend.end.statement_id
+                prepared.backend_id = 0 if backend.end.error else backend.end.statement_id
         if modes != remembered.parsing_modes:
             await backend.ask(f"SET {remembered.parsing_modes}")
         await _enter(backend, remembered.database)
@@ -426,7 +426,7 @@ class Pool:
     def _forget(self, backend: BackendConnection) -> None:
         self._backends.pop(backend, None)
         self._made.discard(backend)
-        self._primary.look()
+        self._primary.refresh()
         self.wake()
 
     def wake(self) -> None:

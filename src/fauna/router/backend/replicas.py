@@ -34,7 +34,7 @@ class AnyReplica:
     def __init__(self, primary: Primary) -> None:
         self.shard = primary.shard
         self._primary = primary
-        self.look = primary.look
+        self.refresh = primary.refresh
         self.changed = primary.changed
 
     @property

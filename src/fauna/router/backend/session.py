@@ -366,8 +366,8 @@ class BackendSession:
             return
         if not (self._command.commits or backend.end.error):
             prepared = self._prepared
-            backend.tell(_COM_STMT_CLOSE + prepared.there.to_bytes(4, "little"))
-            prepared.there, prepared.told = backend.end.statement_id, False
+            backend.send_without_reply(_COM_STMT_CLOSE + prepared.backend_id.to_bytes(4, "little"))
+            prepared.backend_id, prepared.has_sent_types = backend.end.statement_id, False
         if self.killed and not self._command.commits:
             self.killed = False
             self._backends.wake()
@@ -381,7 +381,7 @@ class BackendSession:
         if payload[0] in _OF_PREPARED:
             prepared = self._prepared
             for part in prepared.long_data:
-                backend.tell(prepared.for_server(part))
+                backend.send_without_reply(prepared.for_server(part))
             payload = prepared.for_server(payload)
         backend.send(payload, self, command.kind, UNCHECKED if command.undoes else self._catalog_version)
 
@@ -447,7 +447,7 @@ class BackendSession:
             if self._payload[0] in _OF_PREPARED:
                 if verdict == NOT_FORWARDED and self._prepared.long_data:  # the server has it, and will get it again
                     backend.reader = None
-                    backend.send(_COM_STMT_RESET + self._prepared.there.to_bytes(4, "little"), self, FIRST)
+                    backend.send(_COM_STMT_RESET + self._prepared.backend_id.to_bytes(4, "little"), self, FIRST)
                     return True
         if verdict in (DONE, NOT_FORWARDED):
             backend.reader = None
@@ -457,7 +457,7 @@ class BackendSession:
     def _mark_stale(self, version: int) -> None:
         self._stale = StaleCatalog(version) if self._may_route_again else error("TABLE_DEF_CHANGED")
         if self._payload[0] in _OF_PREPARED:
-            self._prepared.told = self._prepared.executed = False
+            self._prepared.has_sent_types = self._prepared.executed = False
 
     def _fail_as_stale(self) -> None:
         assert self._stale is not None
@@ -633,7 +633,7 @@ class BackendSession:
         """Send COM_STMT_CLOSE, which has no reply."""
         prepared = self.remembered.prepared.pop(number)
         if self.backend is not None and self.backend.open:
-            self.backend.tell(_COM_STMT_CLOSE + prepared.there.to_bytes(4, "little"))
+            self.backend.send_without_reply(_COM_STMT_CLOSE + prepared.backend_id.to_bytes(4, "little"))
 
     def send_file(self, packet: bytes) -> None:
         """Forward a packet of the requested file."""

@@ -20,25 +20,25 @@ class Prepared:
     """A prepared statement of the binary protocol.
 
     number      the client's statement id
-    there       its id on the current server
+    backend_id  its id on the current server
     command     COM_STMT_PREPARE as the client sent it
     database    the session's database when it was prepared, in which its names resolve
     modes       the session's `parsing_modes` then
     types       the parameter types that the client last sent; it need not send them again
-    told        the current server has those types
+    has_sent_types  the current server has those types
     long_data   the COM_STMT_SEND_LONG_DATA commands for the next execution
     executed    it has been executed with them
     cursor      it has an open cursor
     """
 
     number: int
-    there: int
+    backend_id: int
     command: bytes
     parameters: int
     database: str | None = None
     modes: str = ""
     types: bytes = b""
-    told: bool = False
+    has_sent_types: bool = False
     long_data: list[bytes] = field(default_factory=list)
     long_bytes: int = 0
     executed: bool = False
@@ -47,7 +47,7 @@ class Prepared:
     @property
     def is_ready(self) -> bool:
         """Return whether the server needs only the next COM_STMT_EXECUTE and holds no state from the last one."""
-        knows_types = len(self.types) == 2 * self.parameters and (self.told or not self.parameters)
+        knows_types = len(self.types) == 2 * self.parameters and (self.has_sent_types or not self.parameters)
         return knows_types and not self.long_data and not self.cursor
 
     def keep_long_data(self, command: bytes, bytes_max: int) -> None:
@@ -77,10 +77,10 @@ class Prepared:
 
     def for_local_session(self, payload: bytes) -> bytes:
         """Return an execution with its parameter types, which the client may have sent only to the server."""
-        self.told = False
-        there, self.there = self.there, self.number
+        self.has_sent_types = False
+        backend_id, self.backend_id = self.backend_id, self.number
         payload = self.for_server(payload)
-        self.there, self.told, self.cursor = there, False, False
+        self.backend_id, self.has_sent_types, self.cursor = backend_id, False, False
         return payload
 
     def for_server(self, payload: bytes) -> bytes:
@@ -94,12 +94,12 @@ class Prepared:
             types_end = bound + 1 + 2 * self.parameters
             if payload[bound : bound + 1] == b"\1":
                 self.types = payload[bound + 1 : types_end]
-            elif not self.told and self.types:
+            elif not self.has_sent_types and self.types:
                 payload = payload[:bound] + b"\1" + self.types + payload[bound + 1 :]
-            self.told = True
-        if self.there == self.number:
+            self.has_sent_types = True
+        if self.backend_id == self.number:
             return payload
-        return payload[:1] + self.there.to_bytes(4, "little") + payload[_NUMBER_END:]
+        return payload[:1] + self.backend_id.to_bytes(4, "little") + payload[_NUMBER_END:]
 
 
 @dataclass(slots=True)
@@ -117,8 +117,8 @@ class BackendSessionState:
 
     def add_prepared(self, number: int, command: bytes, reply: bytes) -> None:
         """Record a statement under the client's `number`, given its COM_STMT_PREPARE and the server's reply."""
-        there, parameters = int.from_bytes(reply[5:9], "little"), int.from_bytes(reply[11:13], "little")
-        self.prepared[number] = Prepared(number, there, command, parameters, self.database, self.parsing_modes)
+        backend_id, parameters = int.from_bytes(reply[5:9], "little"), int.from_bytes(reply[11:13], "little")
+        self.prepared[number] = Prepared(number, backend_id, command, parameters, self.database, self.parsing_modes)
 
     def clear(self) -> None:
         """Reset everything except the database."""

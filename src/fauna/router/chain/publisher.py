@@ -122,8 +122,10 @@ def _state_of(server: Server) -> list[str]:
 
 
 def _create_tables(server: Server) -> list[str]:
-    there = {f"{SHARED}.{(row[0] or b'').decode()}" for row in ask(server, f"SHOW TABLES IN {SHARED}")[0].rows}
-    creates = [f"CREATE TABLE IF NOT EXISTS {name} {text}" for name, text in schema.DEFINITIONS.items() if name not in there]
+    present_names = {f"{SHARED}.{(row[0] or b'').decode()}" for row in ask(server, f"SHOW TABLES IN {SHARED}")[0].rows}
+    creates = [
+        f"CREATE TABLE IF NOT EXISTS {name} {text}" for name, text in schema.DEFINITIONS.items() if name not in present_names
+    ]
     inserts = [f"INSERT IGNORE INTO {name} VALUES {row}" for name, row in schema.FIRST_ROWS.items()]
     ask(server, *creates, *inserts, effect=Effect.AUTOCOMMITS)
     return _state_of(server)

@@ -74,8 +74,8 @@ class CatalogStore:
 
     async def create(self) -> None:
         ask = self._control.ask
-        there = {name for [name] in await ask(f"SHOW TABLES IN {SHARED}")}
-        for name in [name for name in _TABLES if name not in there]:
+        present_names = {name for [name] in await ask(f"SHOW TABLES IN {SHARED}")}
+        for name in [name for name in _TABLES if name not in present_names]:
             await ask(f"CREATE TABLE IF NOT EXISTS {SHARED}.{name} {_TABLES[name]} {_TEXT}")
         if not await ask(f"SELECT 1 FROM {VERSION}"):
             await ask(f"INSERT IGNORE INTO {VERSION} VALUES (1, 0, 0, 0, 0, {FIRST_ID}, NULL)")

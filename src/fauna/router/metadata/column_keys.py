@@ -54,8 +54,8 @@ class GroupKeys:
         self._pending_of_row: dict[tuple[str, bytes], WrappedKey] = {}
 
     def create(self) -> None:
-        there = {name for [name] in self._ask(f"SHOW TABLES IN {SHARED}")}
-        for name in [name for name in _TABLES if name not in there]:
+        present_names = {name for [name] in self._ask(f"SHOW TABLES IN {SHARED}")}
+        for name in [name for name in _TABLES if name not in present_names]:
             self._ask(f"CREATE TABLE IF NOT EXISTS {SHARED}.{name} {_TABLES[name]}")
 
     def _ask(self, statement: str) -> Sequence[Row]:

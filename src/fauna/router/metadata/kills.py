@@ -83,7 +83,7 @@ class Kills:
         if answer != _DONE:
             raise error("NO_SUCH_THREAD", connection)
 
-    async def look(self) -> None:
+    async def carry_out(self) -> None:
         """Carry out the KILL requests of other nodes."""
         wanted = f"SELECT id, connection, query_only, account FROM {KILLS} WHERE {self.wanted}"
         for id_, connection, query_only, account in await self._control.ask(wanted):

@@ -59,7 +59,7 @@ class Watch:
                 self._pool.threads.allow(began + STALE_S - self._loop.time())
                 await self._settings.take(settings)
                 if kills:
-                    await self._kills.look()
+                    await self._kills.carry_out()
             except (BackendClosed, FaunaError) as problem:
                 log.info("could not read the accounts from the primary: %s", problem)
             finally:

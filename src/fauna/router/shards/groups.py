@@ -154,8 +154,8 @@ class ShardGroups:
         for group in self.groups[:count]:
             await CatalogStore(group.control).create()
             await group.target.kills.create()
-            there = {f"{SHARED}.{name}" for [name] in await group.control.ask(f"SHOW TABLES IN {SHARED}")}
-            for name in definitions.keys() - there:
+            present_names = {f"{SHARED}.{name}" for [name] in await group.control.ask(f"SHOW TABLES IN {SHARED}")}
+            for name in definitions.keys() - present_names:
                 await group.control.ask(f"CREATE TABLE IF NOT EXISTS {name} {definitions[name]}")
             for name, row in schema.FIRST_ROWS.items():
                 if not await group.control.ask(f"SELECT 1 FROM {name}"):

@@ -38,15 +38,15 @@ def create_role(session: State, statement: CreateRole) -> Result:
         must_be_short(role, "user name", USER_CHARACTERS_MAX)
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
-        there = [role for role in statement.roles if role in acl.roles]
-        if there and not (statement.or_replace or statement.if_not_exists):
-            raise cannot("CREATE ROLE", map(Name, there))
-        notes[:] = [error("ROLE_CREATE_EXISTS", f"'{role}'") for role in there if not statement.or_replace]
+        present_names = [role for role in statement.roles if role in acl.roles]
+        if present_names and not (statement.or_replace or statement.if_not_exists):
+            raise cannot("CREATE ROLE", map(Name, present_names))
+        notes[:] = [error("ROLE_CREATE_EXISTS", f"'{role}'") for role in present_names if not statement.or_replace]
         admin = account_or_role(session, acl, statement.admin)
         if statement.admin != CURRENT_USER and acl.document(admin) is None:
             notes.append(error("NO_SUCH_USER", admin.user, admin.host or "%"))
-        made = [role for role in statement.roles if role not in there or statement.or_replace]
-        replaced = [role for role in made if role in there]
+        made = [role for role in statement.roles if role not in present_names or statement.or_replace]
+        replaced = [role for role in made if role in present_names]
         must_be_unnamed(session, "CREATE ROLE", [Name(role) for role in replaced])  # its members would lose it
         acl = acl.without_roles(replaced)
         for role in made:

@@ -36,13 +36,13 @@ def create_user(session: State, statement: CreateUser) -> Result:
         _check_name(name)
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
-        there = [name for name in names if name in acl.accounts]
+        present_names = [name for name in names if name in acl.accounts]
         twice = [name for at, name in enumerate(names) if name in names[:at]]
-        if twice or (there and not (statement.or_replace or statement.if_not_exists)):
-            raise cannot("CREATE USER", [*there, *twice])
-        notes[:] = [error("USER_CREATE_EXISTS", name) for name in there if not statement.or_replace]
+        if twice or (present_names and not (statement.or_replace or statement.if_not_exists)):
+            raise cannot("CREATE USER", [*present_names, *twice])
+        notes[:] = [error("USER_CREATE_EXISTS", name) for name in present_names if not statement.or_replace]
         for name, spec in zip(names, statement.users, strict=True):
-            if name not in there or statement.or_replace:
+            if name not in present_names or statement.or_replace:
                 account = _made(passwords, name, spec, statement.options)
                 acl = _with_default_role(session, acl.with_account(account), name, statement.options, made=True)
                 if not account.authentication_string:

@@ -113,7 +113,7 @@ def changes(session: State, args: Args) -> Result:
         chain = session.instance.chain
         if chain is None:
             raise unsupported("fauna.changes in a database without a chain")
-        reader = chain.changes.open(begin, tables, visible=RowVisibility(session).told)
+        reader = chain.changes.open(begin, tables, visible=RowVisibility(session).visible_part)
         session.calls.stream = stream = OpenStream(reader, begin, tables)
     try:
         rows = stream.read(session, limit, wait_ms)

@@ -142,14 +142,14 @@ def _keys_of_row(session: State, table: Table, args: Args) -> set[bytes]:
         spellings[lineage(table)].add(tuple(stored[: len(columns)]))
         own |= row_key_numbers(stored[len(columns) :])
 
-    def look(then: Table, column: Column, stored: Mapping[str, Stored]) -> None:
+    def visit(then: Table, column: Column, stored: Mapping[str, Stored]) -> None:
         spellings[lineage(then)].add(tuple([stored.get(part.physical) for part in columns]))
         former.update(row_key_numbers([stored[column.physical]]) if column.is_encrypted else ())
 
     chain = session.instance.chain
     if chain is not None and chain.is_kept:
         with contextlib.suppress(SqlError):  # the row is not in the retained history
-            row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(look, secrets.find), session.zone())
+            row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(visit, secrets.find), session.zone())
     for origin, keys in spellings.items():
         own |= secrets.keys_of(str(origin), list(keys), moved=False)
         former |= secrets.keys_of(str(origin), list(keys), moved=True)

@@ -172,7 +172,7 @@ class ProcedureCall:
         except (MustWait, MustMove):
             self._session.calls.procedure = None  # the caller repeats this method, not CALL
             raise
-        except Exception as problem:  # noqa: BLE001 (told to the client)
+        except Exception as problem:  # noqa: BLE001 (sent to the client)
             raise failed(self._session, problem) from None
         finally:
             hooks.paused(self._session)

@@ -44,11 +44,11 @@ def moves(
         for shard in range(shards):
             for rowid, *row in list(transaction.writer(shard).query(select, (), (), inline=False)):
                 key = [row[position] for position in move.positions] or [rowid]
-                there = move.shard_of(key)
-                if there != shard:
+                target_shard = move.shard_of(key)
+                if target_shard != shard:
                     count += 1
                     lines.setdefault(shard, deque()).appendleft((move.delete, (rowid,)))
-                    lines.setdefault(there, deque()).append((move.insert, tuple(row)))
+                    lines.setdefault(target_shard, deque()).append((move.insert, tuple(row)))
                 if count > ROWS_MAX:
                     raise unsupported(f"changing the shard key of a sharded table with more than {ROWS_MAX} rows")
     return {shard: list(own) for shard, own in lines.items()}

@@ -41,8 +41,8 @@ def make_missing(session: State, writer: Statements) -> bool:
 
     names = ", ".join(f"'{table.physical}'" for table in session.temporaries.by_name.values())
     query = f"SELECT name FROM sqlite_schema WHERE name IN ({names})"
-    there = {name for (name,) in writer.query(query, (), (), inline=False)}
-    missing = [table for table in session.temporaries.by_name.values() if table.physical not in there]
+    present_names = {name for (name,) in writer.query(query, (), (), inline=False)}
+    missing = [table for table in session.temporaries.by_name.values() if table.physical not in present_names]
     context = ddl_context(session)
     for table in missing:
         writer.execute_ddl(tables.create_whole(table, context), (table.physical,))

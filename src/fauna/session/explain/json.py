@@ -94,10 +94,10 @@ def _queries(selects: Sequence[Select], rows: Rows, times: Measured | None) -> d
             below[f"<derived{select.number}>"] = blocks[select.number]
     first = blocks[selects[0].number]
     if members:
-        told = [{"select_id": each.number, "operation": each.kind} | blocks[each.number] for each in members]
+        described = [{"select_id": each.number, "operation": each.kind} | blocks[each.number] for each in members]
         own = [first] if selects[0].rows else []
-        names = ",".join(str(block["select_id"]) for block in [*own, *told])
-        specified = [{"query_block": block} for block in [*own, *told]]
+        names = ",".join(str(block["select_id"]) for block in [*own, *described])
+        specified = [{"query_block": block} for block in [*own, *described]]
         first = {"union_result": {"table_name": f"<union{names}>", "access_type": "ALL", "query_specifications": specified}}
     others = [select for select in selects[1:] if select.kind not in _MEMBERS and select.kind != "DERIVED"]
     if others:
@@ -140,7 +140,7 @@ def _changed(select: Select, rows: Rows, times: Measured | None, changes: str) -
 
 def _table(access: Access, read: RowsRead) -> dict[str, Any]:
     key = access.key
-    told = {
+    described = {
         "table_name": access.name,
         "access_type": access.access,
         "possible_keys": [key] if key is not None and access.access != "index" else None,
@@ -155,7 +155,7 @@ def _table(access: Access, read: RowsRead) -> dict[str, Any]:
         "r_filtered": read.left,
         "using_index": True if access.extra == "Using index" else None,
     }
-    return {name: value for name, value in told.items() if value is not None}
+    return {name: value for name, value in described.items() if value is not None}
 
 
 def key_length(access: Access) -> str | None:

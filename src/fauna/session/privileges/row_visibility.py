@@ -76,7 +76,7 @@ class RowVisibility:
         finally:
             statement.inline = inline
 
-    def told(self, event: PendingEvent) -> PendingEvent | None:
+    def visible_part(self, event: PendingEvent) -> PendingEvent | None:
         """Return the visible part of an event: a row that becomes visible is an insert, and one that becomes hidden is a
         delete.
         """

@@ -25,7 +25,7 @@ class VisibleChanges:
         self._client = user, host
 
     def open(self, position: str | None, tables: Sequence[str]) -> ChangeReader:
-        return self._source.open(position, tables, visible=_VisibilityFilter(self._instance, *self._client).told)
+        return self._source.open(position, tables, visible=_VisibilityFilter(self._instance, *self._client).visible_part)
 
 
 class _VisibilityFilter:
@@ -39,7 +39,7 @@ class _VisibilityFilter:
         self._rows: RowVisibility | None = None
         self._acl: AclSnapshot | None = None
 
-    def told(self, event: PendingEvent) -> PendingEvent | None:
+    def visible_part(self, event: PendingEvent) -> PendingEvent | None:
         if self._session is None or self._rows is None:
             account = self._instance.accounts.find(self._user, self._host)
             name = account.name if account is not None else Name(self._user, self._host)
@@ -49,4 +49,4 @@ class _VisibilityFilter:
         if self._acl is not self._instance.accounts.acl:  # an unregistered session is not notified of account changes
             self._acl = self._instance.accounts.acl
             self._session.refresh_privileges()
-        return self._rows.told(event)
+        return self._rows.visible_part(event)

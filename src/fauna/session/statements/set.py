@@ -203,7 +203,7 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
     """Apply the settings of SET STATEMENT … FOR within the context, and yield their names.  Only they are restored."""
     if session.statement.inline and has_side_effects(tuple(settings)):
         raise MustMove  # moving later would evaluate them again
-    before, told = dict(session.variables.values), dict(session.variables.names_set)
+    before, names_set_before = dict(session.variables.values), dict(session.variables.names_set)
     insert_id = session.diagnostics.last_insert_id
     held: set[str] = set()
     try:
@@ -221,8 +221,8 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
     finally:
         if held:
             before |= {name: value for name, value in session.variables.values.items() if name not in held}
-            told |= {name: None for name in session.variables.names_set if name not in held}
-        session.variables.values, session.variables.names_set = before, told
+            names_set_before |= {name: None for name in session.variables.names_set if name not in held}
+        session.variables.values, session.variables.names_set = before, names_set_before
         if any(item.name.lower() in ("last_insert_id", "identity") for item in settings):
             session.diagnostics.last_insert_id = insert_id
         session.scope_changed()

@@ -22,8 +22,8 @@ def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
     if of_primary is None:
         return rows
     sees_stats = scope != "SESSION" and session.watch.counts_stats
-    told = [row for row in of_primary.items() if sees_stats or row[0].startswith("Innodb_")]
-    return [row for row in rows if not row[0].startswith(OF_ENGINE)] + told
+    reported = [row for row in of_primary.items() if sees_stats or row[0].startswith("Innodb_")]
+    return [row for row in rows if not row[0].startswith(OF_ENGINE)] + reported
 
 
 def _local_counters(session: State, scope: str) -> list[tuple[str, str]]:

@@ -119,14 +119,14 @@ class Guard:
 
     def install(self, connection: apsw.Connection, steps: int) -> None:
         """Become the connection's progress handler, which the native module also calls on a timer."""
-        look = self.look
-        connection.set_progress_handler(look, steps)
+        on_progress = self.on_progress
+        connection.set_progress_handler(on_progress, steps)
         library = native.library(connection)
         if library is not None:
-            library.watch_progress(connection, look, steps)
+            library.watch_progress(connection, on_progress, steps)
             self._fails_writes = True
 
-    def look(self, by_clock: bool = False) -> bool:
+    def on_progress(self, by_clock: bool = False) -> bool:
         """Check the statement, as SQLite's progress handler: raising interrupts it, and True fails a write."""
         watch = self.watch
         if self.outgrown and self.timed and watch is not None and not watch.functions:

@@ -79,11 +79,11 @@ def rewrite_file(connection: apsw.Connection, path: Path, on_progress: ProgressC
     (size,) = connection.execute("PRAGMA page_size").fetchall()[0]
     assert isinstance(pages, int) and isinstance(size, int)
 
-    def look() -> bool:
+    def report() -> bool:
         on_progress(min(path.stat().st_size if path.exists() else 0, pages * size), pages * size)
         return False
 
-    connection.set_progress_handler(look, _STEPS_PER_CHECK)
+    connection.set_progress_handler(report, _STEPS_PER_CHECK)
     connection.execute("PRAGMA query_only = OFF")
     connection.execute("VACUUM INTO ?", (uri_to_make(path),))
     connection.set_progress_handler(None)

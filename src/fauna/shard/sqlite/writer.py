@@ -528,12 +528,12 @@ class Writer:
             return []
         found: list[tuple[str, int]] = []
 
-        def look(update: apsw.PreUpdate) -> None:
+        def visit(update: apsw.PreUpdate) -> None:
             if update.op == "DELETE":
                 found.append((update.table_name, update.rowid))
 
         self.savepoint(_TRIAL)
-        self._connection.preupdate_hook(look)
+        self._connection.preupdate_hook(visit)
         try:
             self.handle.guard.start(None, inline=False)
             self.handle.execute(f"{verb} OR REPLACE {rest}", params).fetchall()

@@ -175,8 +175,14 @@ def compared(context: BindContext, op: str, left: Typed, right: Typed) -> Typed 
             BOOL_TYPE, not safe, _COMPARED, (_with_hashes(operand), plain(text)), CallbackFunction("is_choice_of", (int(safe),))
         )
         return same if op != "<>" else Op(BOOL_TYPE, True, "NOT", (same,), NOT)
-    told = (quote_name(column.name), _advice(column)) if isinstance(column, ColumnRef) else ("the source", "select fewer rows")
-    test = CallbackFunction("is_no_hash_of", told) if op == "<>" else CallbackFunction("is_hash_of", (int(safe), *told))
+    message_parts = (
+        (quote_name(column.name), _advice(column)) if isinstance(column, ColumnRef) else ("the source", "select fewer rows")
+    )
+    test = (
+        CallbackFunction("is_no_hash_of", message_parts)
+        if op == "<>"
+        else CallbackFunction("is_hash_of", (int(safe), *message_parts))
+    )
     return Op(BOOL_TYPE, not safe, _COMPARED, (column, plain(text)), test)
 
 

@@ -209,8 +209,10 @@ def _versions(
                 column.number + _KNOWN_NUMBER: _unmasked(node)
                 for column, node in values if period.kind == "AS OF" or column.generated or column.number in held
             }  # fmt: skip
-            told = [(column, by_number.get(column.number) or Const(column.sql_type, True, None)) for column in to_policies]
-            yield PastVersions(layout.table, (*values, *times, *told), rowid)
+            policy_values = [
+                (column, by_number.get(column.number) or Const(column.sql_type, True, None)) for column in to_policies
+            ]
+            yield PastVersions(layout.table, (*values, *times, *policy_values), rowid)
 
 
 def _layouts_in(layouts: Sequence[Layout], period: Period) -> list[Layout]:
