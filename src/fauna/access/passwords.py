@@ -33,6 +33,13 @@ def stored_password(plugin: str, password: str) -> str:
     return stored_caching_sha2(password)
 
 
+def decoy_password(plugin: str) -> str:
+    """Return an `authentication_string` that no known password matches, and that takes the usual time to check."""
+    if plugin == MYSQL_NATIVE_PASSWORD:
+        return "*" + secrets.token_hex(20).upper()
+    return "$A$005$" + _new_salt().decode() + _crypt_base64(secrets.token_bytes(32))
+
+
 def stored_native(password: str) -> str:
     """Return `*` and 40 hex digits of SHA1(SHA1(password)), as PASSWORD() does."""
     return "*" + hashlib.sha1(hashlib.sha1(password.encode()).digest()).hexdigest().upper()

@@ -23,7 +23,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from fauna import background
 from fauna.directories.occupied import must_be_free, must_be_writable
 from fauna.errors import StartError
 from fauna.operating_system import require_linux
@@ -82,6 +81,8 @@ def settings_of(args: argparse.Namespace) -> Settings:
 
 
 def run(args: argparse.Namespace) -> int:
+    from fauna import background  # it imports asyncio, which commands that share only the options do not need
+
     background.exit_on_sigterm()
     settings = settings_of(args)
     if args.cluster or args.certificates:

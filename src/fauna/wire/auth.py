@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import hashlib
 import hmac
-import secrets
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from typing import Any, Final
@@ -30,8 +29,8 @@ from fauna.access.passwords import (
     MYSQL_NATIVE_PASSWORD,
     PASSWORD_BYTES_MAX,
     PLUGINS,
+    decoy_password,
     is_stored_password,
-    stored_password,
     verify_password,
 )
 from fauna.errors import error
@@ -174,8 +173,8 @@ class Authenticator:
             serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
         )
         self.default_plugin = default_plugin
-        self._decoy_string = stored_password(default_plugin, secrets.token_hex(16))
-        self._slow_decoy_string = stored_password(CACHING_SHA2_PASSWORD, secrets.token_hex(16))
+        self._decoy_string = decoy_password(default_plugin)
+        self._slow_decoy_string = decoy_password(CACHING_SHA2_PASSWORD)
         self._known = known if known is not None else PasswordCache()
         self.delays = delays if delays is not None else LoginDelays()
 

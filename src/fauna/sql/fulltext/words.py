@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 import unicodedata
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, lru_cache
+from itertools import chain
 from typing import Final
 
 from fauna.long_strings import PIECE
@@ -104,7 +104,8 @@ def _spelling(collation: str) -> tuple[Spell, bool]:
 @cache
 def _word() -> re.Pattern[str]:
     """Build the pattern of a word: letters, digits and underscores, with their combining marks."""
-    marks = [point for point in range(0x300, sys.maxunicode) if unicodedata.category(chr(point))[0] == "M"]
+    points = chain(range(0x300, 0x20000), range(0xE0000, 0xE1000))  # the other planes have no marks
+    marks = [point for point in points if unicodedata.category(chr(point))[0] == "M"]
     runs: list[list[int]] = []
     for point in marks:
         if runs and runs[-1][1] == point - 1:
