@@ -30,7 +30,7 @@ from tests.extent import FULL, extent
 from tests.harness import NotAvailable, Server, faunadb, mariadb
 from tests.harness.forking import ForkServer, forked_starts
 from tests.router.cluster import cluster
-from tests.startup.cheap_scrypt import use_cheap_scrypt
+from tests.startup.cheap_keys import use_cheap_keys
 from tools.compile import stale
 
 pytest_plugins = ["tests.durations", "tests.watchdog"]
@@ -132,7 +132,7 @@ def pytest_configure(config: pytest.Config) -> None:
         signal.signal(signal.SIGINT, signal.default_int_handler)
     gc.set_threshold(YOUNG_OBJECTS_MAX)
     if not FULL:
-        use_cheap_scrypt()
+        use_cheap_keys()
     os.environ.setdefault("FAUNADB_CLUSTER_CHAIN", "off")  # a test that needs ledgers gives --chain on
     paths = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     if STARTUP not in paths:

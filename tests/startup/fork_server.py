@@ -17,7 +17,7 @@ import socket
 import sys
 import time
 
-from cheap_scrypt import use_cheap_scrypt
+from cheap_keys import use_cheap_keys
 
 PRELOADED = (
     "fauna.wire.server",
@@ -27,10 +27,30 @@ PRELOADED = (
     "fauna.server.standalone",
     "fauna.database",
     "fauna.client.embedded_link",
+    "fauna.server.query_node",
+    "fauna.session.call.system_procedures",
+    "fauna.session.ddl.temporaries_apart",
+    "cryptography.hazmat.backends.openssl",
 )
 RSA_KEYS = 16
 REQUEST_BYTES_MAX = 1 << 17
 PR_SET_PDEATHSIG = 1
+
+
+def warm_up():
+    """Do once what every server would do at its start or for its first statements."""
+    from fauna.parser import parse
+    from fauna.parser.lexer import AS_SENT
+    from fauna.parser.normalize import normalize
+    from fauna.server import standalone
+    from fauna.sql.functions import sqlite
+
+    for flags in (0, AS_SENT):
+        parse("SELECT 1", flags)
+        normalize("SELECT 1e0", flags)
+    sqlite._scalars()
+    standalone.compact_dataclasses()
+    standalone.compact_dataclasses = lambda: None
 
 
 def serve(channel):
@@ -88,7 +108,8 @@ def reopened(stream, descriptor):
 if __name__ == "__main__":
     for name in PRELOADED:
         importlib.import_module(name)
-    use_cheap_scrypt()
+    use_cheap_keys()
+    warm_up()
     gc.freeze()  # a collection in a forked process would copy every page of the imported modules
     with socket.socket(fileno=int(sys.argv[1])) as channel:
         request, descriptors = serve(channel)
