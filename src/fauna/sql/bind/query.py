@@ -38,6 +38,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import Named
 from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
@@ -134,6 +135,10 @@ class QueryBinder:
     def _bind_body(self, query: ast.Select | ast.SetOperation | ast.ValuesQuery, parent: Scope | None) -> BoundQuery:
         if isinstance(query, ast.Select):
             return self._bind_select(query, parent)
+        if any(isinstance(node, ast.Query) for node in walk(query.order_by)):  # a subquery needs an alias to name the columns
+            rows = ast.DerivedTable(replace(query, order_by=(), limit=None, with_=None), ast.PARENTHESIZED)
+            items = (ast.SelectItem(ast.Star(), None, "*"),)
+            return self._bind_select(ast.Select(items, rows, order_by=query.order_by, limit=query.limit), parent)
         if isinstance(query, ast.SetOperation):
             return self._bind_set_operation(query, parent)
         return self._bind_values(query, parent)
@@ -681,7 +686,7 @@ class QueryBinder:
         outputs = _renamed(query.outputs, ref.columns)
         seen: set[str] = set()
         for output in outputs:
-            if output.name.lower() in seen:
+            if output.name.lower() in seen and ref.alias != ast.PARENTHESIZED:
                 raise error("DUP_FIELDNAME", output.name)
             seen.add(output.name.lower())
         if ref.lateral and not scope.aliases().isdisjoint(sources_read(query)):
