@@ -33,6 +33,7 @@ DIFFERENT = {
     **{("write/strict_mode", line): _GAPS for line in (220, 234, 244, 286)},
 }
 NOT_COMPARED = {
+    "write/generated_child_keys": "a foreign key of generated columns is error 1235 on several shards",
     "partitions/moving": "moving a partition to or from another table is error 1235",
     "session/alter_under_lock_tables": _DDL_UNDER_LOCKS,
     "transactions/xa_deadlock": "the victim of a deadlock that spans shards is its youngest transaction",

@@ -27,6 +27,7 @@ DIFFERENT = {
     ),
 }
 NOT_COMPARED = {
+    "write/generated_child_keys": "a foreign key of generated columns is error 1235 on several shards",
     "transactions/isolation_serializable": "who waits for whom depends on the shards that the rows are on",
     **{
         name: "a body's own statements run by themselves, like those of the other scripts"

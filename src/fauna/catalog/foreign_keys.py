@@ -27,6 +27,7 @@ from fauna.catalog import difference
 from fauna.catalog.cascaded_values import fit_of
 from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Catalog, Column, ForeignKey, ScriptLine, Table
+from fauna.catalog.sqlite.columns import update_event
 from fauna.catalog.sqlite.encrypted_columns import assignments, held, referred
 from fauna.errors import SqlError
 from fauna.sqltypes import BYTES, CHARS, FLOATS, INTEGERS, Kind, SqlType
@@ -230,8 +231,7 @@ def _key_triggers(catalog: Catalog, table: Table, key: ForeignKey) -> list[tuple
         ("ci", f"AFTER INSERT ON {table.physical} WHEN {present} AND {_GUARD} BEGIN {raising}; END"),
         (
             "cu",
-            f"AFTER UPDATE OF {', '.join(child)} ON {table.physical} WHEN {present} AND ({changed}) AND {_GUARD} "
-            f"BEGIN {raising}; END",
+            f"AFTER {update_event(columns)} ON {table.physical} WHEN {present} AND ({changed}) AND {_GUARD} BEGIN {raising}; END",
         ),
     ]
     if parent is None or any(target is None for target in targets):
@@ -254,7 +254,7 @@ def _parent_triggers(
     changed = " OR ".join(
         f"OLD.{c.physical} IS NOT NEW.{c.physical}" + (" COLLATE BINARY" if c.sql_type.kind in CHARS else "") for c in columns
     )
-    updated = ", ".join(column.physical for column in columns)
+    event = update_event(columns)
     nothing = ", ".join(f"{column.physical} = NULL" for column in child)
     # As in InnoDB, a row that refers to itself restricts its own deletion.
     own = " AND ".join(
@@ -270,7 +270,7 @@ def _parent_triggers(
         ("pd", f"AFTER DELETE ON {parent.physical} WHEN {present} AND {_GUARD} BEGIN {deleting}; END"),
         (
             "pu",
-            f"AFTER UPDATE OF {updated} ON {parent.physical} WHEN {present} AND ({changed}) AND {_GUARD} BEGIN {updating}; END",
+            f"AFTER {event} ON {parent.physical} WHEN {present} AND ({changed}) AND {_GUARD} BEGIN {updating}; END",
         ),
     ]
 

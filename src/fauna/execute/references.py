@@ -27,12 +27,13 @@ DEPTH_MAX: Final = 15
 Values = Mapping[str, Stored]  # by lower-case column name
 
 
-def hold_parents(run: Run, parents: Sequence[ParentCheck], row: Values) -> None:
-    """Raise RaisedByTrigger when a parent row is missing; may raise MustWait."""
+def hold_parents(run: Run, parents: Sequence[ParentCheck], row: Values, old: Values | None = None) -> None:
+    """Raise RaisedByTrigger when a parent row is missing; may raise MustWait.  A key that is as in `old` is only locked."""
     for check in parents:
         values = [row[name] for name in check.columns]
         if None not in values and not _is_held(run, check, values):
-            raise RaisedByTrigger(check.problem)
+            if not old or values != [old[name] for name in check.columns]:
+                raise RaisedByTrigger(check.problem)
 
 
 def _is_held(run: Run, check: ParentCheck, values: Sequence[Stored]) -> bool:
@@ -142,11 +143,7 @@ def _change(
     taken = claim(run, table, child.keys, new, shard)
     if taken is not None:
         raise taken.problem(table)
-    for check in child.parents:
-        key = [new[name] for name in check.columns]
-        # An unchanged key is only locked: its parent may be the row that is being changed.
-        if None not in key and not _is_held(run, check, key) and key != [old[name] for name in check.columns]:
-            raise RaisedByTrigger(check.problem)
+    hold_parents(run, child.parents, new, old)  # the parent of an unchanged key may be the row that is being changed
     parents_changed(run, child.children(), old, new, depth + 1)
 
 

@@ -345,7 +345,7 @@ def _update_row(
     kept = False
     old: dict[str, Stored] = {}
     try:
-        if children or target.move is not None:
+        if children or target.parents or target.move is not None:
             old = find_row(transaction.writer(shard), target.table, values[0]) or {}
         transaction.writer(shard).write(target.sql, values)
         matched, changed = context.matched, context.changed
@@ -391,7 +391,7 @@ def _settle(run: Run, target: TargetUpdate, shard: int, rowid: Stored, old: Mapp
     if target.move is not None:
         move_row(transaction, target.move, shard, rowid)
     if run.context.foreign_key_checks:
-        hold_parents(run, target.parents, row)
+        hold_parents(run, target.parents, row, old)
         parents_changed(run, target.children, old, row)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from fauna.catalog.schema import Column
@@ -48,3 +49,10 @@ def key_part_text(column: Column, length: int | None, value: str = "") -> str:
 
 def collate_clause(sql_type: SqlType) -> str:
     return f" COLLATE {sql_type.collation}" if sql_type.kind in CHARS and sql_type.collation else ""
+
+
+def update_event(columns: Sequence[Column]) -> str:
+    """Return the trigger event for a change of these columns. UPDATE OF covers only the columns that a statement assigns."""
+    if any(column.generated for column in columns):
+        return "UPDATE"
+    return f"UPDATE OF {', '.join([column.physical for column in columns])}"

@@ -12,6 +12,7 @@ from fauna.catalog import difference
 from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.partitions import number, refused
 from fauna.catalog.schema import Catalog, ScriptLine, Table
+from fauna.catalog.sqlite.columns import update_event
 from fauna.ddl.planned import DdlContext
 
 
@@ -83,9 +84,8 @@ def _objects_of(table: Table, by: Partitioning, context: DdlContext) -> dict[str
         found = f"SELECT {_value(table, by, context)} AS value FROM (SELECT {new}) WHERE NOT fauna_replaying()"
         wrong = f"(SELECT {compiled(table, refused(by), context)} FROM (SELECT {new}))"  # the only work for a row that fits
         body = f"WHEN {wrong} BEGIN SELECT RAISE(ABORT, 'partition:{table.id}:' || value) FROM ({found}); END"
-        set_ = ", ".join([c.physical for c in columns])
         made[f"p{table.id}_i"] = f"CREATE TRIGGER p{table.id}_i AFTER INSERT ON {table.physical} {body}"
-        made[f"p{table.id}_u"] = f"CREATE TRIGGER p{table.id}_u AFTER UPDATE OF {set_} ON {table.physical} {body}"
+        made[f"p{table.id}_u"] = f"CREATE TRIGGER p{table.id}_u AFTER {update_event(columns)} ON {table.physical} {body}"
     return made
 
 

@@ -6,6 +6,7 @@ the operator, because it can change stored values or refuse existing rows.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
@@ -19,7 +20,7 @@ from fauna.session.state import State
 
 def rebuild_advice(session: State, tables: Iterable[Table]) -> Iterator[str]:
     """Yield a message for each of the embedded tables whose stored expressions are outdated."""
-    query = "SELECT name, sql FROM sqlite_schema WHERE type = 'table'"
+    query = "SELECT tbl_name, group_concat(sql, ';') FROM sqlite_schema WHERE type IN ('table', 'trigger') GROUP BY tbl_name"
     definitions = {name: str(sql) for name, sql in session.storage.shards[0].autocommit_query(query, (), inline=False)}
     context = ddl_context(session)
     for table in tables:
@@ -28,8 +29,14 @@ def rebuild_advice(session: State, tables: Iterable[Table]) -> Iterator[str]:
             is_current = all(f"{sql})" in definitions.get(table.physical, "") for sql in compiled_expressions(context, enforced))
         except SqlError:
             is_current = False
-        if not is_current:
+        if not is_current or _misses_updates(table, definitions.get(table.physical, "")):
             yield (
                 "An earlier release compiled this table's generated columns, functional indexes or checks, which may give "
                 f"wrong results; run ALTER TABLE {quote_name(table.schema, table.name)} FORCE"
             )
+
+
+def _misses_updates(table: Table, definitions: str) -> bool:
+    """Tell whether the trigger of a foreign key or a partitioning waits for a generated column to be assigned."""
+    awaited = {name for names in re.findall(r"AFTER UPDATE OF ([\w, ]+?) ON ", definitions) for name in names.split(", ")}
+    return any(column.generated and column.physical in awaited for column in table.columns)

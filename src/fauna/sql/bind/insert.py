@@ -533,11 +533,9 @@ class InsertBinder:
         changing = [pair for pair in sets if not _is_itself(*pair) and not self._is_same_key(*pair)]
         changing += with_on_update(self.context, table, sets)[len(sets) :]
         keys = set_keys(self.context, table, changing)
-        touched = {column.name.lower() for column, _ in changing}
-        parents = tuple([each for each in self._parents if not touched.isdisjoint(each.columns)])
+        parents, children = set_references(self.context, table, changing)
         # The engine's own upsert sees one shard: it neither moves a row, nor cascades, nor reads other shards.
-        by_row = sets_shard_key(self.context, table, changing)
-        by_row = by_row or any(not touched.isdisjoint(each.ref_columns) for each in self._children)
+        by_row = sets_shard_key(self.context, table, changing) or bool(children)
         with self.target.written.as_writer() as context:
             sets = checked_changes(context, source, with_on_update(context, table, sets))
         sets = staying_in(self.context, source, self.target.partitions, sets)

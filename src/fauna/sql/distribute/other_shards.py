@@ -23,7 +23,7 @@ def set_references(
     context: BindContext, table: Table, sets: list[tuple[Column, Typed]]
 ) -> tuple[tuple[ParentCheck, ...], tuple[ChildAction, ...]]:
     """Return the cross-shard foreign keys that an update affects: the row's own, and those that refer to it."""
-    names = {column.name.lower() for column, _ in sets}
+    names = _may_change(table, sets)
     parents = parents_of(context.compiler, context.catalog, table)
     children = children_of(context.compiler, context.catalog, table)
     return (
@@ -38,8 +38,12 @@ def sets_shard_key(context: BindContext, table: Table, sets: list[tuple[Column, 
 
 def set_keys(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> tuple[CrossShardKey, ...]:
     """Return the cross-shard unique keys that an update affects."""
-    names = {column.name.lower() for column, _ in sets}
-    # A generated column may change with any other.
-    names |= {column.name.lower() for column in table.columns if column.generated} if sets else set()
+    names = _may_change(table, sets)
     keys = spread_keys(context.compiler, context.catalog, table)
     return tuple([key for key in keys if names & checked_again_after(context.catalog, table, key.columns)])
+
+
+def _may_change(table: Table, sets: list[tuple[Column, Typed]]) -> set[str]:
+    """Return the assigned columns and the generated ones, which may change with any other."""
+    generated = [column for column in table.columns if column.generated and sets]
+    return {column.name.lower() for column in (*[column for column, _ in sets], *generated)}
