@@ -18,6 +18,7 @@ from fauna.parser.lexer import QUOTED, WORD, tokenize
 from fauna.router.classify import Route
 from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.references import StatementReferences
+from fauna.rowstore.statements import FIXED_AT_OPEN
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
 from fauna.session.variable_definitions import VARIABLES
@@ -27,8 +28,6 @@ from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
-# MariaDB evaluates a table's expressions, for all sessions, with these settings of the session that opened the table.
-_FIXED_AT_OPEN: Final = ("div_precision_increment", "default_regex_flags")
 # The functions of MariaDB's `sys` that depend neither on the session nor on performance_schema.
 _SYS_FUNCTIONS: Final = frozenset({
     "extract_schema_from_file_name", "extract_table_from_file_name", "format_bytes", "format_path", "format_time", "list_add",
@@ -95,7 +94,7 @@ class PassThrough:
                 return False
         if route.reads_defaults and not _have_same_defaults(self._tables(session, route)):
             return False
-        changed = [name for name in _FIXED_AT_OPEN if session.variables.values[name] != VARIABLES[name].default]
+        changed = [name for name in FIXED_AT_OPEN if session.variables.values[name] != VARIABLES[name].default]
         if changed and any(_depends_on(changed, table) for table in self._tables(session, route)):
             return False
         if route.searches and not _server_can_search(route.searches, self._tables(session, route)):

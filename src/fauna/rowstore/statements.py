@@ -49,7 +49,8 @@ SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 _READY_ROWS: Final = 256
 _PEEKED_MAX: Final = 100_000
 _FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
-_EXPRESSION_SETTINGS: Final = {"div_precision_increment": 4, "default_regex_flags": "''"}
+# MariaDB evaluates a table's expressions, for all sessions, with these settings of the session that opened the table.
+FIXED_AT_OPEN: Final = {"div_precision_increment": 4, "default_regex_flags": "''"}
 _DATE_MODES: Final = ("ALLOW_INVALID_DATES", "NO_ZERO_DATE", "NO_ZERO_IN_DATE")
 _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
 _PROBE: Final = "fauna_reservation"
@@ -179,7 +180,7 @@ class Transaction(RemoteTransaction):
             "innodb_snapshot_isolation": int(settings["innodb_snapshot_isolation"] and not self.alone),
             "max_statement_time": f"{max(deadline_s - time.monotonic(), 0.001):.3f}" if deadline_s else 0,
             "time_zone": _zone_value(self.host.zone(), layout.table) if layout.zoned else "'+00:00'",
-            **(_EXPRESSION_SETTINGS if layout.has_expressions or layout.has_default_expressions else {}),
+            **(FIXED_AT_OPEN if layout.has_expressions or layout.has_default_expressions else {}),
             **overrides,
         }
         return f"SET STATEMENT {_FIXED}, sql_mode='{modes}', {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "

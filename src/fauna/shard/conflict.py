@@ -51,8 +51,7 @@ class ReadSet:
         if access.low is None and access.high is None:
             self._tables[table] = None
         else:
-            low = _LOWEST if access.low is None else access.low
-            high = _HIGHEST if access.high is None else access.high
+            low, high = _range_of(access)
             ranges = self._tables.setdefault(table, [])
             if ranges is not None and (low, high) not in ranges:
                 ranges.append((low, high))
@@ -143,8 +142,12 @@ def overlaps(access: TableAccess, changed: Changed) -> bool:
     rowids = changed[access.table]
     if rowids is None:
         return True
-    low, high = _LOWEST if access.low is None else access.low, _HIGHEST if access.high is None else access.high
+    low, high = _range_of(access)
     return low in rowids if low == high else any(low <= rowid <= high for rowid in rowids)
+
+
+def _range_of(access: TableAccess) -> tuple[int, int]:
+    return _LOWEST if access.low is None else access.low, _HIGHEST if access.high is None else access.high
 
 
 def place_of(tables: Iterable[str], written: Iterable[str], changed: Changed) -> Place:

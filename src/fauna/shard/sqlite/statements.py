@@ -1,6 +1,6 @@
 """Execution of a transaction's statements on its shard: reads, locking reads, writes and DDL.
 
-An INSERT, UPDATE or DELETE of one row by rowid uses `read_row` and `write_row`: the row is locked, and written with the next
+A write of one row by key uses `read_row` or `lock_unique_row`, and then `write_row`: the row is locked, and written with the next
 other statement or the commit. All other writes take the write lock (`write`): the engine runs them, and then the touched rows
 and unique keys are locked. If another transaction holds one, the statement is undone and waits.
 """

@@ -1,4 +1,4 @@
-"""Planning of point writes, which read and write one row by rowid in separate statements; see `plan.writing.PointWrite`."""
+"""Planning of point writes, which read and write one row by key in separate statements; see `plan.writing.PointWrite`."""
 
 from __future__ import annotations
 
