@@ -191,7 +191,9 @@ class _VerifyRun:
             rows: list[Any] = handle.connection.execute("SELECT key, value FROM fauna_meta").fetchall()
             meta = dict(rows)
             if meta.get("database") != self._manifest.database or str(meta.get("shard")) != str(element.shard):
-                raise Damaged(f"the copy belongs to shard {meta.get('shard')} of database {meta.get('database')}")
+                raise Damaged(
+                    f"this file is not the expected copy; it holds shard {meta.get('shard')} of database {meta.get('database')}"
+                )
             if wrong := integrity_problems(handle.connection):
                 raise Damaged(f"the copy failed SQLite's integrity check: {'; '.join(wrong)}")
             self._chain(BlockReader(handle.connection), element, known)

@@ -59,7 +59,7 @@ def restore(
     if exact and not (covers and runs[0] == exact[0]):
         runs, covers = exact, False
     if not runs:
-        raise BackupError(f"'{source}' has no copy of shard {shard} from before that time")
+        raise BackupError(f"'{source}' has no copy of shard {shard} from before the requested time")
     last = runs[-1] if point is None else replace(runs[-1], gtid=point.gtids[shard], at_us=point.at_us)
     if is_occupied(directory):
         raise BackupError(f"'{directory}' is not empty: use a new directory")

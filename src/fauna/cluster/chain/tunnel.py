@@ -21,7 +21,7 @@ class _End(asyncio.Protocol):
 
 async def open_tunnel(client: asyncio.Transport, ledger_socket: str) -> None:
     if not ledger_socket:
-        raise FaunaError("the node runs with --chain off")
+        raise FaunaError("the node keeps no history, because it runs with --chain off")
     try:
         ledger, _ = await asyncio.get_running_loop().create_unix_connection(lambda: _End(client), ledger_socket)
     except OSError:

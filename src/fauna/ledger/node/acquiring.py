@@ -46,7 +46,7 @@ def chain_start() -> str:
                 raise
             start = ""
     if not start:
-        raise Waiting("no query node has started the chain yet")
+        raise Waiting("the cluster's history has not begun; it begins once a query node runs")
     return start
 
 

@@ -67,7 +67,7 @@ class OneShardTransaction(LoggedTransaction):
         generation = self._generation if self._generation is not None else recovery.generation(0)
         self.server.complete(recovery.checking({0: generation}, self.rollback))
         if any(map(store.is_changing, _with_related(store.catalog, self._written.values()).values())):
-            raise error("ROLLED_BACK_ON_SHARDS", "a table that it uses is being altered")
+            raise error("ROLLED_BACK_ON_SHARDS", "a table that the transaction uses is being altered")
         self.control("DO 0")
 
 

@@ -84,7 +84,7 @@ class PinnedTables:
 
         def must_wait() -> bool:
             if self._must_wait(table) and not self.may_commit():  # the DDL statement is waiting for this transaction
-                raise self._abort(error("ROLLED_BACK_ON_SHARDS", "a table that it uses is being altered"))
+                raise self._abort(error("ROLLED_BACK_ON_SHARDS", "a table that the transaction uses is being altered"))
             return self._must_wait(table)
 
         self._store.wait_while(must_wait)

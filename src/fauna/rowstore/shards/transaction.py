@@ -374,7 +374,7 @@ class ShardedTransaction:
         """Check, while all locks are held, that what the transaction has read with them was the committed state."""
         yield from self.node.recovery.checking(self._used, self.rollback)
         if self._used and not self.pinned.may_commit():
-            raise error("ROLLED_BACK_ON_SHARDS", "a table that it uses is being altered")
+            raise error("ROLLED_BACK_ON_SHARDS", "a table that the transaction uses is being altered")
         locking = [branch for shard, branch in self._branches.items() if shard in self._used and branch.begun]
         # A lost connection has lost its locks.
         yield from all_of([branch.controlling("DO 0") for branch in locking if branch.redo.is_empty])
