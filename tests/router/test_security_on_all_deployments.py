@@ -122,6 +122,17 @@ SCRIPTS = {
         ann: SHOW WARNINGS
         DROP TABLE dp_far.HIDDEN, cascading
     """,
+    "preparing SHOW needs its privileges": """
+        ann: PREPARE s FROM 'SHOW COLUMNS FROM dp_far.hid' => 1142
+        ann: PREPARE s FROM 'SHOW GRANTS FOR nobody_at_all' => 1044
+        ann: PREPARE s FROM 'SHOW COLUMNS FROM mine'
+    """,
+    "a read-only transaction locks no row": """
+        SET TRANSACTION READ ONLY
+        BEGIN
+        SELECT s FROM mine FOR UPDATE => 1792
+        ROLLBACK
+    """,
     "a second ORDER BY that would crash MariaDB": """
         (SELECT id FROM o ORDER BY id LIMIT 2) ORDER BY -id * (SELECT SUM(n) FROM o) => [(2,), (1,)]
         CREATE VIEW resorted AS (SELECT n FROM o LIMIT 2) ORDER BY (SELECT -id FROM o x WHERE x.n > 99)

@@ -196,7 +196,7 @@ class RouterSession:
         if transactions.current is not None and not transactions.current.is_open:  # a passed-through statement has aborted it
             transactions.rollback()
         if transactions.explicit:
-            if route.controls or transactions.read_only and route.command.writes:
+            if route.controls or transactions.read_only and (route.command.writes or route.locks):
                 return False
         elif transactions.next.isolation is not None or transactions.next.read_only is not None:
             return False

@@ -88,8 +88,11 @@ class PreparedStatements:
         if isinstance(parsed.statement, (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)):
             statement.columns = self._columns(parsed.statement)
         else:
+            from fauna.session.statements.dispatch import check_privileges
             from fauna.session.statements.show import columns_of
 
+            if isinstance(parsed.statement, (ast.Show, ast.Describe)):  # these run to find their columns
+                check_privileges(session, parsed.statement)
             statement.columns = columns_of(session, parsed.statement)
         return statement
 

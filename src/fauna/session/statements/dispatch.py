@@ -98,6 +98,11 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     return _run(session, statement, kind)
 
 
+def check_privileges(session: State, statement: ast.Statement) -> None:
+    if session.security.granted_privileges is not None:
+        must_hold(session, tuple(KINDS[type(statement)].requirements(session, statement)))
+
+
 def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | LocalInfile:
     running = session.statement
     if running.params and isinstance(statement, _FILLED):
@@ -117,8 +122,7 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
     if kind.again:
         session.new_context(storing=False, keeps_warnings=type(statement) in _WITHOUT_TABLES)
     try:
-        if session.security.granted_privileges is not None:
-            must_hold(session, tuple(kind.requirements(session, statement)))
+        check_privileges(session, statement)
         if kind.writes and table_access.is_restricted(session) and not session.client.applies_binlog:
             table_access.check_statement(session, statement, kind.requirements(session, statement))
     except SqlError:
