@@ -127,6 +127,7 @@ class Committer:
         self._by_record: RecordedCommits | None = None
         if coordinator is not None:
             self._by_record = RecordedCommits(coordinator, self._recorded_with, self._record_waiting)
+        self.postponed: dict[str, Ticket] = {}  # the commits that recovery has left waiting, until they are visible
         self._start = os.urandom(8).hex()  # keeps gtrids unique across restarts
         self._count = 0
         self._count_lock = threading.Lock()
@@ -293,6 +294,8 @@ class Committer:
         prepared = _prepared_as(gtrid, shards)
         at_us = self._shown_at(gtrid, shards) if committed else 0
         committing = _Committing(two_phase.resume(gtrid, prepared, committed=committed), {}, prepared, at_us=at_us)
+        if committed:
+            self.postponed[gtrid] = committing.ticket
         self._work.put(partial(self._carry_out, committing, committing.actions))
 
     @property

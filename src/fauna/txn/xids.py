@@ -25,15 +25,17 @@ class InUse:
     """An xid in use.
 
     is_prepared  XA RECOVER lists it
+    is_decided   its commit began before a crash, and waits for another prepared transaction
     is_free      no session owns it, so any may end it
     held         None for a read-only transaction, which ends with its session but is still listed and can be rolled back
     """
 
-    __slots__ = ("held", "is_free", "is_prepared", "xid")
+    __slots__ = ("held", "is_decided", "is_free", "is_prepared", "xid")
 
     def __init__(self, xid: Xid, held: HeldTransaction | None = None) -> None:
         self.xid: Final = xid
         self.held = held
+        self.is_decided = False
         self.is_free = self.is_prepared = held is not None
 
 
@@ -53,6 +55,15 @@ class Xids:
                 name = read_name(gtrid)
                 assert name is not None
                 self._in_use[name[0].key] = InUse(name[0], held)
+            for gtrid, visible in self._committer.postponed.items():
+                if (name := read_name(gtrid)) is not None:
+                    self._list_until(name[0], visible)
+
+    def _list_until(self, xid: Xid, visible: Ticket) -> None:
+        """List a transaction whose commit has begun, so that its manager does not take it for finished."""
+        name = self._in_use[xid.key] = InUse(xid)
+        name.is_prepared = name.is_decided = True
+        visible.on_done(lambda: None if _failed(visible) else self.forget(name))
 
     @property
     def _committer(self) -> Committer:
@@ -99,6 +110,8 @@ class Xids:
         """Take ownership of a prepared transaction; raise error 1397 if it does not exist or has an owner."""
         with self._lock:
             found = self._in_use.get(xid.key)
+            if found is not None and found.is_decided:
+                raise error("ERROR_DURING_COMMIT", "the commit has begun, and ends after the other transactions in XA RECOVER")
             if found is None or not found.is_free:
                 raise error("XAER_NOTA")
             found.is_free = False
