@@ -86,14 +86,15 @@ class Settings:
     http: bool = _setting(True, "on/off", "serve HTTPS on http_port in addition to the MySQL protocol")
     http_port: int = _setting(8443, "port", "port for HTTPS; 0 picks a free one", low=0, high=65_535)
     advertise_address: str = _setting(
-        "", "host[:port]", "address at which clients reach this process, if not host and port. A query node registers it, "
-        "and the self-signed certificate has its host",
+        "", "host[:port]", "address at which clients reach this process, if it differs from the listening address. "
+        "A query node registers it with the cluster, and the self-signed certificate includes its host name",
     )  # fmt: skip
     init_sql: str = _setting(
         "", "directory", "directory whose .sql files are run, in order of name, before a new database accepts clients"
     )
     shards: int = _setting(
-        0, "shards", "number of shards of a new data directory; with 0, a new directory gets one and an existing one is kept",
+        0, "shards", "number of shards of a new data directory; "
+        "0: one shard if the directory is new, otherwise as many as it has",
         low=0, high=1024,
     )  # fmt: skip
     chain: bool = _setting(
@@ -117,7 +118,11 @@ class Settings:
         256, "connections", "maximum number of HTTPS connections; further ones are dropped", low=1, high=100_000
     )
     api_requests_per_s: int = _setting(
-        200, "requests", "rate limit of one account at /api, with bursts of five times as many; 0: none", low=0, high=1_000_000
+        200,
+        "requests",
+        "requests per second that one account may send to /api, with bursts of five times as many; 0: no limit",
+        low=0,
+        high=1_000_000,
     )
     change_streams_max: int = _setting(
         32,
@@ -135,7 +140,11 @@ class Settings:
         low=0, high=1024 * GIB,
     )  # fmt: skip
     online_ddl_min_rows: int = _setting(
-        5000, "rows", "DDL copies a table of at least this size in batches, while clients write", low=0, high=1 << 40
+        5000,
+        "rows",
+        "a schema change copies a table with at least this many rows in batches, so that clients can keep writing",
+        low=0,
+        high=1 << 40,
     )
     connect_timeout: int = _setting(
         10, "seconds", "how long a client may take to log in", low=2, high=DAY_S, variable="connect_timeout"
@@ -210,7 +219,8 @@ class Settings:
     private_views: bool = _setting(
         True,
         "on/off",
-        "keep the changes of concurrent transactions in private views (docs/guide/transactions.md); requires native",
+        "speed up concurrent transactions by keeping each one's uncommitted changes separate (docs/guide/transactions.md); "
+        "requires the C extension (native)",
     )
 
     # backup
@@ -219,10 +229,12 @@ class Settings:
         "directory",
         "backup directory that the server updates automatically (docs/guide/backup.md); empty: no automatic backup",
     )
-    archive_interval: int = _setting(60, "seconds", "how often the server updates archive_target", low=1, high=365 * DAY_S)
+    archive_interval: int = _setting(
+        60, "seconds", "how often the server updates the automatic backup (archive_target)", low=1, high=365 * DAY_S
+    )
     backup_key_file: str = _setting("", "file", "default key file for encrypting backups, with at least 32 random bytes")
     backup_passphrase: str = _setting("", "text", "default passphrase for encrypting backups", secret=True)
-    backup_passphrase_file: str = _setting("", "file", "file whose first line is backup_passphrase")
+    backup_passphrase_file: str = _setting("", "file", "file whose first line is the default passphrase for encrypting backups")
 
     # encryption at rest
     encrypt: bool = _setting(
@@ -249,7 +261,7 @@ class Settings:
     tls_cert: str = _setting(
         "", "file", "server certificate in PEM format; empty: a self-signed one is generated in the data directory"
     )
-    tls_key: str = _setting("", "file", "private key of tls_cert, in PEM format")
+    tls_key: str = _setting("", "file", "private key of the server certificate (tls_cert), in PEM format")
     tls_names: str = _setting(
         "", "names", "host names and IP addresses of the self-signed certificate besides localhost, separated by commas"
     )
@@ -269,7 +281,7 @@ class Settings:
     root_password: str = _setting(
         "", "text", "root's password for a new data directory; empty: one is generated and printed once", secret=True
     )
-    root_password_file: str = _setting("", "file", "file whose first line is root_password")
+    root_password_file: str = _setting("", "file", "file whose first line is root's password for a new data directory")
 
     event_scheduler: str = _setting(
         "OFF", "OFF or ON", "whether events run (CREATE EVENT)", choices=("OFF", "ON"), variable="event_scheduler",
@@ -312,14 +324,20 @@ class Settings:
 
     # checkpoints of the chain
     checkpoint_interval: int = _setting(
-        3600, "seconds", "how often a signed checkpoint is sent to checkpoint_target; 0 means never",
+        3600, "seconds", "how often a checkpoint (a signed hash of the commit history) is sent to checkpoint_target; "
+        "0 means never",
         low=0, high=365 * DAY_S,
     )  # fmt: skip
     checkpoint_target: str = _setting(
-        "", "path or URL", "destination of checkpoints: a directory, a file (one line each) or an https:// URL; empty: none"
+        "",
+        "path or URL",
+        "where to send checkpoints (signed hashes of the commit history): a directory, a file "
+        "(one line each) or an https:// URL; empty: none",
     )
     checkpoint_ca: str = _setting(
-        "", "file", "certificate authority of an https checkpoint_target, in PEM format; empty: use the system's authorities"
+        "",
+        "file",
+        "certificate authority of the HTTPS server that receives checkpoints, in PEM format; empty: use the system's authorities",
     )
 
     # the log

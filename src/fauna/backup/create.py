@@ -106,8 +106,8 @@ def _read(source: OpenDatabase, target: Path, secret: Secret | None) -> tuple[Ma
         if own is None or isinstance(problem, Damaged):
             raise
         raise BackupError(
-            f"{problem}. A backup without its own key uses the data directory's key, but this one was started with "
-            "another: use a new directory"
+            f"{problem}. A backup without its own key uses the data directory's key, but this backup was started with "
+            "another key: use a new directory"
         ) from None
 
 
@@ -154,7 +154,10 @@ class _BackupRun:
     def run(self, *, full: bool) -> Taken:
         self._remove_unfinished()
         if not all(shard.height for shard in self._source.shards()):
-            raise BackupError("the database has no chain: stop the server and copy its directory as a whole")
+            raise BackupError(
+                "the database has no chain (commit history), which a backup needs: stop the server and copy its "
+                "directory as a whole"
+            )
         try:
             if full or any(self._is_pruned(shard) for shard in self._source.shards()):
                 self._copy_files()

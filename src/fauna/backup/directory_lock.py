@@ -28,7 +28,7 @@ def locked(target: Path) -> Iterator[None]:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
-            raise BackupError(f"another process is writing to '{target}'") from None
+            raise BackupError(f"another process is writing to '{target}'; wait until it has finished") from None
         yield
     finally:
         os.close(descriptor)

@@ -148,7 +148,10 @@ def read_sealed(
     except (ValueError, TypeError, KeyError):
         raise Damaged(f"'{path}' is damaged: it is not a valid manifest") from None
     if number not in (FORMAT, newest):
-        raise BackupError(f"'{path}' has format {number}, but this version supports format {newest}")
+        raise BackupError(
+            f"'{path}' has format {number}, but this version supports format {newest}; "
+            "use the version of FaunaDB that wrote the backup"
+        )
     key: Key | None = None
     encryption: Encryption | None = None
     try:

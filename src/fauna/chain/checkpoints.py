@@ -63,7 +63,7 @@ class Checkpoints:
         """
         sources = self.sources()
         if not sources:
-            raise CheckpointError("cannot create a checkpoint: the database has no chain")
+            raise CheckpointError("cannot create a checkpoint: the database has no chain (commit history)")
         with self._lock:
             key, kept = self._must_have_key(), self._must_have_kept()
             made = one.sign(self.database, self._now(kept), [head_of(self.database, each) for each in sources], key)

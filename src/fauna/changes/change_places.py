@@ -43,7 +43,12 @@ def of_event(source: ChangeSource, text: str) -> list[Place]:
             if pending.before and change.before == pending.before and not of_old:
                 of_old.append(place)
     if not (of_new if pending.after else of_old):
-        raise error("WRONG_POSITION", text, "this row was not written by the commit, which only added a column; prove its block")
+        raise error(
+            "WRONG_POSITION",
+            text,
+            "this row was not written by the commit, which only added a column; "
+            "prove its block instead, with CALL fauna.proof(block, shard)",
+        )
     return of_new + of_old
 
 

@@ -28,7 +28,8 @@ _VALUES: Final = ("c", "u", "r")
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     parser.add_argument("--from", dest="begin", metavar="WHERE",
-                        help="where to start: a position, a block as shard:height, a UTC time, 'start' or 'now'")  # fmt: skip
+                        help="where to start: a change's position, a history block as SHARD:NUMBER, "
+                        "a UTC time, 'start' or 'now'")  # fmt: skip
     parser.add_argument("--table", metavar="DB.TABLE", action="append", default=[], help="show only this table (repeatable)")
     parser.add_argument("--follow", "-f", action="store_true", help="keep waiting for new changes")
     parser.add_argument("--json", action="store_true", help="print one JSON document per line")

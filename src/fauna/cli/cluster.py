@@ -120,8 +120,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 _ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade", "import", *cluster_shards.ACTIONS)
 _OF_SHARD: Final = {
-    **dict.fromkeys(("kill", "pause"), "the shard whose `primary` is meant [0]"),
-    "switchover": "the shard that gets another primary [that of NAME, or 0]",
+    **dict.fromkeys(("kill", "pause"), "if NAME is `primary`, act on the primary of this shard [0]"),
+    "switchover": "the shard that gets a new primary [the shard of node NAME, or 0]",
     "add-node": "the shard that gets the node [0]",
     "resume": "the shard whose automatic failover is re-enabled [all]",
     "upgrade": "restart only the data nodes of this shard [all]",

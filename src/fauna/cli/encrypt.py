@@ -29,7 +29,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> int:
     key = with_key(args.data, vars(args)).key
     if not key:
-        raise StartError("no key was given", "--encrypt-key-file FILE, --encrypt-key-command COMMAND or FAUNADB_ENCRYPT_KEY")
+        raise StartError("no key was given", "use --encrypt-key-file FILE, --encrypt-key-command COMMAND or FAUNADB_ENCRYPT_KEY")
     if args.remove:
         return change(args.data, key, NO_KEY, "is no longer encrypted")
     if (args.data / FILE).exists():

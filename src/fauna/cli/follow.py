@@ -44,7 +44,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     ledger.add_argument(
         "--ignore", action="append", metavar="DB.TABLE", help="do not follow these tables; * matches any text; may be repeated"
     )
-    ledger.add_argument("--recopy", action="store_true", help="copy all tables again and skip the binlog up to now")
+    ledger.add_argument(
+        "--recopy", action="store_true", help="copy all tables again, then follow from the source's current binlog position"
+    )
     ledger.add_argument(
         "--promote",
         action="store_true",
@@ -75,7 +77,10 @@ def _run_ledger(args: argparse.Namespace, settings: Settings, address: Address) 
     from fauna.server.standalone import follow_binlog
 
     if address.database:
-        raise StartError("a ledger follows all databases", "remove the database from the URI; --ignore 'DB.*' leaves one out")
+        raise StartError(
+            "faunadb follow copies all databases of the source",
+            "remove the database from the URI; --ignore 'DB.*' leaves one out",
+        )
     ignored = None if args.ignore is None else tuple(sorted(set(filter(None, args.ignore))))
     if not all("." in pattern for pattern in ignored or ()):
         raise StartError("--ignore needs a database and a table", "write 'DB.*' for a whole database")

@@ -46,7 +46,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--shard", type=int, default=0, metavar="K", help="the shard that this node stores, from 0 [0]")
     parser.add_argument(
-        "--shards", type=int, metavar="N", help="number of shards with which a new cluster starts [1, or that of the cluster]"
+        "--shards",
+        type=int,
+        metavar="N",
+        help="number of shards with which a new cluster starts [1; an existing cluster keeps its number]",
     )
     parser.add_argument(
         "--spare",
@@ -78,7 +81,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--found",
         action="store_true",
-        help="re-create the shard with this node as primary, after the coordinator has lost its data",
+        help="re-create the shard with this node as primary, after the coordinator (ZooKeeper or etcd) has lost its data",
     )
     parser.add_argument(
         "--reader",

@@ -36,5 +36,5 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> int:
     given = (args.new_key_file, args.new_key_command, os.environ.get(NEW_KEY, ""))
     if sum(map(bool, given)) != 1:
-        raise StartError("give exactly one new key", f"--new-key-file FILE, --new-key-command COMMAND or {NEW_KEY}")
+        raise StartError("give exactly one new key", f"use --new-key-file FILE, --new-key-command COMMAND or {NEW_KEY}")
     return change(args.data, with_key(args.data, vars(args)).key, KeySource(*given), "is now encrypted with the new key")

@@ -45,14 +45,20 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--data", "--path", metavar="DIR", type=Path, required=True, help="the data directory to create")
     until = parser.add_mutually_exclusive_group()
     until.add_argument("--to-time", metavar="TIME", help=TO_TIME_HELP)
-    until.add_argument("--to-block", metavar="SHARD:HEIGHT", help="restore up to and including this block")
+    until.add_argument(
+        "--to-block",
+        metavar="SHARD:HEIGHT",
+        help="restore up to and including this block of the commit history; HEIGHT is the block's number",
+    )
     parser.add_argument(
         "--shredded",
         metavar="FILE",
         type=Path,
         help="a newer shredded-keys.json, so that rows erased by fauna.shred after the backup stay erased",
     )
-    parser.add_argument("--shard", metavar="K", type=int, help="the shard to restore from the backup of a cluster with several")
+    parser.add_argument(
+        "--shard", metavar="K", type=int, help="the shard to restore from the backup of a cluster with several shards"
+    )
     add_secret(parser)
     parser.add_argument(
         "--reset-root-password",

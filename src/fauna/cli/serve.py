@@ -39,7 +39,7 @@ _NOT_FOR_QUERY_NODES: Final = {
 def configure(parser: argparse.ArgumentParser) -> None:
     add_settings(parser)
     parser.add_argument(
-        "--promote", action="store_true", help="permanently turn a follower's directory into an independent database"
+        "--promote", action="store_true", help="permanently turn a copy made by `faunadb follow` into an independent database"
     )
     parser.add_argument(
         "--cluster", metavar="URI", help="run as a query node of this cluster: zookeeper://host:port,…/name or etcd://…"

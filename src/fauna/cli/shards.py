@@ -37,7 +37,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "what",
         nargs="?",
-        help="'add' takes the number of new shards; 'move' takes slots, such as 0-99,200; 'split' takes a shard number",
+        help="'add' takes the number of new shards; 'move' takes hash slots (0 to 16383), such as 0-99,200; "
+        "'split' takes a shard number",
     )
 
 

@@ -164,7 +164,9 @@ class Transaction(_Queries):
         inside = _SAVEPOINTS.get()
         async with next((level for level in reversed(self._levels) if level in inside), self._levels[0]):
             if not self._undone.isdisjoint(inside):
-                raise InterfaceError(0, "this savepoint was rolled back: finish all its statements inside its block")
+                raise InterfaceError(
+                    0, "this savepoint was rolled back: await all its statements before leaving its `async with` block"
+                )
             yield
 
     @asynccontextmanager

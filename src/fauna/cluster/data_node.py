@@ -135,7 +135,9 @@ class DataNode:
     def _answer(self, question: Reply) -> Reply:
         """Answer a request from another agent or from an operator's command."""
         if question.get("to", self._options.name) != self._options.name:  # its reply would count as another node's
-            raise Refused(f"a request for node '{question['to']}' reached node '{self._options.name}', which has its address")
+            raise Refused(
+                f"a request for node '{question['to']}' reached node '{self._options.name}', which now uses that node's address"
+            )
         return self._inspector(question) if question.get("ask") == "inspect" else self.agent.handlers(question)
 
     def _call(self, do: object) -> None:

@@ -155,7 +155,10 @@ def _check_columns(table: Table, secret: dict[str, Column], context: DdlContext)
             if found is None:
                 continue
             if not found.is_deterministic:
-                raise unsupported(f"an index on the ENCRYPTED column '{found.name}', which is not DETERMINISTIC")
+                raise unsupported(
+                    f"an index on the ENCRYPTED column '{found.name}', which is not DETERMINISTIC; "
+                    "declare it ENCRYPTED DETERMINISTIC to index it"
+                )
             if part.length is not None or index.kind not in ("PRIMARY", "UNIQUE", "INDEX"):
                 _refuse("a prefix, FULLTEXT or SPATIAL index", found)
     for name in table.shard_key:

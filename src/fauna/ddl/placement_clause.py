@@ -85,10 +85,15 @@ def place_again(draft: Draft, options: ast.TableOptions) -> None:
         return  # partitions alone: a row stays where it is
     place(draft, options)
     if (draft.table.placement, draft.table.shard_key) != (old.placement, old.shard_key):
-        raise unsupported("changing the placement of a table with ALTER TABLE")
+        raise unsupported(
+            "changing the placement of a table with ALTER TABLE (how its rows are spread over shards); "
+            "copy the rows to a new table"
+        )
 
 
 def check_keeps_places(catalog: Catalog, old: Table, new: Table, *, renamed: bool) -> None:
     """Refuse a rename together with a new shard key: the rows that move to other shards are found by the table's name."""
     if catalog.slots.shards > 1 and not new.temporary and renamed and not keeps_rows_on_shards(old, new):
-        raise unsupported("changing the shard key and renaming the table in one ALTER TABLE, with several shards")
+        raise unsupported(
+            "changing the shard key and renaming the table in one ALTER TABLE, with several shards; use two statements"
+        )

@@ -184,7 +184,7 @@ def _defined(table: Table, statement: CreatePolicy, to: tuple[tuple[str, str], .
 def _dumpable(policy: Policy, before: Policy | None = None) -> Policy:
     """Return the policy. Raise error 1235 if it gains a name that would end its comment in SHOW CREATE TABLE."""
     if not fits_comment(policy) and (before is None or fits_comment(before)):
-        raise unsupported("a row policy with comment delimiters in a name")
+        raise unsupported("a row policy with comment delimiters in a name; remove /* and */ from the name")
     return policy
 
 

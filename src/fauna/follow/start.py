@@ -60,7 +60,7 @@ def begin(directory: DataDirectory, settings: Settings, address: Address) -> Non
     Raise StartError, leaving the directory unchanged, if it cannot follow that server.
     """
     if not settings.chain:
-        raise StartError("a follower requires the hash chain", "omit --chain")
+        raise StartError("a follower requires the hash chain (commit history), which is turned off", "omit --chain")
     _must_be_ours(directory.path)
     source = _connect(address, must_answer=not _is_copied(directory.path))
     try:

@@ -261,7 +261,10 @@ def _must_be_same_source(source: Source, state: State) -> None:
     """Refuse a server whose history is not the one that has been applied."""
     head = source.position()
     if head.lacks(state.position):
-        raise CannotFollow(f"the source, at the position '{head}', lacks transactions that the ledger has applied")
+        raise CannotFollow(
+            f"the source, at the position '{head}', lacks transactions that the ledger has applied; "
+            "the source may have been restored or replaced"
+        )
     if state.previous is None:
         return
     try:
@@ -272,4 +275,7 @@ def _must_be_same_source(source: Source, state: State) -> None:
             raise
         return
     if state.last.startswith(f"{first.gtid} ") and fingerprint(first) != state.last:
-        raise CannotFollow(f"the source's transaction {first.gtid} is not the one that the ledger has applied")
+        raise CannotFollow(
+            f"the source's transaction {first.gtid} is not the one that the ledger has applied; "
+            "the source may have been restored or replaced"
+        )

@@ -44,7 +44,10 @@ def check(address: Address, options: Options) -> list[str]:
 def open_ledger(settings: Settings, address: Address, options: Options) -> Instance:
     """Open or create a ledger, and return its instance once all tables are filled. It follows until the instance is closed."""
     if not settings.chain or settings.shards > 1:
-        raise StartError("a ledger has one shard and requires the hash chain", "remove the settings shards and chain")
+        raise StartError(
+            "a ledger (a copy that follows MariaDB or MySQL) has one shard and requires the hash chain",
+            "remove the settings shards and chain",
+        )
     if not is_ledger(settings.data):
         if holds_database(settings.data):
             raise StartError(f"'{settings.data}' holds a database that is not a ledger", "use a new or empty directory")

@@ -73,7 +73,11 @@ def split(now: SlotMap, shard: int) -> Goal:
     now.must_have(shard)
     mine = [slot for slot, owner in enumerate(now.owners) if owner == shard]
     if len(mine) < 2:
-        raise error("UNKNOWN_ERROR", f"Shard {shard} cannot be split: it has {len(mine)} slot{'s' * (len(mine) != 1)}")
+        raise error(
+            "UNKNOWN_ERROR",
+            f"Shard {shard} cannot be split: it has {len(mine)} slot{'s' * (len(mine) != 1)}, "
+            "and a split needs at least 2 hash slots",
+        )
     return Goal(f"split shard {shard}", now.grown(now.shards + 1).moved(mine[len(mine) // 2 :], now.shards))
 
 

@@ -73,7 +73,7 @@ class Dialect:
             elif token.key == "FOR" and tokens[place + 1].key == "SHARE":
                 self._replace(place, place + 1, "LOCK IN SHARE MODE")
             elif token.key == "OF" and tokens[place - 1].key in ("SHARE", "UPDATE") and tokens[place - 2].key == "FOR":
-                raise unsupported("FOR UPDATE OF on a cluster")
+                raise unsupported("FOR UPDATE OF on a cluster; omit OF to lock the rows read from all tables")
             elif token.key == "COLLATE":
                 name = place + 2 if tokens[place + 1].key == "=" else place + 1
                 if tokens[name].kind in _NAMES and str(tokens[name].value).lower() in SUBSTITUTE_COLLATIONS:
@@ -83,7 +83,7 @@ class Dialect:
 
     def _row_alias(self, statement: ast.Insert) -> None:
         if statement.row_alias_columns:
-            raise unsupported("INSERT … AS new(columns) on a cluster")
+            raise unsupported("INSERT … AS new(columns) on a cluster; omit the alias's column list and write new.column")
         alias = (statement.row_alias or "").lower()
         tokens = self._tokens
         for place, token in enumerate(tokens):
@@ -99,7 +99,7 @@ class Dialect:
         if alias is None:
             return
         if statement.order_by or statement.limit is not None or statement.returning:
-            raise unsupported("DELETE with an alias and ORDER BY, LIMIT or RETURNING on a cluster")
+            raise unsupported("DELETE with an alias and ORDER BY, LIMIT or RETURNING on a cluster; omit the alias")
         place = next(number for number, token in enumerate(self._tokens) if token.key == "FROM")
         start = self._tokens[place].start
         self._edits.append(Edit(start, start, f"{quote_name(alias)} "))

@@ -53,7 +53,7 @@ def without_comments(text: str, flags: int) -> str:
     if _QUERY_START.match(plain) and any(_may_be_in_name(text, each) for each in comments):
         plain = _edited(text, edits + _aliases(text, flags, comments))
     if may_have_comments(plain) and _comments(plain, flags):
-        raise unsupported("a comment in this position, on a cluster")
+        raise unsupported("a comment in this position, on a cluster; remove the statement's comments")
     return plain if plain.strip(AROUND) else "DO 0"
 
 
@@ -132,7 +132,9 @@ def must_have_plain_names(text: str, flags: int) -> None:
         source = text[token.start : token.end]
         unquoted = token.kind == WORD or token.kind == VARIABLE and source[1] not in "`'\""
         if unquoted and not all(char.isascii() or char.isalnum() for char in source):
-            raise unsupported("unquoted names with spaces or symbols in this character set, on a cluster")
+            raise unsupported(
+                "unquoted names with spaces or symbols in this character set, on a cluster; quote the names with backticks"
+            )
 
 
 def may_split_characters(text: str) -> bool:
@@ -149,6 +151,7 @@ def in_mode(deparsed: str, flags: int) -> str:
     strings = [token for token in tokenize(deparsed) if token.kind != END and "\\" in deparsed[token.start : token.end]]
     if any(token.kind != STRING for token in strings):
         raise unsupported(
-            "on a cluster, a backslash outside a plain string, as in a name; remove NO_BACKSLASH_ESCAPES from sql_mode"
+            "a backslash in a name, or elsewhere outside an ordinary string, with NO_BACKSLASH_ESCAPES on a cluster; "
+            "remove that mode from sql_mode"
         )
     return _edited(deparsed, [(each.start, each.end, "'" + str(each.value).replace("'", "''") + "'") for each in strings])

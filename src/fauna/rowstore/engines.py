@@ -72,7 +72,10 @@ class Engine:
         layout = self._layouts.get(table.id)
         if layout is None or layout.table is not table or table.row_key and layout.stores_rowid != self._is_sharded():
             if table.native:
-                raise unsupported(f"this statement on the table {table.name}, whose definition only MariaDB understands")
+                raise unsupported(
+                    f"this statement on the table {table.name}, whose definition only MariaDB understands "
+                    "(it uses a feature that FaunaDB lacks)"
+                )
             self._replaced += layout is not None
             layout = self._layouts[table.id] = Layout(table, sharded=self._is_sharded())
             module: Any = RemoteTable(layout, lambda: self.running[-1], lambda: self._has_only_lists)

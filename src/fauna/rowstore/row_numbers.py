@@ -76,7 +76,11 @@ class RowNumbers:
 
     def _keep(self, table: int, key: Key, number: int) -> None:
         if len(self._keys) >= ROWS_MAX:
-            raise error("OUT_OF_RESOURCES", f"the statement uses more than {ROWS_MAX} rows of tables without an integer key")
+            raise error(
+                "OUT_OF_RESOURCES",
+                f"the statement uses more than {ROWS_MAX} rows of tables without an integer key; "
+                "split it into smaller statements",
+            )
         self._keys[number] = key
         self._numbers[table, key] = number
 

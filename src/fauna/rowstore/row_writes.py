@@ -129,7 +129,10 @@ class RowWriter:
                     f"NOT NULL constraint failed: {table.physical}.{column.physical}", table.physical, column.physical
                 )
             if self.is_from_sjis and layout.codecs[at].has_two_codes(value):
-                raise unsupported("a backslash from an sjis client in a planned write to an sjis column; use cp932 or utf8mb4")
+                raise unsupported(
+                    "a backslash from an sjis client written to an sjis column by a statement that the query "
+                    "node executes itself; use cp932 or utf8mb4"
+                )
             if value == 0 and column.sql_type.kind is Kind.ENUM:
                 self._has_enum_error = True
 

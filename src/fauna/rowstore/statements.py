@@ -301,7 +301,8 @@ def _zone_value(zone: str, table: Table) -> str:
         return checked_system_zone()
     if not _OFFSET.fullmatch(zone):
         raise unsupported(
-            f"a named time zone on a cluster for {table.name}, whose generated columns, checks or triggers need the zone"
+            f"a named time zone on a cluster for {table.name}, whose generated columns, checks or triggers need the zone; "
+            "set time_zone to an offset, such as +01:00"
         )
     return f"'{zone}'"
 

@@ -167,7 +167,10 @@ def _if_reversible(name: str, charset: str) -> str:
 
 def _decode_reversible(charset: str, raw: bytes) -> str:
     if raw == _IRREVERSIBLE:
-        raise unsupported(f"{charset} text without an exact Unicode form in a planned statement; convert the column to utf8mb4")
+        raise unsupported(
+            f"{charset} text without an exact Unicode form in a statement that the query node executes itself; "
+            "convert the column to utf8mb4"
+        )
     return _decode_text(raw)
 
 

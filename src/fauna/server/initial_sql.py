@@ -128,7 +128,8 @@ class InitialSql:
         if databases:
             raise StartError(
                 f"the initial SQL has not completed, but there are databases: {', '.join(databases[:5])}",
-                "start without init_sql, then keep them or drop them; with no database left, init_sql runs again",
+                "start without init_sql to use these databases; "
+                "to run the scripts again, drop them all and restart with init_sql",
             )
         acl = self._instance.accounts.acl
         background.STOP_HOOKS.append(self._stop)
@@ -140,7 +141,7 @@ class InitialSql:
                 except SqlError as refusal:
                     raise StartError(
                         f"the initial SQL in '{script}' cannot run as root: {refusal.message}",
-                        "change root's account in the last script",
+                        "if an earlier script changes root's account, move that change to the last script",
                     ) from None
                 with closing(session):
                     self._running = session

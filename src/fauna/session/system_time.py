@@ -192,5 +192,10 @@ def named_time(session: State, text: str, zone: str) -> int:
     us, clock = microseconds(text, zone), session.storage.clock
     if clock.is_out_of_order(us):
         latest = shown(clock.now_us())
-        raise error("WRONG_SYSTEM_TIME", text, f"the system clock is behind the latest commit ({latest} UTC); name a commit time")
+        raise error(
+            "WRONG_SYSTEM_TIME",
+            text,
+            f"the system clock is behind the latest commit ({latest} UTC), so this time is ambiguous; "
+            "give the exact time of a commit",
+        )
     return us

@@ -111,7 +111,10 @@ class Xids:
         with self._lock:
             found = self._in_use.get(xid.key)
             if found is not None and found.is_decided:
-                raise error("ERROR_DURING_COMMIT", "the commit has begun, and ends after the other transactions in XA RECOVER")
+                raise error(
+                    "ERROR_DURING_COMMIT",
+                    "the commit has begun, and ends after the other transactions in XA RECOVER are committed or rolled back",
+                )
             if found is None or not found.is_free:
                 raise error("XAER_NOTA")
             found.is_free = False

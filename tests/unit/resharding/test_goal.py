@@ -32,7 +32,7 @@ def test_a_shard_is_split_in_the_middle() -> None:
     with pytest.raises(SqlError, match="There is no shard 4"):
         goal.split(SlotMap.even(4), 4)
     almost = SlotMap.even(2).moved(range(1, SLOTS // 2), 1)
-    with pytest.raises(SqlError, match="cannot be split: it has 1 slot$"):
+    with pytest.raises(SqlError, match="cannot be split: it has 1 slot, and a split needs at least 2 hash slots$"):
         goal.split(almost, 0)
 
 

@@ -63,7 +63,9 @@ class Given:
     def _read_status(self) -> dict[str, Any]:
         found = json.loads(next(iter(pieces(self._line)), b"null"))
         if not isinstance(found, dict):
-            raise BackupError(f"'{self.node}' sent no description of its backup: its FaunaDB may be older")
+            raise BackupError(
+                f"'{self.node}' sent no description of its backup: its FaunaDB may be older than this one; upgrade that node"
+            )
         return found
 
     def file(self) -> Iterator[bytes]:
@@ -141,7 +143,8 @@ class Backup:
                     break
             else:
                 raise BackupError(
-                    f"the data nodes purged the needed binlogs before the backup finished; '{self._target}' is unchanged"
+                    f"the data nodes purged the needed binlogs before the backup finished; '{self._target}' is unchanged; "
+                    "run the backup again"
                 )
         except BaseException:
             self._discard(backup, before)

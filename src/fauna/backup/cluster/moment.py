@@ -61,7 +61,7 @@ class Moment:
                     self._take(window)
                 if window.closed_us >= self._at_us:
                     return self._ranges(window.position)
-        raise BackupError("the backup's chain ends before that time; take another backup, or choose an earlier time")
+        raise BackupError("the backup's commit history ends before that time; take another backup, or choose an earlier time")
 
     def _take(self, window: Window) -> None:
         groups = window.groups

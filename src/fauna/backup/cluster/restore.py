@@ -178,7 +178,10 @@ def _apply(server: Server, position: str, files: Sequence[Path], *stop: str) -> 
         reached = apply_logs(server.process, position, paths, "--disable-log-bin", *stop)
     except ServerFailed as problem:
         if SAME_ZONE in str(problem):
-            raise BackupError("an ALTER TABLE in the backup needs the cluster's system time zone: set TZ to it") from None
+            raise BackupError(
+                "an ALTER TABLE in the backup needs the cluster's system time zone: set TZ to it in the "
+                "environment and restore again"
+            ) from None
         raise
     if reached != position:
         server.sql.run(f"SET GLOBAL gtid_slave_pos = '{reached}'", answer_s_max=60.0)

@@ -63,7 +63,7 @@ def must_run(cluster: LocalCluster) -> Process:
     """Return the cluster's supervisor; raise StartError if the cluster is not running."""
     supervisor = supervisor_of(cluster.directory)
     if supervisor is None:
-        raise StartError("the cluster is not running", f"faunadb cluster up --data {cluster.directory}")
+        raise StartError("the cluster is not running", f"start it with faunadb cluster up --data {cluster.directory}")
     return supervisor
 
 

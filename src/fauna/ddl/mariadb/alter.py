@@ -163,7 +163,10 @@ class _Change:
         if find_nondeterministic(timeless) is None and column.number not in self._fills:
             return None
         if not all(map(self._keeps_values, names_in(expr))):
-            raise unsupported("a nondeterministic default on a column that the same ALTER TABLE adds or converts, on a cluster")
+            raise unsupported(
+                "a nondeterministic default that reads a column that the same ALTER TABLE adds or converts, on a cluster; "
+                "use two ALTER TABLE statements"
+            )
         text, settings = self._fills.get(column.number, Fill(column.default_expr))
         return Fill(definitions.expression(_with_names(text, self._old_names)), settings)
 
@@ -188,7 +191,10 @@ class _Change:
     def _add_filled(self, name: str, column_type: str, fill: Fill) -> None:
         """Add an invisible column.  Its default serves the rows that clients insert while the others are filled."""
         if any(trigger.native and trigger.event == "UPDATE" for trigger in self._old.triggers):
-            raise unsupported("filling a new column while the table has an UPDATE trigger that only MariaDB understands")
+            raise unsupported(
+                "filling a new column while the table has an UPDATE trigger that only MariaDB understands "
+                "(it uses a feature that FaunaDB lacks)"
+            )
         table = name_of(self._old)
         undo = f"ALTER TABLE {table} DROP COLUMN IF EXISTS {name}"
         self.prepare += [

@@ -18,13 +18,18 @@ def must_keep_secrets(old: Table, new: Table, has_rows: Callable[[str, str], boo
     known = {column.number for column in old.columns}
     defaults = [column.default_expr for column in new.columns if column.number not in known]
     if any(reads_ciphertext(new, text) for text in defaults) and has_rows(old.schema, old.name):
-        raise unsupported("filling a new column from an ENCRYPTED one, on a cluster; add the column, then use UPDATE")
+        raise unsupported(
+            "adding a column whose default reads an ENCRYPTED column, on a cluster; "
+            "add it without the default, then fill it with UPDATE"
+        )
 
 
 def must_not_need_plaintext(table: Table) -> None:
     """Raise error 1235 for a constraint that MariaDB could enforce only with the keys of ENCRYPTED columns."""
     if any(trigger.native for trigger in table.triggers) and any(column.is_encrypted for column in table.columns):
-        raise unsupported("an ENCRYPTED column in a table with a trigger that only MariaDB understands")
+        raise unsupported(
+            "an ENCRYPTED column in a table with a trigger that only MariaDB understands (it uses a feature that FaunaDB lacks)"
+        )
     for check in table.checks:
         is_json = check.column and check.text == json_check(check.column)  # the query node validates it before encrypting
         if check.enforced and not is_json and reads_ciphertext(table, check.text):

@@ -42,7 +42,8 @@ def session_fills(old: Table, new: Table, changed_settings: Mapping[str, str], e
         expr, words = parse_expression(text), {token.key for token in tokenize(text)}
         if _named_zones([text]) or any(map(_is_stateful, walk(expr))):
             raise unsupported(
-                "adding a column whose default has :=, LASTVAL or a named time zone, on a cluster; set the default afterwards"
+                "adding a column whose default has an assignment (:=), LASTVAL or a named time zone, on a cluster; "
+                "add the column first and set the default afterwards"
             )
         settings = tuple([f"{name} = {value}" for name, value in changed_settings.items() if SETTINGS[name] & words])
         if settings or any(map(_reads_session, walk(expr))):

@@ -157,7 +157,10 @@ def must_understand_all(catalog: Catalog, feature: str) -> None:
         triggers = [trigger for each in relations if isinstance(each, Table) for trigger in each.triggers]
         objects: list[Table | View | Procedure | Trigger] = [*relations, *programs, *triggers]
         for name in [each.name for each in objects if each.native]:
-            raise unsupported(f"{feature} while {quote_name(database.name, name)} exists, which only MariaDB understands")
+            raise unsupported(
+                f"{feature} while {quote_name(database.name, name)} exists, which only MariaDB understands "
+                "(it uses a feature that FaunaDB lacks); change or drop it first"
+            )
 
 
 def for_several_shards(catalog: Catalog) -> tuple[Catalog, list[Step]]:

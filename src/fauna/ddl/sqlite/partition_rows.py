@@ -34,7 +34,10 @@ def must_get_exchangeable_table(work: DdlWork, table: Table, name: ast.TableName
     if _form(table) != _form(other):
         raise error("TABLES_DIFFERENT_METADATA")
     if work.catalog.slots.shards > 1 and _placed(table) != _placed(other):
-        raise unsupported("moving rows between a partition and a table with a different placement, with several shards")
+        raise unsupported(
+            "moving rows between a partition and a table with a different placement, with several shards; "
+            "both tables must be sharded in the same way"
+        )
     for each in (table, other):
         must_be_movable(each)
         if each.row_security.enabled:

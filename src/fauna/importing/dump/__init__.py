@@ -70,7 +70,9 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
         if link.open and not options.add:
             databases.take_back()
         if isinstance(problem, Error) and run.has_loaded_accounts:
-            raise InterfaceError(problem.errno, f"{problem.message}; the accounts that the dump has loaded remain") from None
+            raise InterfaceError(
+                problem.errno, f"{problem.message}; the accounts that the dump has loaded remain on the server"
+            ) from None
         raise
     run.report.database = run.database
     run.report.tables += [Table(table, rows, database=database) for (database, table), rows in run.counts.rows.items()]

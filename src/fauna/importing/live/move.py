@@ -210,7 +210,11 @@ class Move:
         links, table = (self._source.link, self._target), quote_name(name)
         theirs, ours = [value_of(link, f"SELECT COUNT(*) FROM {table}") for link in links]
         if theirs != ours:
-            raise InterfaceError(0, f"{self._source.database}.{name} has {theirs} rows, but the cluster has {ours}")
+            raise InterfaceError(
+                0,
+                f"{self._source.database}.{name} has {theirs} rows, but the cluster has {ours} after copying it; "
+                "run the import again",
+            )
         self.report.notes += self._source.empty_members(name)
         wanted, held = [_COUNTER.findall(next(iter(link.run(f"SHOW CREATE TABLE {table}").rows))[1]) for link in links]
         if wanted and wanted != held:

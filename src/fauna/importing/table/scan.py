@@ -37,7 +37,11 @@ def scan_rows(
     count, last = 0, (0, list[str | None]())
     for line, cells in source.rows(bad, notices):
         if not count and options.sums is None and only_dashes(cells):
-            raise _no_row(source, line, "this row has only dashes or markers such as NULL, and may be a row of units")
+            raise _no_row(
+                source,
+                line,
+                "this row has only dashes or markers such as NULL, and may be a row of units of measure rather than data",
+            )
         for column, cell in zip(columns, cells, strict=True):
             if cell is not None:
                 column.see(line, cell)

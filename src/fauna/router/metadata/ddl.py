@@ -133,7 +133,9 @@ class ClusterDdl:
         is_trusted = session.security.granted_privileges is None and not change.is_sharded  # only then may MariaDB alone decide
         try:
             if native_ddl.alters_native_table(statement, change):
-                raise unsupported("this ALTER TABLE of a table that only MariaDB understands")
+                raise unsupported(
+                    "this ALTER TABLE of a table that only MariaDB understands (it uses a feature that FaunaDB lacks)"
+                )
             planned = plan(statement, draft)
             if is_trusted and self._needs_server(statement):
                 raise unsupported("a function or collation that only MariaDB has")
@@ -151,7 +153,9 @@ class ClusterDdl:
             change.fills = server_expressions.session_fills(*tables, _changed_settings(session), partial(evaluate, session))
             must_keep_secrets(*tables, self._intents.has_rows)
             if zone != named and not timestamp.is_utc(named) and converts_timestamps(*tables):
-                raise unsupported(f"converting stored times in the time zone {named} on a cluster; set time_zone to an offset")
+                raise unsupported(
+                    f"converting stored times in the time zone {named} on a cluster; set time_zone to an offset, such as +01:00"
+                )
         script = server_plan(statement, change) if planned.commits else Script()
         intent = Intent(script, store.changed_entries(draft, change.after), change.after.next_id)
         if not change.is_sharded or not planned.commits:

@@ -94,7 +94,11 @@ class ClusterMover:
                 )
             goal = make(catalog.slots)
             if goal.target.shards > (groups := self._shards.available()):
-                raise error("UNKNOWN_ERROR", f"The cluster has only {groups} replica groups: run faunadb cluster add-shard")
+                raise error(
+                    "UNKNOWN_ERROR",
+                    f"The cluster has only {groups} replica groups "
+                    "(sets of data nodes), and each shard needs one: run faunadb cluster add-shard",
+                )
             if catalog.slots.shards == 1 < goal.target.shards:
                 cross_shard_keys.check(type(catalog)(), for_several_shards(catalog)[0].with_slots(goal.target))
             total = sum(map(len, goal.left(catalog.slots).values()))

@@ -92,7 +92,8 @@ class Rows:
             groups = by_settings(server, layout, rows, own)
         if None in groups and not self._zone:
             raise unsupported(
-                f"moving generated values of {layout.name} that cannot be computed again; update their source columns"
+                f"moving rows of {layout.name} to another shard when their generated values cannot be computed "
+                "again with the same result; first update the columns that they are computed from"
             )
         return [(settings or own, alike) for settings, alike in groups.items()]
 

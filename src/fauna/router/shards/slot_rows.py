@@ -106,7 +106,10 @@ class SlotRows:
         except SqlError as problem:
             if problem.errno != _DUPLICATE:
                 raise
-            raise unsupported(f"moving rows of {layout.name} that would get equal values in a generated key") from None
+            raise unsupported(
+                f"moving rows of {layout.name} that would get equal values in a generated key "
+                "(a unique key on a generated column, which the new shard computes again)"
+            ) from None
 
     def _deletion_of(self, layout: Layout, rows: Sequence[Row]) -> str:
         found = layout.any_of([_key(layout, row) for row in rows])

@@ -108,7 +108,7 @@ def shard_file(session: State, shard: int) -> Result:
 def _chain(session: State) -> ChainServices:
     found = session.instance.chain
     if found is None:
-        raise unsupported("following a database without a hash chain")
+        raise unsupported("following a database without a hash chain (the commit history that --chain on keeps)")
     return found
 
 

@@ -112,7 +112,7 @@ def changes(session: State, args: Args) -> Result:
         close(session)
         chain = session.instance.chain
         if chain is None:
-            raise unsupported("fauna.changes in a database without a chain")
+            raise unsupported("fauna.changes in a database without a chain (the commit history that --chain on keeps)")
         reader = chain.changes.open(begin, tables, visible=RowVisibility(session).visible_part)
         session.calls.stream = stream = OpenStream(reader, begin, tables)
     try:
@@ -159,7 +159,7 @@ def history(session: State, args: Args) -> Result:
     session.transactions.must_open_tables()  # before any row is read: the error must not tell that a hidden row exists
     chain = session.instance.chain
     if chain is None:
-        raise unsupported("fauna.history in a database without a chain")
+        raise unsupported("fauna.history in a database without a chain (the commit history that --chain on keeps)")
     access = _HistoryAccess(session)
     secrets = row_history.Secrets(access.reveal, session.instance.secrets.find, access.today)
     zone = session.current_scope().settings.time_zone

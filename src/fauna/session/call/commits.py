@@ -65,7 +65,7 @@ def commits(
         must_see_all(session, [current] if isinstance(current, Table) else [], "fauna.commits")
     chain = session.instance.chain
     if chain is None:
-        raise unsupported("fauna.commits in a database without a chain")
+        raise unsupported("fauna.commits in a database without a chain (the commit history that --chain on keeps)")
     now_us, _ = chain.past.instant()
     since_us, until_us = _time_us(since, 0), min(now_us, _time_us(until, now_us))
     rows = [_marker("until", until_us)]

@@ -152,7 +152,7 @@ def prove_consistency(session: State, given: str) -> Result:
 def _sources(session: State) -> Sequence[ChainSource]:
     found = session.instance.checkpoints.sources()
     if not found:
-        raise unsupported("proofs and checkpoints: this database has no chain")
+        raise unsupported("proofs and checkpoints: this database has no chain (the commit history that --chain on keeps)")
     return found
 
 

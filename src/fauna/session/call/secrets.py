@@ -59,7 +59,7 @@ def shred(session: State, args: Args) -> Result:
     if not columns:
         raise error("UNKNOWN_ERROR", f"{table.schema}.{table.name} has no ENCRYPTED column: there is no key to destroy")
     if session.instance.chain is None and session.remote is None:
-        raise unsupported("fauna.shred in a database without a chain")
+        raise unsupported("fauna.shred in a database without a chain (the commit history that --chain on keeps)")
     if all(column.is_deterministic for column in columns):
         raise unsupported("fauna.shred of ENCRYPTED DETERMINISTIC columns, which have one key for all rows")
     instance = session.instance

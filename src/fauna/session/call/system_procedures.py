@@ -223,7 +223,7 @@ def _starts(make: Callable[..., Goal]) -> Callable[..., Result]:
 def _prune(session: State) -> Result:
     chain = session.instance.chain
     if chain is None:
-        raise unsupported("fauna.prune() of a database without a chain")
+        raise unsupported("fauna.prune() of a database without a chain (the commit history that --chain on keeps)")
     session.must_be_writable(local=True)
     session.transactions.must_be_ordinary()
     found = chain.prune_now(session.watch)

@@ -49,7 +49,10 @@ def create(session: State, name: str, scope: str, lifetime_s: int) -> Result:
     def changed(acl: AclSnapshot) -> AclSnapshot:
         account = acl.accounts.get(owner)
         if account is None:
-            raise error("UNKNOWN_ERROR", f"A token belongs to an account, and {owner} is none; create one and log in as it")
+            raise error(
+                "UNKNOWN_ERROR",
+                f"A token belongs to an account, and there is no account {owner}; create one with CREATE USER and log in with it",
+            )
         kept = api_tokens.valid(account, now_s)
         if len(kept) >= api_tokens.ACCOUNT_TOKENS_MAX:
             raise error("USER_LIMIT_REACHED", owner.user, "tokens", len(kept))

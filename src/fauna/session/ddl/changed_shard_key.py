@@ -50,7 +50,9 @@ def moves(
                     lines.setdefault(shard, deque()).appendleft((move.delete, (rowid,)))
                     lines.setdefault(target_shard, deque()).append((move.insert, tuple(row)))
                 if count > ROWS_MAX:
-                    raise unsupported(f"changing the shard key of a sharded table with more than {ROWS_MAX} rows")
+                    raise unsupported(
+                        f"changing the shard key of a sharded table with more than {ROWS_MAX} rows; copy the rows to a new table"
+                    )
     return {shard: list(own) for shard, own in lines.items()}
 
 

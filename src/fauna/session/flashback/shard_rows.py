@@ -28,7 +28,10 @@ class ShardRows:
 
     def __init__(self, transaction: Transaction, shard: int, table: Table, columns: Sequence[str]) -> None:
         if any(trigger.native for trigger in table.triggers):
-            raise unsupported(f"FLASHBACK of {table.name}, which has a trigger that only MariaDB understands")
+            raise unsupported(
+                f"FLASHBACK of {table.name}, which has a trigger that only MariaDB understands "
+                "(it uses a feature that FaunaDB lacks)"
+            )
         self._transaction: object = transaction
         self._branch = cast(StoreTransaction, transaction).reader(shard).branch
         self._layout = layout = Layout(table, sharded=True)
@@ -102,7 +105,7 @@ class ShardRows:
             for value in [self._values(row)[layout.auto] for row in added]:
                 self._transaction.note_id(layout.table, from_unsigned(value) if isinstance(value, bytes) else int(value))
         if self._branch.notes_keys:
-            raise unsupported("FLASHBACK while rows are moving between shards")
+            raise unsupported("FLASHBACK while rows are moving between shards; try again when the move has finished")
 
     def _send(self, statements: Iterable[str]) -> None:
         batch, size = [], 0

@@ -77,7 +77,7 @@ def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
 
 def history_of(session: State) -> Past:
     if session.instance.past is None or session.instance.chain is None or not session.instance.chain.is_kept:
-        raise unsupported("FLASHBACK: this database has no chain")
+        raise unsupported("FLASHBACK: this database has no chain (the commit history that --chain on keeps)")
     return session.instance.past
 
 
@@ -91,7 +91,9 @@ def previewed(mode: ast.FlashbackMode, differences: Iterable[Difference]) -> Pre
     if mode.dry_run:
         return Preview(differences, LISTED if mode.limit is None else mode.limit)
     if mode.digest is not None and Preview(differences).digest != mode.digest:
-        raise SqlError(1020, "HY000", "Record has changed since the dry run whose digest EXPECT names; repeat the dry run")
+        raise SqlError(
+            1020, "HY000", "Record has changed since the dry run; repeat the dry run and put its new digest in the EXPECT clause"
+        )
     return None
 
 

@@ -119,7 +119,10 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
             session, [RequiredPrivilege(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret]
         )
         if lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns):
-            raise unsupported(f"FLASHBACK TABLE of ENCRYPTED columns to an earlier table named {now.schema}.{now.name}")
+            raise unsupported(
+                f"FLASHBACK TABLE of ENCRYPTED columns to a time when {now.schema}.{now.name} was a different "
+                "table with the same name"
+            )
 
 
 def _form(session: State, table: Table) -> object:

@@ -203,7 +203,7 @@ def _undo(session: State, shard: int, change: Change, time_us: int, name: str, k
     catalog = session.storage.catalog
     table = catalog.table_by_id(int(change.table[1:])) if change.table[:1] == "t" and change.table[1:].isdigit() else None
     if change.kind not in (INSERT, UPDATE, DELETE):
-        raise unsupported(f"FLASHBACK TRANSACTION '{name}', which changed definitions or has been pruned")
+        raise unsupported(f"FLASHBACK TRANSACTION '{name}', which changed definitions (DDL) or has been pruned from the history")
     if change.table[:1] == "s" and change.table[1:].isdigit():
         return None  # sequences are not restored
     if table is not None and is_reserved(table.schema):

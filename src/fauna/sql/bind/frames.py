@@ -75,7 +75,7 @@ def _number(binder: Binder, offset: ast.Expr, condition: str) -> Decimal:
     is_decimal = isinstance(offset, ast.Literal) and offset.kind is ast.LiteralKind.DECIMAL
     value = binder.constant(offset)
     if value is None and not isinstance(offset, ast.Literal):
-        raise unsupported("a frame bound that is not a literal")
+        raise unsupported("a frame bound that is not a literal; write a constant before PRECEDING or FOLLOWING")
     if not is_decimal and not isinstance(value, (int, float)) or Decimal(str(value)) < 0:
         raise error(condition)
     if condition == "WRONG_TYPE_FOR_ROWS_FRAME" and not isinstance(value, int):
@@ -160,7 +160,7 @@ def _interval(binder: Binder, bound: ast.FrameBound) -> tuple[int, int]:
         return 0, 0
     value = binder.constant(bound.offset)
     if not isinstance(value, (int, float, str)):
-        raise unsupported("a frame bound that is not a literal")
+        raise unsupported("a frame bound that is not a literal; write a constant before PRECEDING or FOLLOWING")
     text = str(value).strip()
     is_valid = re.fullmatch(r"(?!-)\D*[0-9].*" if "_" in bound.unit else r"[0-9]{1,18}(\.[0-9]*)?", text, re.DOTALL)
     length = interval_of(text, "d", bound.unit) if is_valid else None

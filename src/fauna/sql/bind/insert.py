@@ -286,7 +286,9 @@ class InsertBinder:
     def _default_of(self, name: ast.Name, row: Given, privilege: str) -> Typed:
         """Bind DEFAULT(name), which needs `privilege` on the column."""
         if self.statement.query is not None and not self.target.matches_qualifier(name.parts):
-            raise unsupported("DEFAULT() of a source's column in ON DUPLICATE KEY UPDATE; select it in a derived table")
+            raise unsupported(
+                "DEFAULT() of a column that INSERT … SELECT reads, in ON DUPLICATE KEY UPDATE; select it in a derived table"
+            )
         column = self.target.column(name.parts[-1])
         if column is None:
             raise error("BAD_FIELD", name.parts[-1], "VALUES")

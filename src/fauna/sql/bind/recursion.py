@@ -242,9 +242,9 @@ def _one_operator(operators: list[str]) -> str:
 def _check_place(member: ast.Query, name: str) -> None:
     """Check that a member names the expression once, and not in a subquery or on the optional side of an outer join."""
     if not isinstance(member, ast.Select) or member.order_by or member.limit is not None:
-        raise unsupported("ORDER BY, LIMIT or parentheses around a member of a recursive WITH")
+        raise unsupported("ORDER BY, LIMIT or parentheses around a member of a recursive WITH (one SELECT of its UNION)")
     if member.with_ is not None:
-        raise unsupported("a WITH clause in a recursive member; put it before the first member")
+        raise unsupported("a WITH clause in a recursive member; put it before the first SELECT of the recursive UNION")
     mentions = list(_mentions(member, name))
     if len(mentions) > 1 or not any(_mentions(member.source, name)) or _is_outer_joined(member.source, name):
         raise error("NOT_STANDARD_COMPLIANT_RECURSIVE", name)
@@ -264,7 +264,7 @@ def _checked(step: BoundQuery, name: str, operator: str) -> BoundSelect:
     if step.aggregate and not step.group_by or has_window(step):
         raise error("NOT_STANDARD_COMPLIANT_RECURSIVE", name)
     if not any(isinstance(source, CteSource) for source in _sources(step.source)):  # it is computed in stages
-        raise unsupported("ROWNUM(), an outer aggregate or a reused random value in a recursive WITH")
+        raise unsupported("ROWNUM(), an aggregate of an outer query, or a random value used more than once, in a recursive WITH")
     if step.group_by:
         raise unsupported("GROUP BY in a recursive WITH")
     return replace(step, distinct=False) if operator == "UNION" else step

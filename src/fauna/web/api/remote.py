@@ -117,7 +117,9 @@ class RemoteDeployment:
         return replace(identity, account=Name(user, str(account[0][0]).rpartition("@")[2]))
 
     async def with_token(self, token: str, request: Request) -> Identity:
-        raise error("UNKNOWN_ERROR", "API tokens are accepted only by the server's own HTTPS port")
+        raise error(
+            "UNKNOWN_ERROR", "API tokens are accepted only by the server's own HTTPS port; log in here with a user and password"
+        )
 
     def owner(self) -> Identity:
         return Identity(self._address.user, "localhost", None)
@@ -193,7 +195,8 @@ class RemoteConnection:
         asked = self._replaced.intersection(map(str.upper, _COUNTS.findall(sql))) if self._replaced else ()
         if asked and not _HAS_BODY.match(sql) and _COUNTS.search(masked(sql)):
             raise unsupported(
-                f"{min(asked)}() after the previous request of `faunadb console --uri`; use the server's HTTPS port"
+                f"{min(asked)}() here, because `faunadb console --uri` has run its own queries since your last statement; "
+                "use the server's HTTPS port"
             )
         is_pending, self._is_query = bool(self._sql), False
         self._sql = "several statements" if is_pending else sql

@@ -22,7 +22,8 @@ CALLS = {
     "backup_stop()": ON_SERVER.format("SUPER"),
     "block_proof(1)": ON_SERVER.format("SELECT"),
     "change_proof('1.1')": ON_SERVER.format("SELECT"),
-    "create_token('n', 'read', 9)": "A token belongs to an account, and 'root'@'localhost' is none; create one and log in as it",
+    "create_token('n', 'read', 9)": "A token belongs to an account, and there is no account 'root'@'localhost'; "
+    "create one with CREATE USER and log in with it",
     "revoke_token('0')": "There is no token with this id; CALL fauna.tokens() lists them",
     "tokens()": "",
     "blocks(0, 1, 0, 0)": ON_SERVER.format("REPLICATION SLAVE"),
