@@ -128,7 +128,7 @@ _OF_SHARD: Final = {
 }
 _OPTIONAL: Final = {
     "switchover": "the new primary [the replica with the least lag]",
-    "resume": "the paused node to continue; omit to re-enable automatic failover",
+    "resume": "the node to unfreeze after `pause`; without NAME, only automatic failover is turned back on",
 }
 
 

@@ -113,7 +113,7 @@ class Xids:
             if found is not None and found.is_decided:
                 raise error(
                     "ERROR_DURING_COMMIT",
-                    "the commit has begun, and ends after the other transactions in XA RECOVER are committed or rolled back",
+                    "another prepared transaction blocks this commit; end the others in XA RECOVER, and it completes by itself",
                 )
             if found is None or not found.is_free:
                 raise error("XAER_NOTA")

@@ -276,7 +276,7 @@ class ColumnSecrets:
         forgotten, keys = self._forgotten, self._store
         key = keys.find(number) if keys is not None else None
         if key is None and not (keys is not None and keys.is_shredded(number)):
-            raise error("ENCRYPTED_VALUE_DAMAGED", f"a value whose key {number.hex()} is not in {self._store_name}")
+            raise error("ENCRYPTED_VALUE_DAMAGED", f"a value whose encryption key {number.hex()} is not in {self._store_name}")
         cipher = CIPHERS[stored[0]](number, self._unwrapped(key)) if key is not None else None
         self._keep(self._by_number, number, (cipher,), forgotten)
         return cipher

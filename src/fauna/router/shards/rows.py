@@ -93,7 +93,7 @@ class Rows:
         if None in groups and not self._zone:
             raise unsupported(
                 f"moving rows of {layout.name} to another shard when their generated values cannot be computed "
-                "again with the same result; first update the columns that they are computed from"
+                "again with the same result; rewrite those rows in the time zone +00:00, or drop the generated column"
             )
         return [(settings or own, alike) for settings, alike in groups.items()]
 

@@ -195,8 +195,8 @@ class RemoteConnection:
         asked = self._replaced.intersection(map(str.upper, _COUNTS.findall(sql))) if self._replaced else ()
         if asked and not _HAS_BODY.match(sql) and _COUNTS.search(masked(sql)):
             raise unsupported(
-                f"{min(asked)}() here, because `faunadb console --uri` has run its own queries since your last statement; "
-                "use the server's HTTPS port"
+                f"{min(asked)}() here, because `faunadb console --uri` has run queries of its own, which replaced that count; "
+                "open the console at the server's HTTPS port instead"
             )
         is_pending, self._is_query = bool(self._sql), False
         self._sql = "several statements" if is_pending else sql
