@@ -306,10 +306,13 @@ class ColumnSecrets:
     def encrypt_moved(self, before: Any, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
         """Encrypt a value for a row whose primary key has changed.
 
-        The change may be rolled back, so the key is filed where no new row with that primary key will pick it up."""
+        The change may be rolled back, so the key is filed where no new row with that primary key will pick it up.
+        The rows of a table without a primary key share one key; each gets its own when the table gains a primary key."""
         if before is not None and self._cipher_of(before) is not None:
-            keys = self.open()
-            keys.move(number_of_key(before), keys.hash_of_row(_MOVED + place(column.partition(".")[0], row)))
+            keys, table = self.open(), column.partition(".")[0]
+            if number_of_key(before) in self.keys_of(table, [()], moved=False):
+                return self.encrypt(value, name, column, *row)
+            keys.move(number_of_key(before), keys.hash_of_row(_MOVED + place(table, row)))
             with self._lock:
                 self._by_place.clear()
         return self.encrypt_again(before, value, name, column, *row)

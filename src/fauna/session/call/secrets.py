@@ -41,6 +41,10 @@ _COLUMNS: Final = (
 _ROTATED_COLUMNS: Final = (ResultColumn("keys", BIGINT_TYPE, False), ResultColumn("master_key", varchar(16), False))
 _KEYS_COLUMNS: Final = (ResultColumn("line", varchar(1024), False), ResultColumn("shredded_us", BIGINT_TYPE))
 _IN_BACKUPS: Final = "backups and binary logs written before now still contain the wrapped keys"
+_IN_HISTORY: Final = (
+    "values from before the table had its present primary key may share their encryption key with other rows; "
+    "they stay readable in the history until retention removes them"
+)
 Args = Sequence[tuple[SqlType, Stored]]
 
 
@@ -63,11 +67,13 @@ def shred(session: State, args: Args) -> Result:
     if all(column.is_deterministic for column in columns):
         raise unsupported("fauna.shred of ENCRYPTED DETERMINISTIC columns, which have one key for all rows")
     instance = session.instance
-    count = instance.secrets.shred(_keys_of_row(session, table, args[1:]))
+    numbers, is_incomplete = _keys_of_row(session, table, args[1:])
+    count = instance.secrets.shred(numbers)
     if not count:
         raise error("NO_ROW_KEY", f"{table.schema}.{table.name}", key_text(args[1:]))
+    caveats = [(count, "", _IN_HISTORY)] if is_incomplete else []
     if instance.secrets.keys is None:  # a cluster has no list of destroyed keys
-        return Result(_COLUMNS, iter([(count, "", _IN_BACKUPS)]), status=session.status, ready=True)
+        return Result(_COLUMNS, iter([(count, "", _IN_BACKUPS), *caveats]), status=session.status, ready=True)
     rows: list[tuple[Stored, ...]] = []
     for folder in (str(instance.storage.directory.path.absolute()), *instance.secrets.keys.folders()):
         problem = ""
@@ -79,7 +85,7 @@ def shred(session: State, args: Args) -> Result:
                 "backup into it"
             )
         rows.append((count, folder, problem))
-    return Result(_COLUMNS, iter(rows), status=session.status, ready=True)
+    return Result(_COLUMNS, iter([*rows, *caveats]), status=session.status, ready=True)
 
 
 def rotate(session: State, file: str | None) -> Result:
@@ -125,8 +131,10 @@ def _table(session: State, argument: Stored) -> Table:
     return relation
 
 
-def _keys_of_row(session: State, table: Table, args: Args) -> set[bytes]:
-    """Return the numbers of the keys of a row's present and past values, except those that another row uses now."""
+def _keys_of_row(session: State, table: Table, args: Args) -> tuple[set[bytes], bool]:
+    """Return the numbers of the keys of a row's present and past values, except those that other rows share.
+
+    Also return whether values from under another primary key definition may be left."""
     secrets, columns = session.instance.secrets, key_columns(table)
     if not columns:
         raise unsupported("fauna.shred of a table without a primary key")
@@ -136,28 +144,39 @@ def _keys_of_row(session: State, table: Table, args: Args) -> set[bytes]:
     given = tuple([_stored(session, table, column, *arg) for column, arg in zip(columns, args, strict=True)])
     # The primary key as given and as stored, by the id that the values are bound to; an older release's TRUNCATE changed it.
     spellings: defaultdict[int, set[tuple[Stored, ...]]] = defaultdict(set, {lineage(table): {given}})
-    own: set[bytes] = set()
+    present: set[bytes] = set()
     former: set[bytes] = set()
-    for stored in _live_rows(session, table, given):
+    of_other_definition: set[bytes] = set()
+    live = list(_live_rows(session, table, given))
+    for stored in live:
         spellings[lineage(table)].add(tuple(stored[: len(columns)]))
-        own |= row_key_numbers(stored[len(columns) :])
+        present |= row_key_numbers(stored[len(columns) :])
 
     def visit(then: Table, column: Column, stored: Mapping[str, Stored]) -> None:
         spellings[lineage(then)].add(tuple([stored.get(part.physical) for part in columns]))
-        former.update(row_key_numbers([stored[column.physical]]) if column.is_encrypted else ())
+        is_same = [part.number for part in key_columns(then)] == [part.number for part in columns]
+        if column.is_encrypted:
+            (former if is_same else of_other_definition).update(row_key_numbers([stored[column.physical]]))
 
     chain = session.instance.chain
     if chain is not None and chain.is_kept:
         with contextlib.suppress(SqlError):  # the row is not in the retained history
             row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(visit, secrets.find), session.zone())
+    own: set[bytes] = set()
+    keyless: set[bytes] = set()  # of all rows that were written while the table had no primary key
     for origin, keys in spellings.items():
         own |= secrets.keys_of(str(origin), list(keys), moved=False)
         former |= secrets.keys_of(str(origin), list(keys), moved=True)
-    former -= own
-    if former:  # their row has moved to another primary key, or its move to this one was undone
-        for stored in _live_rows(session, table, ()):
-            former -= row_key_numbers(stored[len(columns) :])
-    return own | former
+        keyless |= secrets.keys_of(str(origin), [()], moved=False)
+    doubtful = (present | former | of_other_definition) - own - keyless  # a key that has moved may be another row's
+    own_keys = [stored[: len(columns)] for stored in live]
+    for stored in _live_rows(session, table, ()) if doubtful else ():
+        if stored[: len(columns)] not in own_keys:
+            doubtful -= row_key_numbers(stored[len(columns) :])
+    numbers = own | doubtful
+    if not present <= numbers:
+        raise unsupported("fauna.shred of a row that shares its encryption key with other rows; copy the rows to a new table")
+    return numbers, bool(keyless) or not of_other_definition <= numbers
 
 
 def _live_rows(session: State, table: Table, key: Sequence[Stored]) -> Iterator[Row]:

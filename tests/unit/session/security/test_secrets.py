@@ -125,6 +125,28 @@ def test_shred_reaches_before_truncate(root: Session, older_release: bool, monke
     assert run(root, "CALL fauna.shred('pa', 2)", "SELECT COUNT(diag) FROM pa FOR SYSTEM_TIME ALL") == [(0,)]
 
 
+@pytest.mark.parametrize("change", ["ADD PRIMARY KEY (n)", "ADD id INT AUTO_INCREMENT PRIMARY KEY"])
+@pytest.mark.parametrize("deletes", [False, True])
+def test_shred_spares_the_rows_of_a_table_that_had_no_key(root: Session, change: str, deletes: bool) -> None:
+    run(root, "CREATE TABLE t (n INT NOT NULL, a TEXT ENCRYPTED) SINGLE", "INSERT INTO t VALUES (1, 'one'), (2, 'two')")
+    run(root, f"ALTER TABLE t {change}", "SET @keyed = NOW(6)", f"DELETE FROM t WHERE n = 1 AND {deletes}")
+    assert "stay readable" in str(run(root, "CALL fauna.shred('t', 1)"))
+    assert run(root, "SELECT n, a FROM t FOR SYSTEM_TIME AS OF @keyed ORDER BY n") == [(1, None), (2, "two")]
+    assert run(root, "SELECT DISTINCT a FROM t FOR SYSTEM_TIME ALL WHERE n = 2") == [("two",)]
+
+
+def test_shred_refuses_a_key_that_current_rows_share(root: Session) -> None:
+    run(root, "CREATE TABLE t (n INT NOT NULL, a TEXT ENCRYPTED)", "INSERT INTO t VALUES (1, 'one'), (2, 'two')")
+    keys = root.instance.secrets.keys
+    for key in list(keys.written(0, keys.change)):  # an earlier release took the shared key for one row's
+        keys.move(key.number, key.number)
+    run(root, "ALTER TABLE t ADD PRIMARY KEY (n)")
+    for n in (1, 2):
+        with pytest.raises(SqlError, match="shares its encryption key"):
+            run(root, f"CALL fauna.shred('t', {n})")
+    assert run(root, "SELECT COUNT(a) FROM t") == [(2,)]
+
+
 def test_audit_masks_values_that_reach_a_secret_indirectly(root: Session) -> None:
     run(
         root, "CREATE TABLE users (id INT PRIMARY KEY, pw VARCHAR(200) HASHED)", "CREATE TABLE queue (v TEXT)",
