@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import shutil
 import signal
+import threading
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from functools import partial
 from itertools import accumulate
@@ -201,6 +203,33 @@ def test_copies_and_ddl_under_load_leave_the_chain_exact():
             except pymysql.MySQLError as problem:
                 assert problem.args[0] == 1525
         assert answered
+
+
+def test_rows_inserted_during_a_copy_stay_in_the_history():
+    with started(1, 2) as cluster, _opened(cluster) as client, ThreadPoolExecutor(2) as pool:
+
+        def insert(table, stop):
+            with cluster.connect(database="shop") as writer:
+                while not stop.wait(0.005):
+                    run(writer, f"INSERT INTO {table} (v) VALUES (2)")
+
+        def is_copied(table):
+            with suppress(pymysql.MySQLError):
+                return run(client, f"SELECT COUNT(*) FROM {table} FOR SYSTEM_TIME AS OF NOW(6)")
+
+        for table in [f"t{round_}" for round_ in range(20)]:
+            run(client, f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, v INT)")
+            run(client, f"INSERT INTO {table} (v) VALUES (1)" + ", (1)" * 499)
+            stop = threading.Event()
+            writers = [pool.submit(insert, table, stop) for _ in range(2)]
+            try:
+                run(client, f"ALTER TABLE {table} MODIFY v VARCHAR(20)")
+                until(partial(is_copied, table), "the copy has not ended")
+            finally:
+                stop.set()
+            for writer in writers:
+                writer.result()
+        assert problems(client) == []
 
 
 def test_an_expired_binlog_waits_for_the_ledger():

@@ -92,6 +92,10 @@ class Copier:
     def _copy_table(self, link: ServerLink, form: LedgerTable, attempt: int) -> bool:
         last: Row | None = None
         limit = most = _LONG_PART_ROWS if form.layout.long else _PART_ROWS
+        # The first part marks all known rows as unconfirmed. It is logged before any row is read, because row locks do not
+        # stop an INSERT: a row inserted between the read and the mark would never be confirmed.
+        link.run("START TRANSACTION")
+        _commit_part(link, form, attempt, [], is_first=True)
         while self._wanted().get(form.table.physical) == attempt:
             began_s = time.monotonic()
             link.run("START TRANSACTION")
@@ -104,16 +108,22 @@ class Copier:
                 time.sleep(_RETRY_S if limit == 1 else 0)
                 limit = max(limit // 4, 1)
                 continue
-            part = {"table": form.table.id, "attempt": attempt, "is_first": last is None, "is_last": is_last}
-            for statement in schema.sending(part | {"rows": [form.stored(row) for row in rows]}):
-                link.run(statement)
-            link.run(CommitStamp(time.time_ns() // 1000).savepoint())
-            link.run("COMMIT")
+            _commit_part(link, form, attempt, rows, is_last=is_last)
             if is_last:
                 return True
             last, limit = rows[-1], min(len(rows) * 2, most)
             time.sleep(min(time.monotonic() - began_s, 1))  # leaves half of the time to clients
         return False
+
+
+def _commit_part(
+    link: ServerLink, form: LedgerTable, attempt: int, rows: list[Row], *, is_first: bool = False, is_last: bool = False
+) -> None:
+    part = {"table": form.table.id, "attempt": attempt, "is_first": is_first, "is_last": is_last}
+    for statement in schema.sending(part | {"rows": [form.stored(row) for row in rows]}):
+        link.run(statement)
+    link.run(CommitStamp(time.time_ns() // 1000).savepoint())
+    link.run("COMMIT")
 
 
 def _locked_part(link: ServerLink, form: LedgerTable, last: Row | None, limit: int) -> tuple[list[Row], bool]:
