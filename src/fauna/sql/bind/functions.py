@@ -623,14 +623,20 @@ def _round(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
         return Const(SqlType(Kind.DOUBLE, 23, NOT_FIXED), True, None)
     value = numeric_operand(args[0])
     nullable = value.nullable or places.nullable
+    is_text = len(args) > 1 and args[1].type.kind in CHARS  # its conversion may warn, so it runs even if the value is known
     if value.type.kind in FLOATS:
         scale = min(max(digits, 0), NOT_FIXED) if digits is not None else value.type.scale
         length = 17 + scale if scale < NOT_FIXED else 23
         return Op(SqlType(Kind.DOUBLE, length, scale), nullable, node.name, (value, places), CallbackFunction(f"r_{name}"))
     if value.type.kind is Kind.DECIMAL:
+        if is_text and digits is not None and min(digits, runtime_scale(value)) <= value.type.scale:
+            exact = _round_decimal(binder, value, args, digits, name, node).type
+            return rescaled(_round_decimal(binder, value, args, None, name, node), exact.scale, exact)
         return _round_decimal(binder, value, args, digits, name, node)
     whole = _whole_type(value)
     if isinstance(digits, int) and digits >= 0:
+        if is_text:
+            return Op(whole, nullable, node.name, (value, places), CallbackFunction("i_truncate"))
         return Op(whole, value.nullable, node.name, (value,), SAME)
     if truncate:
         return Op(whole, nullable, node.name, (value, places), CallbackFunction("i_truncate"))
