@@ -318,7 +318,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "SP_FETCH_NO_DATA": (1329, "02000", "No data - zero rows fetched, selected, or processed"),
     "PAST_VALUE_UNFIT": (1265, "01000", "An old value of column '{}' does not fit its later type and is NULL here; use AS OF"),
     "KEY_NOT_FOUND": (1032, "HY000", "Can't find record in '{}'"),
-    "NO_SUCH_ROW": (1032, "HY000", "Table '{}' has never had a row with the key {}"),
+    "NO_SUCH_ROW": (1032, "HY000", "Table '{}' has no history of a row with the key {}"),
     "NO_ROW_KEY": (1032, "HY000", "Table '{}' has no encryption keys for row {}: the row never existed, or has been shredded"),
     "WRONG_POSITION": (1236, "HY000", "Incorrect position in the change stream: '{}' ({})"),
     "UNKNOWN_STORAGE_ENGINE": (1286, "42000", "Unknown storage engine '{}'"),

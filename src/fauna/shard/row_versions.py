@@ -56,8 +56,8 @@ class CatalogVersions(Protocol):
         """Return schema, name, definition and row_end of each table's last ended definition with row policies enabled."""
         ...
 
-    def ended_tables(self) -> Sequence[tuple[int, str | None, str, str, int]]:
-        """Return id, retention, schema, name and latest end time of each table that has an ended definition."""
+    def last_retentions(self) -> Sequence[tuple[int, int | None, str | None, str, str, int]]:
+        """Return id, origin, retention, schema, name and row_end of each table id's last definition, ordered by row_end."""
         ...
 
 

@@ -1,7 +1,7 @@
 """History retention across all shards: each table's limit, and the thread that prunes.
 
-A table that was dropped, or that ALTER copied under a new id, keeps its history for its last retention period, counted from
-its end. Then the whole history is removed at once.
+DROP, TRUNCATE and an ALTER that copies the table end a table id. Its history is kept for the retention period, counted from that
+end, and is then removed at once. The period is that of the table which continues the lineage, or of the last one that did.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from fauna.catalog.lineage import lineage
 from fauna.catalog.retention import limit_us
 from fauna.catalog.schema import Catalog
 from fauna.chain.encoding import Change, decode_change, text
@@ -70,14 +71,17 @@ class Retention:
             for table in catalog.tables()
             if (limit := limit_us(table.retention, now_us))
         ]
-        present = {table.id for table in catalog.tables()}
         first = self._shards()[0]
         if at_once:
             first.past.versions.catch_up(first.height, stop=stop)
         elif not first.past.is_asked and not self._have_ended(first):
             return found
-        for number, retention, schema, name, ended_us in first.past.catalogs.ended_tables():
-            if number not in present and retention and int(ended_us) <= limit_us(str(retention), now_us):
+        known = first.past.catalogs.last_retentions()
+        # If the row versions lag behind a DROP, the last retention is not known yet.
+        retentions = {origin or number: kept if ended_us <= now_us else "" for number, origin, kept, _, _, ended_us in known}
+        retentions |= {lineage(table): table.retention for table in catalog.tables()}
+        for number, origin, _, schema, name, ended_us in known:
+            if catalog.table_by_id(number) is None and ended_us <= limit_us(retentions[origin or number] or "", now_us):
                 found.append(Kept(f"t{number}", str(schema), str(name), int(ended_us)))
         return found
 
@@ -88,7 +92,7 @@ class Retention:
         while height > self._scanned_to:
             with first.chain.reading() as reader:
                 for change in reader.changes_at(height):
-                    if change.startswith(_ENTRIES, 1) and _ends_retention(decode_change(change)):
+                    if change.startswith(_ENTRIES, 1) and _concerns_retention(decode_change(change)):
                         return True
             before = first.chain.header(height - 1)
             height = before.schema if before is not None else 0
@@ -130,8 +134,10 @@ class Retention:
         return pruned
 
 
-def _ends_retention(change: Change) -> bool:
-    return any(isinstance(value, str) and '"retention"' in value for value in change.row_before or ())
+def _concerns_retention(change: Change) -> bool:
+    """Return whether a catalog change alters or drops a table that has a retention, or gives one to a table that was copied."""
+    before, after = str(change.row_before), str(change.row_after)
+    return '"retention"' in before or '"retention"' in after and '"origin"' in after
 
 
 class Pruner:

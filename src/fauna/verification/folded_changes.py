@@ -33,7 +33,7 @@ class FoldedChanges:
 
     tables      the sums by UTF-8 table name
     schema      (height, time, statement) of each DDL statement
-    retentions  (time, table id, new retention or None if dropped), for tables that have a retention before or after
+    retentions  (time, table id, lineage, new retention or None if dropped) of each creation, drop and change of retention
     frontier    the Merkle frontier over the changes of the latest block
     defines     whether the latest block contains DDL
     """
@@ -42,14 +42,14 @@ class FoldedChanges:
         self._hashes = hashes
         self.tables: dict[bytes, Sums] = {}
         self.schema: list[tuple[int, int, str]] = []
-        self.retentions: list[tuple[int, int, str | None]] = []
+        self.retentions: list[tuple[int, int, int, str | None]] = []
         self.frontier = Frontier()
         self.defines = False
         self._height = self._time_us = self._weight = 0  # of the latest block
         self._touched: list[Sums] = []
         self._catalog = Sums()
-        self._were: dict[int, str | None] = {}
-        self._are: dict[int, str | None] = {}
+        self._were: dict[tuple[int, int], str] = {}
+        self._are: dict[tuple[int, int], str] = {}
 
     def begin(self, height: int, time_us: int) -> None:
         """Start a block. Call `end` even if it cannot be read completely."""
@@ -124,10 +124,9 @@ class FoldedChanges:
     def _end_retentions(self) -> None:
         if not self._were and not self._are:
             return  # as in almost every block
-        for number in self._were.keys() | self._are.keys():
-            was, now = self._were.get(number), self._are.get(number)
-            if was != now and (was or now):
-                self.retentions.append((self._time_us, number, now))
+        for table in self._were.keys() | self._are.keys():
+            if (now := self._are.get(table)) != self._were.get(table):
+                self.retentions.append((self._time_us, table[0], table[1], now))
         self._were.clear()
         self._are.clear()
 
@@ -153,12 +152,13 @@ class FoldedChanges:
             sums.pruned_height, sums.pruned_us, sums.pruned_reset = self._height, self._time_us, 0
 
 
-def _retention_in(row: Sequence[Stored]) -> tuple[int, str] | None:
-    """Return the id and retention of the table that a catalog row defines, or None if it defines something else."""
+def _retention_in(row: Sequence[Stored]) -> tuple[tuple[int, int], str] | None:
+    """Return (id, lineage) and the retention of the table that a catalog row defines, or None if it defines something else."""
     try:
         if row[0] != "table":
             return None
         definition = json.loads(str(row[3]))
-        return int(definition["id"]), str(definition.get("retention", ""))
+        number = int(definition["id"])
+        return (number, int(definition.get("origin") or number)), str(definition.get("retention", ""))
     except (IndexError, KeyError, TypeError, ValueError):
         return None  # reported when the catalog is read

@@ -45,7 +45,7 @@ class JoinedChain:
         self.roots: dict[int, bytes] = {}
         self.changes = 0
         self.schema: list[tuple[int, int, str]] = []
-        self.retentions: list[tuple[int, int, str | None]] = []
+        self.retentions: list[tuple[int, int, int, str | None]] = []
         self.pairs: dict[int, list[int]] = {}
         self.damaged: set[int] = set()
 

@@ -20,25 +20,33 @@ _SLACK_US: Final = 60_000_000
 class RetentionHistory:
     """The retention history of all tables, built from `Fold.retentions` of the first shard in chain order."""
 
-    def __init__(self, changes: Iterable[tuple[int, int, str | None]]) -> None:
-        self._changes: dict[int, list[tuple[int, str | None]]] = {}
-        for time_us, number, retention in changes:
-            self._changes.setdefault(number, []).append((time_us, retention))
+    def __init__(self, changes: Iterable[tuple[int, int, int, str | None]]) -> None:
+        self._by_id: dict[int, list[tuple[int, str | None]]] = {}
+        self._by_lineage: dict[int, list[tuple[int, str | None]]] = {}
+        self._lineages: dict[int, int] = {}
+        for time_us, number, lineage, retention in changes:
+            self._by_id.setdefault(number, []).append((time_us, retention))
+            self._lineages[number] = lineage
+            known = self._by_lineage.setdefault(lineage, [])
+            if retention is not None and (not known or known[-1][1] != retention):
+                known.append((time_us, retention))
 
     def limit_us(self, number: int, now_us: int) -> int:
         """Return the time up to which the table's changes may have been pruned by now, or 0 if none may."""
-        changes = self._changes.get(number, [])
-        limit = 0
-        for i, (_, retention) in enumerate(changes):
-            last = i + 1 == len(changes)
-            if retention:
-                until_us = now_us if last else min(now_us, changes[i + 1][0] + _SLACK_US)
-                limit = max(limit, limit_us(retention, until_us))
-            elif retention is None and last and i:  # a dropped table is pruned at once, by its last retention
-                ended_us, before = changes[i][0], changes[i - 1][1]
-                if before and ended_us <= limit_us(before, now_us):
-                    limit = max(limit, ended_us)
+        changes = self._by_id.get(number, [])
+        limit = _highest_limit_us(changes, now_us)
+        if len(changes) > 1 and changes[-1][1] is None:
+            # An ended table id is pruned at once, by its lineage's retention. Earlier releases applied its own last retention.
+            ended_us, own_us = changes[-1][0], limit_us(changes[-2][1] or "", now_us)
+            if ended_us <= max(own_us, _highest_limit_us(self._by_lineage[self._lineages[number]], now_us)):
+                return max(limit, ended_us)
         return limit
+
+
+def _highest_limit_us(changes: Sequence[tuple[int, str | None]], now_us: int) -> int:
+    """Return the highest limit that any of these consecutive retentions reached while it applied."""
+    ends = [min(now_us, time_us + _SLACK_US) for time_us, _ in changes[1:]] + [now_us]
+    return max([limit_us(retention or "", end_us) for (_, retention), end_us in zip(changes, ends, strict=False)], default=0)
 
 
 def number_of(table: str) -> int:

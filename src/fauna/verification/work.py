@@ -78,7 +78,7 @@ class Folded:
     named: int
     pairs: dict[int, list[int]]
     schema: list[tuple[int, int, str]]
-    retentions: list[tuple[int, int, str | None]]
+    retentions: list[tuple[int, int, int, str | None]]
     changes: int
     blocks: int
     parts: int

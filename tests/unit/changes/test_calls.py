@@ -124,7 +124,7 @@ def test_a_call_without_events_says_how_far_it_has_looked(db: Database) -> None:
         ("fauna.history()", 1318, "expected 2 or more, got 0"),
         ("fauna.history('d.t')", 1318, "expected 2 or more, got 1"),
         ("fauna.history('d.t', 1, 2)", 1105, r"primary key column of d.t \(id\), got 2"),
-        ("fauna.history('d.t', 7)", 1032, "Table 'd.t' has never had a row with the key 7"),
+        ("fauna.history('d.t', 7)", 1032, "Table 'd.t' has no history of a row with the key 7"),
         ("fauna.history('d.t', 'x')", 1366, "Incorrect integer value: 'x'"),
         ("fauna.history('d.nothing', 1)", 1146, "Table 'd.nothing' doesn't exist"),
         ("fauna.history('d.', 1)", 1103, "Incorrect table name"),

@@ -182,6 +182,49 @@ def test_a_dropped_table_keeps_its_changes_as_long_as_it_said(session: Session, 
     assert pruned(session) == {}
 
 
+ENDINGS = ["TRUNCATE log", "ALTER TABLE log FORCE", "ALTER TABLE log MODIFY v VARCHAR(255) HASHED"]
+
+
+def findings(node: Instance, tmp_path: Path, days: int) -> list[Any]:
+    then_us = node.storage.clock.now_us() + days * DAY_US
+    node.close()
+    return verify(tmp_path / "data", configure, Request(now_us=then_us)).findings
+
+
+@pytest.mark.parametrize("ending", ENDINGS)
+@pytest.mark.parametrize("is_dropped", [False, True])
+@pytest.mark.parametrize(("before", "after"), [("1 day", "1 day"), ("forever", "1 day"), ("1 day", "forever")])
+def test_the_latest_retention_applies_to_the_history_before_a_copy(session, node, tmp_path, ending, is_dropped, before, after):
+    ask(session, f"CREATE TABLE log (id INT PRIMARY KEY, v VARCHAR(20)) SYSTEM_VERSIONING_RETENTION = '{before}'")
+    ask(session, "INSERT INTO log VALUES (1, 'plain'), (2, 'plain'), (3, 'plain')")
+    as_of = f"SELECT COUNT(*) FROM log FOR SYSTEM_TIME AS OF '{now(session)}'"
+    ask(session, ending)
+    ask(session, f"ALTER TABLE log SYSTEM_VERSIONING_RETENTION = '{after}'")
+    ask(session, "DROP TABLE log" if is_dropped else "DELETE FROM log")
+    later(node, 2)
+    assert bool(pruned(session)) == (after != "forever")
+    if after == "forever":
+        assert ask(session, as_of) == [(3,)]
+    else:
+        assert refused(session, as_of).errno == 1525
+        assert refused(session, "CALL fauna.history('log', 1)").errno == 1032
+        assert findings(node, tmp_path, 0)
+    assert findings(node, tmp_path, 2) == []
+
+
+def test_the_last_rows_of_a_table_expire_although_their_changes_were_pruned_earlier(session, node, tmp_path):
+    ask(session, "CREATE TABLE log (id INT PRIMARY KEY) SYSTEM_VERSIONING_RETENTION = '1 day'")
+    ask(session, "INSERT INTO log VALUES (1), (2), (3)")
+    later(node, 2)
+    assert pruned(session) == {"shop.log": 3}
+    ask(session, "TRUNCATE log")
+    for days, versions in ((0.5, 3), (2, 0)):
+        later(node, days)
+        assert pruned(session) == {}
+        assert ask(session, "SELECT COUNT(*) FROM log FOR SYSTEM_TIME ALL") == [(versions,)]
+    assert findings(node, tmp_path, 2) == []
+
+
 def test_what_alter_has_copied_follows_too(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT, w INT) SYSTEM_VERSIONING_RETENTION = '10 days'")
     ask(session, "INSERT INTO log VALUES (1, 1, 1), (2, 1, 1), (3, 1, 1)")

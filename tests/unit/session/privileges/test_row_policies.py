@@ -245,7 +245,7 @@ def test_change_streams_and_histories(as_: As) -> None:
         rows(ann, "SELECT * FROM fauna.changes")
     assert [row[0] for row in rows(ann, "CALL fauna.history('notes', 3)")] == ["UPDATE"]
     assert [row[0] for row in rows(ann, "CALL fauna.history('notes', 2)")] == ["DELETE", "INSERT"]
-    with pytest.raises(SqlError, match="has never had a row"):
+    with pytest.raises(SqlError, match="has no history of a row"):
         rows(ann, "CALL fauna.history('notes', 4)")
 
 
@@ -316,7 +316,7 @@ def test_the_past_of_a_dropped_table_keeps_its_last_policies(as_: As) -> None:
     assert (ids(root, then), ids(ann, then)) == ([1, 2], [1])
     run_on(root, "DROP TABLE gone")
     assert (ids(root, then), ids(ann, then)) == ([1, 2], [1])
-    with pytest.raises(SqlError, match="has never had a row"):
+    with pytest.raises(SqlError, match="has no history of a row"):
         rows(ann, "CALL fauna.history('gone', 2)")
     assert [row[0] for row in rows(ann, "CALL fauna.history('gone', 1)")] == ["DELETE", "INSERT"]
     run_on(root, "CREATE TABLE gone (id INT PRIMARY KEY)")
@@ -369,7 +369,7 @@ def test_policies_know_what_secret_columns_hold(as_: As) -> None:
             if number in seen:
                 assert len(rows(ann, f"CALL fauna.history('own', {number})")) == 1
             else:
-                with pytest.raises(SqlError, match="has never had a row"):
+                with pytest.raises(SqlError, match="has no history of a row"):
                     rows(ann, f"CALL fauna.history('own', {number})")
     run_on(ann, "INSERT INTO own VALUES (4, 'ann', 1, 'a')")
     with pytest.raises(SqlError, match="1369"):

@@ -130,6 +130,9 @@ class Pruning:
                 for name in heights:
                     if not stop():
                         self._shard.past.versions.forget(name, self._known[name].until_us, stop=stop)
+            for name, limit in limits.items():
+                if not stop() and self._known.get(name, Pruned()).changes:
+                    self._shard.past.versions.forget_if_dropped(name, limit, stop)
         return pruned
 
     @contextlib.contextmanager

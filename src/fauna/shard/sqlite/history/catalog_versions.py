@@ -32,9 +32,9 @@ _ONCE_SECURED: Final = (
     "SELECT schema, name, definition, max(row_end) FROM h_catalog_entries WHERE kind = 'table' "
     f"AND row_end < {CURRENT} AND json_extract(definition, '$.row_security') GROUP BY json_extract(definition, '$.id')"
 )
-_ENDED: Final = (
-    "SELECT json_extract(definition, '$.id'), json_extract(definition, '$.retention'), schema, name, max(row_end) "
-    f"FROM h_catalog_entries WHERE kind = 'table' AND row_end < {CURRENT} GROUP BY 1"
+_RETENTIONS: Final = (
+    "SELECT json_extract(definition, '$.id'), json_extract(definition, '$.origin'), json_extract(definition, '$.retention'), "
+    "schema, name, max(row_end) FROM h_catalog_entries WHERE kind = 'table' GROUP BY 1 ORDER BY 6"
 )
 
 
@@ -72,5 +72,5 @@ class CatalogVersions:
     def once_secured(self) -> Sequence[tuple[str, str, str, int]]:
         return self._versions.rows(_ONCE_SECURED) if self._versions.layouts("catalog_entries") else ()
 
-    def ended_tables(self) -> Sequence[tuple[int, str | None, str, str, int]]:
-        return self._versions.rows(_ENDED) if self._versions.layouts("catalog_entries") else ()
+    def last_retentions(self) -> Sequence[tuple[int, int | None, str | None, str, str, int]]:
+        return self._versions.rows(_RETENTIONS) if self._versions.layouts("catalog_entries") else ()

@@ -6,7 +6,7 @@
     fauna_schema(statement)                                   the DDL statements so far
     fauna_indexed(height, hash, time_us)                      the last indexed block
     fauna_subtrees(level, place, hash)                        cached subtrees of the Merkle tree over the blocks
-    fauna_lost(name, until_us)                                tables whose earlier history could not be rebuilt
+    fauna_lost(name, until_us)                                dropped tables whose history expired or could not be rebuilt
 
 A version is valid from row_start, the time of the commit that made it, until just before row_end, which is `CURRENT` if it
 has not ended.
@@ -164,7 +164,7 @@ class Versions:
         self.rows("INSERT OR REPLACE INTO fauna_subtrees VALUES (?, ?, ?)", (level, place, found))
 
     def lost_until(self, name: str) -> int:
-        """Return the time before which the table's history could not be rebuilt, or 0 if none is lost."""
+        """Return the time before which the table's history expired or could not be rebuilt, or 0 if none is lost."""
         return self._lost.get(name, 0)
 
     def forget(self, name: str, until_us: int, *, stop: Callable[[], bool] = lambda: False) -> None:
@@ -174,6 +174,18 @@ class Versions:
             while more and not stop():
                 with self._lock:
                     after, more = self._forget_some(layout.table, after, until_us)
+
+    def forget_if_dropped(self, name: str, until_us: int, stop: Callable[[], bool]) -> None:
+        """Delete all row versions of a table that was dropped at or before `until_us`. Its changes must be pruned already."""
+        layouts = self.layouts(name)
+        if layouts and (dropped_us := layouts[-1].row_end) <= until_us:
+            with self._lock:
+                self._record_lost(name, dropped_us)
+            self.forget(name, dropped_us, stop=stop)
+
+    def _record_lost(self, name: str, dropped_us: int) -> None:
+        self._lost[name] = dropped_us
+        self._connection.execute("INSERT OR REPLACE INTO fauna_lost VALUES (?, ?)", (name, dropped_us))
 
     def _forget_some(self, table: str, after: int, until_us: int) -> tuple[int, bool]:
         """Delete one batch. Return the rowid to continue after, and whether to continue. Rows are in row_start order."""
@@ -319,8 +331,7 @@ class Versions:
         layout = layouts[-1]
         dropped_us = touch_rows(self._chain(), self._connection, layout, header.height)
         if dropped_us:
-            self._lost[name] = dropped_us
-            self._connection.execute("INSERT OR REPLACE INTO fauna_lost VALUES (?, ?)", (name, dropped_us))
+            self._record_lost(name, dropped_us)
             return
         rows = rows_before_changes(self._blocks_connection, self._connection, layout)
         self._connection.executemany(self._tables.target(layout).insert, ((*row, header.time_us, CURRENT) for row in rows))
