@@ -264,6 +264,15 @@ def test_retention(client):
     assert run(client, "SELECT SUM(n), COUNT(*) FROM t FOR SYSTEM_TIME ALL") == [(0, 6)] and problems(client) == []
 
 
+@pytest.mark.parametrize("ending", ["TRUNCATE t", "ALTER TABLE t MODIFY n VARCHAR(20)"])
+def test_a_new_retention_applies_to_the_history_before_a_copy(client, ending):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}", ending)
+    copied(client)
+    run(client, "DELETE FROM t", "ALTER TABLE t SYSTEM_VERSIONING_RETENTION = '1 second'")
+    until(lambda: not run(client, "CALL fauna.prune()", "SELECT * FROM t FOR SYSTEM_TIME ALL"), "old versions remain")
+    assert problems(client) == []
+
+
 def test_verify_names_rows_that_were_changed_without_the_binlog(cluster, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT) BROADCAST", f"INSERT INTO t {SIX}")
     assert problems(client) == []
