@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from fauna.parser import ast
-from fauna.parser.ast.routines import Compound
+from fauna.parser.ast.routines import Compound, GetDiagnostics
 from fauna.result import OUT_PARAMETERS, Result
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value
@@ -66,7 +66,11 @@ def run_compound(session: State, statement: Compound) -> Result:
         collation = str(session.variables.values["collation_database"])
         linked = Linked(code, RoutineEnvironment(session.database, collation=collation), "")
         pending = ProcedureCall(session, Running(session, Frame(linked, [])), params)
-    return pending.step(inline=False)
+    row_count = session.diagnostics.row_count
+    result = pending.step(inline=False)
+    if isinstance(statement.body, GetDiagnostics):  # it leaves the diagnostics as they are
+        session.diagnostics.row_count = row_count
+    return result
 
 
 def _pending(session: State, params: Params) -> ProcedureCall | None:
