@@ -92,3 +92,14 @@ def _proceed(server: Server) -> None:
             server.query(f"GRANT RELOAD, PROCESS ON *.* TO {', '.join(NAMES)}")
             server.query(f"REVOKE RELOAD ON *.* FROM {', '.join(NAMES)}")
             server.query(f"REVOKE ALL PRIVILEGES, GRANT OPTION FROM {', '.join(NAMES)}")
+
+
+def test_a_server_that_starts_without_cached_passwords_remembers_logins() -> None:
+    with faunadb.start() as source:
+        source.query("CREATE USER ann IDENTIFIED BY 'x'")
+        [(expected,)] = source.query("SHOW CREATE USER ann")
+        assert "*B69027D44F6E5EDC07F1AEAD1477967B16F28227" in expected
+        with faunadb.follow(source) as follower:
+            caught_up(source, follower)
+            follower.connect(user="ann", password="x").close()
+            assert follower.query("SHOW CREATE USER ann") == ((expected,),)

@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final
 
-from fauna.access.password_cache import PasswordCache
 from fauna.access.server_keys import Keys, load_keys
 from fauna.errors import SqlError, error
 from fauna.serving.offload import Offloads
@@ -97,7 +96,7 @@ class WireServer:
         self.loop = asyncio.get_running_loop()
         self.workers = Workers(self.loop, settings.worker_threads)
         self.keys = load_keys(settings.data, settings.tls_cert, settings.tls_key, settings.tls_ca, settings.certificate_names)
-        known = getattr(self.backend, "known_passwords", None) or PasswordCache()
+        known = getattr(self.backend, "known_passwords", None)
         self.authenticator = Authenticator(
             self.backend.account, self.keys.rsa_key, settings.default_authentication_plugin, known,
             getattr(self.backend, "login_delays", None),
