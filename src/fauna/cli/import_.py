@@ -73,7 +73,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--add", action="store_true", help="allow importing into a table or database that is not empty")
     parser.add_argument("--skip-bad", action="store_true", help="skip input that cannot be read, instead of stopping")
     parser.add_argument("--primary-key", metavar="COLUMNS", default="",
-                        help="comma-separated key columns of a new table; NAME=auto adds an auto-increment column")  # fmt: skip
+                        help="primary key of a new table, as A,B; NAME=auto adds an auto-increment column")  # fmt: skip
     parser.add_argument("--round", action="store_true",
                         help="round or truncate values to fit an existing table's columns, instead of stopping")  # fmt: skip
     text = parser.add_argument_group("input format (detected unless given)")
@@ -88,7 +88,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
                       help="how to read backslashes: as ordinary characters (plain), as escapes like MySQL's LOAD DATA "
                            "(escape), or as written by PHP's fputcsv (keep)")  # fmt: skip
     text.add_argument("--decimal", metavar="MARK", type=_choice(".", ","), action="append", default=[],
-                      help="decimal mark, . or , (COLUMN=MARK for one column; repeatable)")  # fmt: skip
+                      help="decimal separator, a point or a comma (COLUMN=MARK for one column; repeatable)")  # fmt: skip
     text.add_argument("--dates", metavar="ORDER", type=_choice(*ORDERS), action="append", default=[],
                       help="field order in dates such as 01/02/2024: dmy, mdy or ymd (COLUMN=ORDER for one column)")  # fmt: skip
     text.add_argument("--first-year", metavar="YEAR", type=int, default=FIRST_YEAR,

@@ -28,7 +28,7 @@ from fauna.printable import printable
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     add_out(parser)
-    parser.add_argument("--shard", type=int, help="shard that holds the block [0]")
+    parser.add_argument("--shard", type=int, help="shard whose hash chain contains the block [0]")
     parser.add_argument(
         "--change", type=int, metavar="N", help="also prove that the selected block contains its Nth row change, counting from 0"
     )

@@ -64,7 +64,7 @@ def output_of(command: str, setting: str) -> bytes:
     except OSError as failed:
         raise StartError(f"cannot run {setting}: {failed.strerror}") from None
     except subprocess.TimeoutExpired:
-        raise StartError(f"{setting} did not print a key within {_COMMAND_S} s") from None
+        raise StartError(f"the command in {setting} did not print a key within {_COMMAND_S} s") from None
     if done.returncode:
         details = done.stderr.decode("utf-8", "replace").strip().partition("\n")[0]
         raise StartError(f"{setting} ended with exit code {done.returncode}" + (f": {details}" if details else ""))
