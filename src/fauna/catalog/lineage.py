@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
@@ -42,10 +43,26 @@ def lineage(table: Table) -> int:
 def continues(earlier: Table, later: Table) -> bool:
     """Tell whether `later`, which took the place of `earlier`, is the same table.
 
-    Catalogs of older releases record no origin for TRUNCATE, which leaves all else as it was, the time of creation included."""
+    Older releases record no origin for TRUNCATE, and the first release none for ALTER, but both keep the time of creation. So
+    does their CREATE OR REPLACE within the same second, which must not lift the policies or masks of the earlier history.
+    """
     if lineage(earlier) == lineage(later):
         return True
-    return replace(earlier, id=later.id, indexes=later.indexes) == later
+    if earlier.origin or later.origin or earlier.created != later.created:
+        return False
+    is_protected = earlier.row_security.enabled or any(column.secret for column in earlier.columns)
+    return not is_protected or replace(earlier, id=later.id, indexes=later.indexes) == later
+
+
+def successors(before: Sequence[Table], after: Sequence[Table]) -> dict[int, int]:
+    """Map each lineage that one commit of an older release continued under another id to that id.
+
+    `before` and `after` are the definitions that the commit changed.
+    """
+    kept = {table.id for table in before} & {table.id for table in after}
+    ended = {(table.schema, table.name): table for table in before if table.id not in kept}
+    pairs = [(ended.get((table.schema, table.name)), table) for table in after if table.id not in kept and not table.origin]
+    return {earlier.id: later.id for earlier, later in pairs if earlier and earlier.id < later.id and continues(earlier, later)}
 
 
 def present_table(catalog: Catalog, then: Table) -> Table | None:

@@ -49,7 +49,7 @@ def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
     else:
         table, first = _defined(work, statement, schema)
     table = with_time_zone(work.context, table)
-    if statement.or_replace:  # without an origin, `lineage.continues` takes an identical table for a truncated one
+    if statement.or_replace:  # without an origin, `lineage.continues` could take the table for a truncated or altered one
         table = replace(table, origin=table.id)
     work.put(table)
     work.script += tables.create_whole(table, work.context, first)

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from fauna.catalog.lineage import lineage
+from fauna.catalog.lineage import lineage, successors
 from fauna.catalog.retention import limit_us
 from fauna.catalog.schema import Catalog
+from fauna.catalog.sqlite.store import load_tables
 from fauna.chain.encoding import Change, decode_change, text
 from fauna.clock import HybridClock
 from fauna.shard.chained import ChainedShard
@@ -55,7 +56,9 @@ class Retention:
         self._catalog = catalog
         self._clock = clock
         self._done: set[tuple[int, str]] = set()  # dropped tables whose history is fully pruned
-        self._scanned_to = 0  # the latest block that `_have_ended` has examined
+        self._scanned_to = 0  # the latest block that `_scan_definitions` has examined
+        self._may_have_ended = False  # whether a table id with a retention may have ended
+        self._successors: dict[int, int] = {}  # see `lineage.successors`
 
     def tables(self, *, at_once: bool = True, stop: Callable[[], bool] = lambda: False) -> list[Kept]:
         """Return the tables that have limited retention now.
@@ -72,32 +75,40 @@ class Retention:
             if (limit := limit_us(table.retention, now_us))
         ]
         first = self._shards()[0]
+        self._scan_definitions(first)
         if at_once:
             first.past.versions.catch_up(first.height, stop=stop)
-        elif not first.past.is_asked and not self._have_ended(first):
+        elif not (first.past.is_asked or self._may_have_ended or found and self._successors):
             return found
         known = first.past.catalogs.last_retentions()
         # If the row versions lag behind a DROP, the last retention is not known yet.
         retentions = {origin or number: kept if ended_us <= now_us else "" for number, origin, kept, _, _, ended_us in known}
         retentions |= {lineage(table): table.retention for table in catalog.tables()}
         for number, origin, _, schema, name, ended_us in known:
-            if catalog.table_by_id(number) is None and ended_us <= limit_us(retentions[origin or number] or "", now_us):
+            if catalog.table_by_id(number) is None and ended_us <= limit_us(self._latest(origin or number, retentions), now_us):
                 found.append(Kept(f"t{number}", str(schema), str(name), int(ended_us)))
         return found
 
-    def _have_ended(self, first: ChainedShard) -> bool:
-        """Return whether a table with a retention was ever dropped or altered, by walking the linked list of DDL blocks."""
+    def _latest(self, number: int, retentions: Mapping[int, str | None]) -> str:
+        """Return the retention of a lineage, or of the last one that continued it."""
+        while number in self._successors:
+            number = self._successors[number]
+        return retentions.get(number) or ""
+
+    def _scan_definitions(self, first: ChainedShard) -> None:
+        """Examine the catalog changes since the last call, by walking the linked list of DDL blocks."""
         head = first.chain.header(first.height)
         latest = height = head.schema if head is not None else 0
         while height > self._scanned_to:
             with first.chain.reading() as reader:
-                for change in reader.changes_at(height):
-                    if change.startswith(_ENTRIES, 1) and _concerns_retention(decode_change(change)):
-                        return True
+                changes = [decode_change(each) for each in reader.changes_at(height) if each.startswith(_ENTRIES, 1)]
+            if any(map(_concerns_retention, changes)):
+                self._may_have_ended = True
+            were, are = load_tables(each.row_before for each in changes), load_tables(each.row_after for each in changes)
+            self._successors.update(successors(were, are))
             before = first.chain.header(height - 1)
             height = before.schema if before is not None else 0
         self._scanned_to = latest
-        return False
 
     def prune(
         self,

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Sequence
 from hashlib import sha256
 from typing import Final
 
+from fauna.catalog.lineage import lineage, successors
+from fauna.catalog.schema import Table
+from fauna.catalog.sqlite.store import load_tables
 from fauna.chain.encoding import (
     DELETE,
     INSERT,
@@ -21,6 +22,7 @@ from fauna.chain.encoding import (
     skip_row,
 )
 from fauna.chain.merkle import Frontier
+from fauna.errors import FaunaError
 from fauna.sqltypes import Stored
 from fauna.verification.sums import Hashes, Sums, row_hash
 
@@ -48,8 +50,8 @@ class FoldedChanges:
         self._height = self._time_us = self._weight = 0  # of the latest block
         self._touched: list[Sums] = []
         self._catalog = Sums()
-        self._were: dict[tuple[int, int], str] = {}
-        self._are: dict[tuple[int, int], str] = {}
+        self._were: list[Table] = []
+        self._are: list[Table] = []
 
     def begin(self, height: int, time_us: int) -> None:
         """Start a block. Call `end` even if it cannot be read completely."""
@@ -101,7 +103,7 @@ class FoldedChanges:
                 begin += 1
             begin += 1
             if sums is self._catalog:
-                self._note_retention(change)
+                self._record_definitions(change)
             base = self._hashes.of_table(name)
             if kind == INSERT or kind == REWRITE:
                 sums.delta += row_hash(base, change[begin:])
@@ -113,20 +115,19 @@ class FoldedChanges:
             else:
                 raise Malformed(f"unknown kind of change {kind}")
 
-    def _note_retention(self, encoded: bytes) -> None:
-        """Record a table's retention before and after a catalog change."""
+    def _record_definitions(self, encoded: bytes) -> None:
         change = decode_change(encoded)
-        for row, recorded in ((change.row_before, self._were), (change.row_after, self._are)):
-            found = _retention_in(row) if row is not None else None
-            if found is not None:
-                recorded[found[0]] = found[1]
+        self._were += _tables_in(change.row_before)
+        self._are += _tables_in(change.row_after)
 
     def _end_retentions(self) -> None:
         if not self._were and not self._are:
             return  # as in almost every block
-        for table in self._were.keys() | self._are.keys():
-            if (now := self._are.get(table)) != self._were.get(table):
-                self.retentions.append((self._time_us, table[0], table[1], now))
+        were, are = {each.id: each.retention for each in self._were}, {each.id: each.retention for each in self._are}
+        lineages = {each.id: lineage(each) for each in self._were + self._are} | successors(self._were, self._are)
+        for number, first in lineages.items():
+            if are.get(number) != were.get(number):
+                self.retentions.append((self._time_us, number, first, are.get(number)))
         self._were.clear()
         self._are.clear()
 
@@ -152,13 +153,9 @@ class FoldedChanges:
             sums.pruned_height, sums.pruned_us, sums.pruned_reset = self._height, self._time_us, 0
 
 
-def _retention_in(row: Sequence[Stored]) -> tuple[tuple[int, int], str] | None:
-    """Return (id, lineage) and the retention of the table that a catalog row defines, or None if it defines something else."""
+def _tables_in(row: tuple[Stored, ...] | None) -> list[Table]:
+    """Return the table that a catalog row defines, if it defines one and can be read."""
     try:
-        if row[0] != "table":
-            return None
-        definition = json.loads(str(row[3]))
-        number = int(definition["id"])
-        return (number, int(definition.get("origin") or number)), str(definition.get("retention", ""))
-    except (IndexError, KeyError, TypeError, ValueError):
-        return None  # reported when the catalog is read
+        return load_tables([row])
+    except (AttributeError, LookupError, TypeError, ValueError, FaunaError):
+        return []  # reported when the catalog is read

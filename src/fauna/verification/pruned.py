@@ -38,9 +38,17 @@ class RetentionHistory:
         if len(changes) > 1 and changes[-1][1] is None:
             # An ended table id is pruned at once, by its lineage's retention. Earlier releases applied its own last retention.
             ended_us, own_us = changes[-1][0], limit_us(changes[-2][1] or "", now_us)
-            if ended_us <= max(own_us, _highest_limit_us(self._by_lineage[self._lineages[number]], now_us)):
+            if ended_us <= max(own_us, *(_highest_limit_us(each, now_us) for each in self._retentions_after(number))):
                 return max(limit, ended_us)
         return limit
+
+    def _retentions_after(self, number: int) -> Iterator[list[tuple[int, str | None]]]:
+        """Yield the retentions of a table id's lineage, and of the lineages that continued it."""
+        lineage = self._lineages[number]
+        yield self._by_lineage[lineage]
+        while (following := self._lineages.get(lineage, 0)) > lineage:
+            lineage = following
+            yield self._by_lineage[lineage]
 
 
 def _highest_limit_us(changes: Sequence[tuple[int, str | None]], now_us: int) -> int:

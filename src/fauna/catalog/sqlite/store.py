@@ -355,6 +355,11 @@ def load_table(schema: str, name: str, definition: str) -> Table:
     return _table(schema, name, _parsed("table", schema, name, definition))
 
 
+def load_tables(rows: Iterable[tuple[Stored, ...] | None]) -> list[Table]:
+    """Build the tables among row images of catalog entries."""
+    return [load_table(str(row[1]), str(row[2]), str(row[3])) for row in rows if row and row[0] == "table"]
+
+
 def _parsed(kind: str, schema: str, name: str, definition: str) -> dict[str, Any]:
     saved: dict[str, Any] = json.loads(definition)
     if saved.pop("format") > FORMAT:

@@ -17,6 +17,7 @@ from fauna.access.secrets.hashed_text import Cost, hash_of
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import is_enforced_by_query_node, is_self_reference
+from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Check, Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite import columns as sqlite_schema
@@ -68,7 +69,7 @@ def apply(
         return new
     counted = _retyped(old, new) if in_place else ignore or not _keeps_types(old, new)
     number = work.context.copy_id or work.new_id(temporary=new.temporary)
-    new = replace(with_new_id(new, number), origin=old.origin or old.id)
+    new = replace(with_new_id(new, number), origin=lineage(old))
     if counted:
         work.count_rows = f"SELECT count(*) FROM {new.physical}"
     work.first_number = auto_increment or 1

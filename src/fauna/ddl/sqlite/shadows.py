@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import chained
 from fauna.catalog.schema import Index, ScriptLine, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
@@ -46,7 +47,7 @@ def of_rebuild(
     context: DdlContext, old: Table, new: Table, values: Mapping[str, str], copying: Sequence[ScriptLine], number: int
 ) -> ShadowPlan:
     """Plan the shadow, with the id `number`, that becomes the table `new`.  `copying` creates and fills `new` in the script."""
-    shadow = replace(with_new_id(new, number), origin=new.origin or new.id)
+    shadow = replace(with_new_id(new, number), origin=lineage(new))
     create = tuple([sql for sql, _ in (tables.create_table(shadow, context), *tables.create_indexes(shadow))])
     indexes = tuple([_index(shadow, found) for found in map(_B_TREE.fullmatch, create) if found is not None])
     lines = [sql for sql, _ in copying]

@@ -212,6 +212,29 @@ def test_the_latest_retention_applies_to_the_history_before_a_copy(session, node
     assert findings(node, tmp_path, 2) == []
 
 
+@pytest.mark.parametrize("endings", [["TRUNCATE log"], ["ALTER TABLE log MODIFY v INT", "TRUNCATE log", "ALTER TABLE log FORCE"]])
+@pytest.mark.parametrize(("before", "after"), [("forever", "1 day"), ("1 day", "forever")])
+def test_history_continues_where_an_older_release_recorded_no_origin(session, node, tmp_path, endings, before, after):
+    ask(session, f"CREATE TABLE log (id INT PRIMARY KEY, v VARCHAR(20)) SYSTEM_VERSIONING_RETENTION = '{before}'")
+    ask(session, "INSERT INTO log VALUES (1, '1'), (2, '2')")
+    ask(session, "DELETE FROM log")
+    with pytest.MonkeyPatch.context() as patch:
+        for module in ("drop", "sqlite.rebuild", "sqlite.shadows"):
+            patch.setattr(f"fauna.ddl.{module}.lineage", lambda table: 0)
+        for ending in endings:
+            ask(session, ending)
+    assert node.storage.catalog.relation("shop", "log").origin == 0
+    ask(session, "TRUNCATE log")
+    ask(session, f"ALTER TABLE log SYSTEM_VERSIONING_RETENTION = '{after}'")
+    versions = "SELECT id FROM log FOR SYSTEM_TIME ALL ORDER BY id"
+    assert ask(session, versions) == [(1,), (2,)]
+    assert len(ask(session, "CALL fauna.history('log', 2)")) == 2
+    later(node, 2)
+    assert pruned(session) == ({} if after == "forever" else {"shop.log": 4})
+    assert ask(session, versions) == ([(1,), (2,)] if after == "forever" else [])
+    assert findings(node, tmp_path, 2) == []
+
+
 def test_the_last_rows_of_a_table_expire_although_their_changes_were_pruned_earlier(session, node, tmp_path):
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "INSERT INTO log VALUES (1), (2), (3)")
