@@ -41,6 +41,7 @@ class Scan(NamedTuple):
     is_sorted `order` is also the order that the query asks for
     indexed   an index serves the conditions
     by_bytes  `Layout.padded` columns are ordered by their bytes, so MariaDB sorts for each page
+    ignored   the quoted names of the indexes that MariaDB must not use, separated by commas
     """
 
     conditions: tuple[Condition, ...]
@@ -51,6 +52,7 @@ class Scan(NamedTuple):
     rows: int
     cost: int
     by_bytes: bool = False
+    ignored: str = ""
 
 
 def is_usable(codec: Codec, operator: str, collation: str) -> bool:
@@ -132,7 +134,12 @@ def page_text(layout: Layout, scan: Scan, conditions: Sequence[str], last: Mappi
     keys = ", ".join(
         [_sort_value(layout, scan, at, layout.codecs[at].name) + " DESC" * descending for at, descending in scan.order]
     )
-    return f"SELECT {layout.selected(scan.fetched) or '1'} FROM {layout.name}{where}{keys and ' ORDER BY ' + keys} LIMIT {rows}"
+    selected = layout.selected(scan.fetched) or "1"
+    return f"SELECT {selected} FROM {_source(layout, scan)}{where}{keys and ' ORDER BY ' + keys} LIMIT {rows}"
+
+
+def _source(layout: Layout, scan: Scan) -> str:
+    return f"{layout.name} IGNORE INDEX ({scan.ignored})" if scan.ignored else layout.name
 
 
 def _after(layout: Layout, scan: Scan, last: Mapping[int, Stored]) -> str:
@@ -168,4 +175,4 @@ def misordered_probe(layout: Layout, scan: Scan, conditions: Sequence[str]) -> s
     The index of a `padded` column agrees with comparisons on printable ASCII, but not on tabs, accents or ligatures."""
     tests = [f"{as_utf8_bytes(layout.codecs[at].name)} REGEXP _binary'[^ -~]'" for at, _ in scan.order if at in layout.padded]
     where = " AND ".join([*conditions, f"({' OR '.join(tests)})"])
-    return f"SELECT 1 FROM {layout.name} WHERE {where} LIMIT 1" if tests else ""
+    return f"SELECT 1 FROM {_source(layout, scan)} WHERE {where} LIMIT 1" if tests else ""

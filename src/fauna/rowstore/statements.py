@@ -13,6 +13,7 @@ from typing import Any, Final, Protocol
 
 import apsw
 
+from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Column, Table, is_reserved
 from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.errors import SqlError, error, unsupported
@@ -205,6 +206,10 @@ class Transaction(RemoteTransaction):
         """Return the locking clause of a scan for which the statement has chosen `lock`."""
         return lock
 
+    def new_indexes(self, layout: Layout) -> tuple[str, ...]:
+        """Return the indexes that may lack rows of the snapshot. With one shard, the choice is left to MariaDB."""
+        return ()
+
     def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
         """Run statements on a table, and raise the first error."""
         self._check_cancelled()
@@ -349,6 +354,8 @@ class _Execution:
         if self._locks.chosen is not None:  # SQLite tests the scan's own conditions
             here = self._transaction.peeked & self._locks.chosen
             scan, arguments = scan._replace(conditions=(Condition(ROWID, "IN"),)), [here]
+        if not lock and (ignored := self._transaction.new_indexes(layout)):
+            scan = scan._replace(ignored=", ".join(map(quote_name, ignored)))
         rows = self._fetcher.rows(layout, scan, arguments, lock)
         return self._recording_rowids(layout, scan, rows) if self._locks.peeks else rows
 
@@ -429,7 +436,7 @@ class RemoteStatements:
         transaction = self._host.continuing(self.branch)
         try:
             query = PushedQuery(grouping, params, self._layout, self._computed, transaction.numbers)
-            if transaction.before_scan(""):
+            if transaction.before_scan("") or any(map(transaction.new_indexes, query.layouts.values())):
                 return None
             first, *others = query.layouts.values()
             for layout in others:  # pins its definition

@@ -79,6 +79,11 @@ class GroupCatalog:
     def changing(self) -> frozenset[tuple[str, str]]:
         return self.cache.changing
 
+    @property
+    def may_build_indexes(self) -> bool:
+        header = self.cache.loaded.header
+        return bool(header.intent) and header.changing == "[]"
+
     def refresh(self) -> bool:
         return self.cache.refresh()
 

@@ -110,6 +110,7 @@ class ShardedIntents(Intents):
 
     def _close(self, runners: Sequence[Runner], id_: int, names: Sequence[Name], wait_s: float, stop: Stop) -> None:
         if not names:
+            self._publish(runners)  # a reader must know of an index build that precedes its snapshot
             return
         deadline_s = monotonic() + wait_s
         self._drain(runners, names, deadline_s, stop)

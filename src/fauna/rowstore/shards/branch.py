@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
 from typing import Any, Final, Protocol
@@ -35,6 +35,7 @@ _LOCKS_BY_KEY: Final = tuple([f" LIMIT {UNPAGED}{lock}" for lock in (SHARED_LOCK
 _PROBE_CHARACTERS: Final = 1 << 18  # in one request
 _LOCKED_BYTES_MAX: Final = 1 << 20
 _NOT_TO_REPEAT: Final = (1205, 1317)  # a lock wait has timed out, or the statement was killed on the server
+_USABLE_PLAIN_INDEX: Final = "Non_unique AND Seq_in_index = 1 AND Ignored = 'NO'"
 _requests: Final = itertools.count(1)
 
 
@@ -54,6 +55,7 @@ class Whole(Protocol):
     @property
     def has_snapshot(self) -> bool: ...
     def before_consistent_read(self, shard: int) -> None: ...
+    def indexes_before_snapshot(self, table: Table) -> Collection[str] | None: ...
     def use(self, shard: int) -> None: ...
     def locking_connections(self, besides: int) -> tuple[Connection, ...]: ...
     def check_again(self, shard: int, sql: str, params: Params) -> None: ...
@@ -121,6 +123,7 @@ class Branch(LoggedTransaction):
         self.probes: list[str] | None = None
         self._locked: dict[int, dict[str, Page]] = {}  # by table and query
         self._locked_bytes = 0
+        self._plain_indexes: dict[int, list[str]] = {}  # by table; the table's metadata lock keeps them current
         self._has_locks_in: set[int] = set()  # the tables in which it may have locked rows
         self._direct_requests = -1  # the server's count of requests, as long as direct writes are all that the branch has run
         self._label: Label | None = None
@@ -157,6 +160,21 @@ class Branch(LoggedTransaction):
         else:
             self.whole.before_consistent_read(self.shard)
         return lock
+
+    def new_indexes(self, layout: Layout) -> tuple[str, ...]:
+        """Return the shard's indexes that may be newer than the snapshot.
+
+        An index that InnoDB has built beside writers lacks old row versions, yet it can serve a snapshot from during the build.
+        Unique indexes are built while their table is closed."""
+        known = self.whole.indexes_before_snapshot(layout.table)
+        if known is None:
+            return ()
+        self.whole.parallel.keep_to_own_shard()
+        if layout.table.id not in self._plain_indexes:
+            texts = [f"SELECT 1 FROM {layout.name} LIMIT 0", f"SHOW INDEX FROM {layout.name} WHERE {_USABLE_PLAIN_INDEX}"]
+            rows = self.run_on(layout, texts, Effect.READS, self.prefix(layout))[-1].rows
+            self._plain_indexes[layout.table.id] = [(row[2] or b"").decode() for row in rows]
+        return tuple([name for name in self._plain_indexes[layout.table.id] if name.lower() not in known])
 
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         if self.probes is None:
@@ -314,6 +332,7 @@ class Branch(LoggedTransaction):
 
     def rollback_to(self, name: str | None) -> None:
         self._locked.clear()
+        self._plain_indexes.clear()
         super().rollback_to(name)
 
     def committing(self) -> Steps[None]:

@@ -65,6 +65,10 @@ class ShardConnections(RowStore):
         return self._session.catalogs()[0]
 
     @property
+    def may_build_indexes(self) -> bool:
+        return self._session.ddl.may_build_indexes
+
+    @property
     def aborts(self) -> int:
         return self.own_aborts + sum([server.aborts for server in self._servers.values()])
 

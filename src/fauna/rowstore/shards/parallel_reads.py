@@ -47,6 +47,10 @@ class ParallelReads:
         finally:
             self._others = ()
 
+    def keep_to_own_shard(self) -> None:
+        """Send no query of the running statement ahead, because the other shards may need another text."""
+        self._others = ()
+
     def clear(self) -> None:
         self._pages.clear()
 

@@ -67,6 +67,7 @@ class ShardedTransaction:
         self._targets: Collection[str] = ()
         self._snapshot: Collection[int] | None = None
         self._slots_version = 0  # of the snapshot
+        self._catalog_before = store.catalog  # the latest one before the snapshot
         self._used: dict[int, int] = {}  # the shards that it has read with locks or written, and their generations before that
         self._unchecked: dict[_Lookup, set[int]] = {}  # the unique values that the running statement has found free, and where
         self._highest_ids: dict[int, tuple[Table, int]] = {}
@@ -159,7 +160,7 @@ class ShardedTransaction:
         """Take the snapshots of all shards at one moment, because a later one could show half of another transaction."""
         if self._snapshot is not None or self.isolation is not Isolation.REPEATABLE_READ:
             return
-        self._slots_version = self.store.planned_catalog.slots.version
+        self._slots_version, self._catalog_before = self.store.planned_catalog.slots.version, self.store.catalog
         shards = self.shards_to_read(self.expected, needed)
         if len(shards) > 1 or needed is None:
             branches = [self._branch(shard) for shard in shards]
@@ -171,6 +172,16 @@ class ShardedTransaction:
             except SqlError as problem:  # some shards may have their snapshot, and would keep it
                 raise self.abort(problem) from None
         self._snapshot = shards
+
+    def indexes_before_snapshot(self, table: Table) -> Collection[str] | None:
+        """Return the lower-case names of the indexes that are older than the snapshot, or None if all on the shards are."""
+        if self._snapshot is None:
+            return None
+        is_building = self.store.may_build_indexes  # read first, because a finished build is in the catalog by then
+        before, latest = self._catalog_before.table_by_id(table.id), self.store.catalog.table_by_id(table.id)
+        if before is None or latest is None or not is_building and (latest is before or latest.indexes == before.indexes):
+            return None
+        return {index.name.lower() for index in before.indexes if index in latest.indexes}
 
     def shards_to_read(self, known: Collection[int] | None, needed: int | None = None) -> Collection[int]:
         shards = self.node.shards

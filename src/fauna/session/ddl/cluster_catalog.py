@@ -33,6 +33,11 @@ class ClusterCatalog(Protocol):
         """Return the relations that a running DDL statement alters.  MariaDB may already have their next definition."""
         ...
 
+    @property
+    def may_build_indexes(self) -> bool:
+        """Tell whether a DDL statement is running that has closed no table, as an online index build on several shards does."""
+        ...
+
     def refresh(self) -> bool:
         """Load every acknowledged change of definitions and accounts; return whether there was any."""
         ...

@@ -1,0 +1,82 @@
+"""A snapshot does not read through an index that is newer than it."""
+
+from __future__ import annotations
+
+import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+
+from tests.extent import extent
+from tests.router.shards.support import on_each, run, until
+
+ROWS = 12
+TOTAL = "SELECT COUNT(*), SUM(n) FROM t"
+QUERIES = [TOTAL, "SELECT id FROM t WHERE n = 100 ORDER BY id", "SELECT n FROM t ORDER BY n"]
+INDEXED = "SELECT COUNT(*) FROM information_schema.STATISTICS WHERE table_schema = 'relay' AND column_name = 'n'"
+
+
+@pytest.fixture(autouse=True)
+def _table(client):
+    values = ", ".join([f"({number}, 100)" for number in range(ROWS)])
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t VALUES {values}")
+
+
+@pytest.mark.parametrize("name", ["by_n", "größe`索引"])
+@pytest.mark.parametrize("charset", ["utf8mb4", "latin1"])
+def test_a_snapshot_from_before_an_index_keeps_its_rows(shards, client, name, charset):
+    with shards.node.connect(database="relay", charset=charset) as reader:
+        expected = [run(reader, query) for query in QUERIES]
+        run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        run(client, "UPDATE t SET n = n + id", f"CREATE INDEX `{name.replace('`', '``')}` ON t (n)")
+        assert [run(reader, query) for query in QUERIES] == expected
+
+
+def test_an_index_that_only_some_shards_have_yet(shards, client):
+    with ThreadPoolExecutor() as threads, shards.node.connect(database="relay") as reader:
+        [[(first,), *_], *_] = on_each(shards, "SELECT id FROM relay.t")
+        with shards.shards[2].server.connect() as blocker:
+            run(blocker, "BEGIN", "SELECT * FROM relay.t")
+            run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+            building = threads.submit(run, client, "CREATE INDEX by_n ON t (n, id)")
+            until(lambda: on_each(shards, INDEXED) == [[(1,)], [(1,)], [(0,)]])
+            assert run(reader, f"SELECT n FROM t WHERE n = 100 AND id = {first}") == [(100,)]
+            reading = threads.submit(run, reader, TOTAL)
+        assert reading.result(60) == [(ROWS, ROWS * 100)]
+        run(reader, "COMMIT")
+        building.result(60)
+
+
+def test_totals_hold_while_indexes_are_built_beside_transfers(shards, client):
+    done = threading.Event()
+
+    def transfer(seed):
+        draw = random.Random(seed)
+        with shards.node.connect(database="relay") as connection:
+            while not done.is_set():
+                changes = zip(sorted(draw.sample(range(ROWS), 2)), draw.sample((-3, 3), 2), strict=True)
+                updates = [f"UPDATE t SET n = n + {amount} WHERE id = {number}" for number, amount in changes]
+                run(connection, "BEGIN", *updates, "COMMIT")
+
+    def totals():
+        seen = set()
+        with shards.node.connect(database="relay") as connection:
+            while not done.is_set():
+                try:
+                    seen.update(run(connection, "START TRANSACTION WITH CONSISTENT SNAPSHOT", TOTAL))
+                except pymysql.OperationalError as problem:  # InnoDB refuses an index whose whole build followed the snapshot
+                    assert problem.args[0] == 1412
+        return seen
+
+    with ThreadPoolExecutor(4) as threads:
+        writers, readers = [threads.submit(transfer, seed) for seed in range(2)], [threads.submit(totals) for _ in range(2)]
+        try:
+            for _ in range(extent(8, 200)):
+                run(client, "CREATE INDEX by_n ON t (n)", "DROP INDEX by_n ON t")
+        finally:
+            done.set()
+        for writer in writers:
+            writer.result(60)
+        assert set().union(*[reader.result(60) for reader in readers]) == {(ROWS, ROWS * 100)}
