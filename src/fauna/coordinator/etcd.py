@@ -33,6 +33,7 @@ class EtcdCoordinator(Coordinator):
         self._root = f"/{name}/"
         self._watches = EtcdWatches(self._gateway, self._root, ("values/", "leases/"))
         self._held: dict[str, tuple[Lease, str]] = {}  # by name, with etcd's own lease
+        self._kept_at: dict[str, tuple[Lease, str]] = {}  # by name, with a revision of the store at which it was held
         self._writer = ThreadPoolExecutor(1, "fauna-etcd")  # writes decisions in request order
 
     # ── values ──
@@ -69,13 +70,25 @@ class EtcdCoordinator(Coordinator):
             self._revoke(granted)  # another node won the race; read again
 
     def _renew_lease(self, lease: Lease, duration_s: float) -> bool:
-        found = self._get(f"leases/{lease.name}")
+        found = self._get(f"leases/{lease.name}")  # also proves a quorum: a deposed leader may still answer keepalives
         if not found or _lease(lease.name, found) != lease:
             return False
         answer = self._gateway.ask("/v3/lease/keepalive", {"ID": found["lease"]})["result"]
         if int(answer.get("TTL", 0)) >= duration_s:
             return True
         return "TTL" in answer and self._prolong(lease, found, duration_s)
+
+    def _keep_alive(self, lease: Lease, duration_s: float) -> bool:
+        """Send only a keepalive while its reply shows that no key has changed since the lease was last read."""
+        held, granted = self._held.get(lease.name, (None, ""))
+        answer = self._gateway.ask("/v3/lease/keepalive", {"ID": granted})["result"] if held == lease else {}
+        if int(answer.get("TTL", 0)) < duration_s:
+            return self._renew_lease(lease, duration_s)
+        seen = lease, answer["header"]["revision"]
+        if self._kept_at.get(lease.name) != seen and self.lease(lease.name) != lease:
+            return False
+        self._kept_at[lease.name] = seen
+        return True
 
     def _prolong(self, lease: Lease, found: Reply, duration_s: float) -> bool:
         """Attach the key to a new, longer etcd lease, since an existing one cannot be lengthened."""

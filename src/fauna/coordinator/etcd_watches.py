@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterable
 from typing import Final
@@ -26,6 +27,7 @@ class EtcdWatches:
         self._folders = tuple((root + folder).encode() for folder in folders)
         self._watchers = Watchers()
         self._revision = 0  # the revision of the next change to report
+        self._is_working = False  # whether the current stream reports changes
         self._starting = threading.Lock()
         self._thread: threading.Thread | None = None
         self._closed = threading.Event()
@@ -45,16 +47,23 @@ class EtcdWatches:
 
     def _run(self) -> None:
         range_end = b64encode(self._root[:-1] + bytes([self._root[-1] + 1])).decode()
+        polled_s = 0.0
         while not self._closed.is_set():
             create = {"key": b64encode(self._root).decode(), "range_end": range_end, "start_revision": self._revision}
+            self._is_working = False
             try:
                 for message in self._gateway.stream("/v3/watch", {"create_request": create}, _IDLE_S):
                     self._take(message.get("result", {}))
             except (CoordinatorClosed, CoordinatorUnreachable):
                 pass
+            if not self._is_working and time.monotonic() > polled_s + _IDLE_S and not self._closed.is_set():
+                polled_s = time.monotonic()
+                self._watchers.notify_all_names()  # without a stream, the watchers poll
             self._closed.wait(0.05)
 
     def _take(self, result: Reply) -> None:
+        if result.get("created"):  # an etcd that has lost data would report nothing until it reaches the revision again
+            self._is_working = not result.get("canceled") and int(result["header"]["revision"]) + 1 >= self._revision
         if "compact_revision" in result:
             # The missed changes have been compacted, so anything may have changed.
             _LOG.info("etcd has compacted changes that this watch has not seen; notifying all watchers")

@@ -147,6 +147,14 @@ class Coordinator(ABC):
     @abstractmethod
     def _renew_lease(self, lease: Lease, duration_s: float) -> bool: ...
 
+    def keep_alive(self, lease: Lease, duration_s: float) -> bool:
+        """Renew a lease that only shows its holder to be alive. This may be cheaper, but the holder must not rely on it."""
+        _check_duration(duration_s)
+        return self._keep_alive(lease, duration_s)
+
+    def _keep_alive(self, lease: Lease, duration_s: float) -> bool:
+        return self._renew_lease(lease, duration_s)
+
     @abstractmethod
     def release_lease(self, lease: Lease) -> None:
         """Release the lease, unless it has already ended."""

@@ -85,6 +85,9 @@ class ZooKeeperCoordinator(Coordinator):
     def _renew_lease(self, lease: Lease, duration_s: float) -> bool:
         return self._leases.renew(self._path("leases", lease.name), lease, duration_s)
 
+    def _keep_alive(self, lease: Lease, duration_s: float) -> bool:
+        return self._leases.keep_alive(self._path("leases", lease.name), lease, duration_s)
+
     def release_lease(self, lease: Lease) -> None:
         self._leases.release(lease)
 

@@ -79,10 +79,28 @@ class ZooKeeperLeases:
         self._keep(lease.name, _Held(lease, session, duration_s, begun_s + duration_s))
         return True
 
-    def renew(self, path: str, lease: Lease, duration_s: float) -> bool:
+    def _still_held(self, lease: Lease) -> _Held | None:
         with self._lock:
             held = self._held.get(lease.name)
-        if held is None or held.lease != lease or time.monotonic() >= held.ends_s:
+        return held if held is not None and held.lease == lease and time.monotonic() < held.ends_s else None
+
+    def keep_alive(self, path: str, lease: Lease, duration_s: float) -> bool:
+        """Renew with a read, which keeps the session alive and costs the servers no disk write, but proves no quorum."""
+        held, begun_s = self._still_held(lease), time.monotonic()
+        if held is None or duration_s > held.duration_s:
+            return self.renew(path, lease, duration_s)
+        client = held.session.client
+        try:
+            if held.session.ask(lambda: client.get_async(f"{path}/holder"))[0] != _value(lease):
+                return False
+        except NoNodeError:
+            return False
+        held.ends_s = begun_s + duration_s
+        return True
+
+    def renew(self, path: str, lease: Lease, duration_s: float) -> bool:
+        held = self._still_held(lease)
+        if held is None:
             return False
         if duration_s > held.duration_s:
             return self._take(path, lease, duration_s, replaces=True, version=lease.epoch)

@@ -99,3 +99,16 @@ def test_an_odd_duration_is_refused(coordinator: Coordinator, duration_s: float)
     lease = acquired(coordinator, "a")
     with pytest.raises(ValueError, match="a lease must last"):
         coordinator.renew_lease(lease, duration_s)
+
+
+def test_kept_alive_it_goes_on_until_it_is_replaced_or_runs_out(coordinator: Coordinator, let_pass: LetPass) -> None:
+    old = acquired(coordinator, "a", 2)
+    assert coordinator.keep_alive(old, 2)
+    lease = acquired(coordinator, "a", 2)
+    assert not coordinator.keep_alive(old, 2)
+    for _ in range(4):
+        let_pass(1)
+        assert coordinator.keep_alive(lease, 2)
+    assert coordinator.lease("shard-1") == lease
+    let_run_out(coordinator, lease, 2, let_pass)
+    assert not coordinator.keep_alive(lease, 2)

@@ -41,7 +41,7 @@ class Heartbeat:
     def _renew(self) -> None:
         while not self._ended.is_set():
             try:
-                if self._lease is None or not self._coordinator.renew_lease(self._lease, _ALIVE_S):
+                if self._lease is None or not self._coordinator.keep_alive(self._lease, _ALIVE_S):
                     self._lease = self._coordinator.acquire_lease(node_lease(self._name), self._holder, _ALIVE_S)
             except FaunaError as problem:
                 log.warning("cannot reach the coordinator: %s", problem)

@@ -13,7 +13,7 @@ from fauna.errors import FaunaError
 from fauna.operating_system import boottime_s
 
 log = logging.getLogger("fauna")
-_IDLE_S: Final = 3.0  # the watch reports every change, including the end of the lease; polling only backs it up
+_IDLE_S: Final = 30.0  # the watch reports every change, including the end of the lease; polling only backs it up
 _RETRY_S: Final = 0.25
 _BUSY_S: Final = 0.05
 Seen = tuple[Group | None, Versioned | None]

@@ -8,9 +8,9 @@ from fauna.cluster.local.ports import free_ports
 from fauna.cluster.local.programs import Program
 from fauna.cluster.mariadb.run_as import must_find
 
-# etcd's defaults are meant for networks: the shortest lease would be 2 s and an election 1 s.
-_HEARTBEAT_MS: Final = 100  # the longest that etcd allows for this election timeout; heartbeats are most of its idle cost
-_ELECTION_MS: Final = 500
+_ELECTION_MS: Final = 1000  # etcd's default; an election and a renewal fit into the leader lease
+_HEARTBEAT_MS: Final = 200  # the longest that etcd allows for this election timeout; each wakes all members
+_BATCH: Final = "1s"  # how often etcd's database file catches up with its log, which alone makes a write durable
 
 
 def etcd_members(count: int) -> list[Program]:
@@ -26,7 +26,7 @@ def etcd_members(count: int) -> list[Program]:
             "--listen-client-urls", f"http://127.0.0.1:{port}", "--advertise-client-urls", f"http://127.0.0.1:{port}",
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", together,
             "--heartbeat-interval", str(_HEARTBEAT_MS), "--election-timeout", str(_ELECTION_MS),
-            "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1h",
+            "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1h", "--backend-batch-interval", _BATCH,
         ), port, demoted=True)
         for name, port, peer in zip(names, ports, peers, strict=False)
     ]  # fmt: skip

@@ -13,6 +13,9 @@ from fauna.cluster.mariadb.run_as import RunAs, must_find
 from fauna.errors import StartError
 
 LOG_NAME: Final = "log"
+# Most of an idle etcd's CPU time goes to Go's scheduler, whose threads look for work and sleep for 20 µs at a time after each
+# timer. One Go processor, and timers that may fire 20 ms late, avoid that. No request waits for a timer, and no lease ends early.
+_FOR_ETCD: Final = ("/bin/sh", "-c", 'echo 20000000 > /proc/self/timerslack_ns; GOMAXPROCS=1 exec "$@"', "sh")
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,12 +57,13 @@ class Program:
         `environment` is added to that of this process.
         """
         directory = cluster / self.name
+        tuned = _FOR_ETCD if Path(self.command[0]).name == "etcd" else ()
         try:
             directory.mkdir(0o700, parents=True, exist_ok=True)
             with open(directory / LOG_NAME, "ab") as log:
                 return subprocess.Popen(
-                    (*self._become(directory), *self.command), cwd=directory, env={**os.environ, **(environment or {})},
-                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
+                    (*tuned, *self._become(directory), *self.command), env={**os.environ, **(environment or {})},
+                    cwd=directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
                 )  # fmt: skip
         except OSError as problem:
             raise StartError(f"cannot start {self.name}: {problem}") from None

@@ -45,6 +45,7 @@ def _member(directory: Path, number: int, port: int, together: str, java: str) -
     )
     command = (
         java, "-Xmx192m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dzookeeper.jmx.log4j.disable=true",
+        "-XX:-UsePerfData",  # its sampler wakes 20 times a second
         "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{_JAR}:{_LOGGING}",
         "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg",
     )  # fmt: skip

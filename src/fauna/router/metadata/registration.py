@@ -40,7 +40,7 @@ class Registration:
 
     def _renew(self) -> None:
         coordinator, name = self._coordinator, query_lease(self._node)
-        is_held = self._lease is not None and coordinator.renew_lease(self._lease, LEASE_S)
+        is_held = self._lease is not None and coordinator.keep_alive(self._lease, LEASE_S)
         value = self._value()
         if not is_held or value != self._published:
             before = coordinator.read(name)
