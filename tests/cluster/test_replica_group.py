@@ -10,7 +10,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -20,6 +20,7 @@ import pytest
 
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.limits import RESERVED, reserve_connections
+from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
 from fauna.router.backend.reachability import Reachability
@@ -216,6 +217,45 @@ def test_the_proxy_requires_current_group_state_and_a_cluster_certificate(nodes:
     make_certificates(tmp_path, ["stranger"])
     with pytest.raises(OSError):
         connect_through_proxy(group.leader.address, tmp_path / "stranger", {"epoch": group.epoch, "catalog": group.catalog})
+
+
+def test_an_idle_primary_is_queried_only_for_its_test_commit(nodes: Nodes, monkeypatch: pytest.MonkeyPatch) -> None:
+    primary = nodes.open(members=3)
+    server, statements = nodes.server(primary), []
+    run = server.sql.run
+
+    def recorded(*texts: str, **options: float) -> object:
+        if threading.current_thread().name == primary:
+            statements.append(texts[0].split()[0])
+        return run(*texts, **options)
+
+    monkeypatch.setattr(server.sql, "run", recorded)
+    until(lambda: "REPLACE SELECT SHOW REPLACE" in " ".join(statements), what="one observation between two test commits")
+
+
+def test_a_primary_with_a_new_commit_is_not_idle(nodes: Nodes, monkeypatch: pytest.MonkeyPatch) -> None:
+    server = nodes.server(nodes.open(members=3))
+    until(server.is_idle_primary)
+    monkeypatch.setattr(server, "_tried_s", float("inf"))  # no further test commit is due
+    until(lambda: _write(nodes, 1) or not server.is_idle_primary())
+
+
+def test_periodic_requests_to_a_peer_share_a_connection(nodes: Nodes, monkeypatch: pytest.MonkeyPatch) -> None:
+    nodes.open(members=3)
+    group = nodes.group()
+    assert group is not None and group.leader is not None
+    address, opened = group.leader.address, []
+    with closing(Peers("query", client_context(nodes.directory / "certificates" / "query"))) as peers:
+        connect = peers._connect
+        monkeypatch.setattr(peers, "_connect", lambda *given: opened.append(connect(*given)) or opened[-1])
+        for _ in range(3):
+            assert peers.ask(address, {"status": True, "keep": True}, 30)["role"] == "primary"
+        assert len(opened) == 1
+        assert "kept" not in peers.ask(address, {"status": True}, 30)  # also the reply of an older release
+        assert [line.fileno() >= 0 for line in opened] == [True, False]
+        socket.socket.shutdown(opened[0], socket.SHUT_RD)
+        assert peers.ask(address, {"status": True, "keep": True}, 30)["role"] == "primary"
+        assert len(opened) == 3
 
 
 def test_clients_cannot_take_the_agents_connections(nodes: Nodes) -> None:

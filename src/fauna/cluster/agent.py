@@ -36,7 +36,8 @@ from fauna.operating_system import boottime_s
 log = logging.getLogger("fauna")
 _IDLE_S: Final = 0.25
 _QUIET_S: Final = 1.0
-_HEARTBEATS_MAX: Final = 2  # commits of an idle primary within _QUIET_S
+_QUIET_PAUSES_MAX: Final = 2  # well below LEASE_S, for which an observation opens the fence of a replica
+_HEARTBEATS_MAX: Final = 3  # commits of an idle primary within those pauses
 _BUSY_S: Final = 0.05
 _ATTACHED_S_MAX: Final = 1.0
 _ACKNOWLEDGED_S_MAX: Final = 5.0
@@ -94,13 +95,24 @@ class Agent:
                 if action.do is not Do.WAIT:
                     self._do(action)
                     continue
-                self._pause(_QUIET_S if self._is_quiet_replica(view) else _IDLE_S)
+                self._rest(view)
         finally:
             self._leave()
 
     def stop(self) -> None:
         self._stopping = True
         self._wake.set()
+
+    def _rest(self, view: View) -> None:
+        """Wait until the server must be observed again. An idle one is watched through its binlog's size, without SQL."""
+        if self._is_quiet_replica(view):
+            for _ in range(_QUIET_PAUSES_MAX):
+                end = self.server.end_of_binlog()
+                if self._pause(_QUIET_S) or self.server.end_of_binlog() in (end, ""):
+                    return  # a working replica logs the primary's heartbeats
+        else:
+            while not self._pause(_IDLE_S) and view.lease == self.leader_lease.epoch and self.server.is_idle_primary():
+                pass
 
     def _is_quiet_replica(self, view: View) -> bool:
         """Return whether this node follows a live primary that commits only heartbeats. A change of the group wakes the loop."""
@@ -110,10 +122,12 @@ class Agent:
             return False
         return server.follows == view.holder == group.primary and server.position - before <= _HEARTBEATS_MAX
 
-    def _pause(self, wait_s: float) -> None:
-        """Wait for a change, for at most `wait_s` seconds."""
-        self._wake.wait(wait_s)
-        self._wake.clear()
+    def _pause(self, wait_s: float) -> bool:
+        """Wait for a change, for at most `wait_s` seconds, and return whether there was one."""
+        is_woken = self._wake.wait(wait_s)
+        if is_woken:
+            self._wake.clear()
+        return is_woken
 
     def _leave(self) -> None:
         background.begin_shutdown()

@@ -13,6 +13,7 @@ from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.host_lookup import connect
 from fauna.errors import FaunaError, SqlError
+from fauna.operating_system import readable
 
 Reply = dict[str, Any]
 _CONNECT_S_MAX: Final = 2.0
@@ -30,14 +31,20 @@ class Peers:
         self._sender: Reply = {"node": me} if shard is None else {"node": me, "shard": shard}
         self._tls = tls
         self._threads = ThreadPoolExecutor(_PEERS_MAX, "peer")
+        self._kept: dict[str, ssl.SSLSocket] = {}  # idle connections, by address
 
     @contextlib.contextmanager
     def asked(self, address: str, question: Reply, answer_s_max: float) -> Iterator[tuple[Reply, IO[bytes]]]:
-        """Yield the reply and the rest of the stream; raise SqlError if the peer refuses."""
+        """Yield the reply and the rest of the stream; raise SqlError if the peer refuses.
+
+        Requests with `keep` reuse a connection, which spares a periodic request the TLS handshake.
+        """
         try:
-            with connect(host_and_port(address), _CONNECT_S_MAX) as plain:
-                plain.settimeout(answer_s_max)
-                with self._tls.wrap_socket(plain) as line, line.makefile("rb") as answers:
+            with contextlib.ExitStack() as closing:
+                kept = self._take_kept(address) if "keep" in question else None
+                line = closing.enter_context(kept or self._connect(address, answer_s_max))
+                line.settimeout(answer_s_max)
+                with line.makefile("rb") as answers:
                     line.sendall(json.dumps(self._sender | question).encode() + b"\n")
                     answer = json.loads(answers.readline() or b"null")
                     if not isinstance(answer, dict):
@@ -45,8 +52,23 @@ class Peers:
                     if "error" in answer:
                         raise SqlError(*answer["error"])
                     yield answer, answers
+                if "kept" in answer and self._kept.setdefault(address, line) is line:
+                    closing.pop_all()
         except (OSError, ValueError) as problem:
             raise Unreachable(f"{address} does not answer: {shown(problem)}") from None
+
+    def _connect(self, address: str, answer_s_max: float) -> ssl.SSLSocket:
+        with connect(host_and_port(address), _CONNECT_S_MAX) as plain:
+            plain.settimeout(answer_s_max)
+            return self._tls.wrap_socket(plain)
+
+    def _take_kept(self, address: str) -> ssl.SSLSocket | None:
+        """Return the idle connection to a peer, unless the peer has closed it."""
+        line = self._kept.pop(address, None)
+        if line is None or not readable([line.fileno()], 0):
+            return line
+        line.close()
+        return None
 
     def ask(self, address: str, question: Reply, answer_s_max: float) -> Reply:
         with self.asked(address, question, answer_s_max) as (answer, _):
@@ -91,3 +113,6 @@ class Peers:
 
     def close(self) -> None:
         self._threads.shutdown(wait=False, cancel_futures=True)
+        kept, self._kept = self._kept, {}
+        for line in list(kept.values()):
+            line.close()

@@ -94,8 +94,17 @@ class LeaderLease:
 
     # ── threads ──
 
+    def _is_held_or_closed(self) -> bool:
+        return self._lease is not None or self._closed.is_set()
+
+    def _wait_as_holder(self, wait_s: float) -> bool:
+        """Wait until this node has the lease, and then for `wait_s`. Return False after `close`."""
+        with self._lock:
+            self._changed.wait_for(self._is_held_or_closed)
+        return not self._closed.wait(wait_s)
+
     def _renewing(self) -> None:
-        while not self._closed.wait(_RENEW_S):
+        while self._wait_as_holder(_RENEW_S):
             lease, sent_s = self._lease, boottime_s()
             if lease is None:
                 continue
@@ -109,7 +118,7 @@ class LeaderLease:
 
     def _confirming(self) -> None:
         """Ask the voters for confirmation when renewals fail, early enough for two attempts."""
-        while not self._closed.wait(_RENEW_S / 2):
+        while self._wait_as_holder(_RENEW_S / 2):
             lease, sent_s = self._lease, boottime_s()
             if lease is None or self._until_s - sent_s > LEASE_S - MARGIN_S - 1.5 * _RENEW_S or sent_s >= self._until_s:
                 continue
@@ -126,7 +135,7 @@ class LeaderLease:
         while not self._closed.is_set():
             with self._lock:
                 if self._lease is None:
-                    self._changed.wait(_RENEW_S)
+                    self._changed.wait_for(self._is_held_or_closed)
                     continue
                 left_s = self._until_s - boottime_s()
                 if left_s > 0:

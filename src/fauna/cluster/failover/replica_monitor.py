@@ -102,7 +102,7 @@ class ReplicaMonitor:
             if group is None:
                 flow = FlowControl()
                 continue
-            replies = self._ask(group, {"status": True})
+            replies = self._ask(group, {"status": True, "keep": True})
             lags_s = {name: reply["lag_ms"] / 1000 for name, reply in replies.items() if reply["lag_ms"] is not None}
             throttle = flow.throttle(lags_s)
             if throttle != group.throttle:

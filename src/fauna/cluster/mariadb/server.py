@@ -18,7 +18,7 @@ from fauna.cluster.mariadb.progress import BINLOG, STALLED_S, CommitProgress, en
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
 from fauna.cluster.mariadb.settings import FILE_NAME, RESET, differences, session_defaults, untested
 from fauna.cluster.mariadb.source import Source, numeric_address
-from fauna.cluster.mariadb.sql import ANSWER_S_MAX, ServerFailed, ServerSql
+from fauna.cluster.mariadb.sql import ANSWER_S_MAX, Acknowledgements, ServerFailed, ServerSql
 from fauna.cluster.mariadb.versions import refuse_downgrade, upgrade_system_tables
 from fauna.cluster.prerequisites import explained
 from fauna.cluster.topology import host_and_port
@@ -50,6 +50,7 @@ class Server:
         self._source = Source()
         self._was_full = False
         self._tried_s = 0.0
+        self._pulse_end: str | None = None  # the end of the binlog after the last test commit, if that was acknowledged
         self._answered: decide.Server | None = None  # the previous observation, if the server answered it
 
     # ── life cycle ──
@@ -144,12 +145,13 @@ class Server:
             return self._stopped(room=room)
         began_s, before, self._answered = time.monotonic(), self._answered, None
         try:
-            status = self.sql.replication()
+            status = {} if self.writable else self.sql.replication()
             applied = position_of(*self.sql.positions())
             position = max(applied, position_of(status.get("Gtid_IO_Pos")))
             self._lag.note(status, applied)
-            listeners = self.progress.listeners(self.sql.acknowledgements(), time.monotonic())
-            able = room and (not self.writable or self._can_commit(listeners))
+            counters = Acknowledgements(0, 0, 0) if status else self.sql.acknowledgements()
+            listeners = self.progress.listeners(counters, time.monotonic())
+            able = room and (not self.writable or self._can_commit(listeners, counters.waiting))
         except ServerFailed as problem:
             if before is not None and time.monotonic() < began_s + ANSWER_S_MAX and self.process.exits_within(_EXIT_S_MAX):
                 return self._stopped(room=room)
@@ -172,18 +174,30 @@ class Server:
         )  # fmt: skip
         return self._answered
 
-    def _can_commit(self, listeners: int) -> bool:
+    def _can_commit(self, listeners: int, waiting: int) -> bool:
         """Try a commit once a second, since a server with a hung disk still responds. Without a replica, commits rightly wait."""
         now_s = time.monotonic()
-        if listeners and now_s > self._tried_s + PULSE_S and not self.sql.acknowledgements().waiting:
-            self._tried_s = now_s
+        if listeners and now_s > self._tried_s + PULSE_S and not waiting:
+            self._tried_s, self._pulse_end = now_s, None
             try:
                 self.sql.commit_pulse(PULSE_S)
+                self._pulse_end = self.end_of_binlog()
                 self.progress.note_written(time.monotonic())
             except ServerFailed:
                 is_writing = self.progress.is_writing(end_of_log(self.process.place.data, BINLOG), time.monotonic())
                 return is_writing or self.sql.acknowledgements().waiting > 0
         return True
+
+    def is_idle_primary(self) -> bool:
+        """Return whether the server runs, has logged nothing since an acknowledged test commit, and needs no new one yet.
+
+        A commit is logged before it waits for a replica, so none is waiting. This uses no SQL.
+        """
+        return self.writable and time.monotonic() < self._tried_s + PULSE_S and self._pulse_end == self.end_of_binlog()
+
+    def end_of_binlog(self) -> str:
+        """Return the name and size of the newest binlog file, or "" if the server is not running."""
+        return end_of_log(self.process.place.data, BINLOG) if self.process.running else ""
 
     def has_room(self) -> bool:
         return self.free_bytes() > ROOM_BYTES_MIN

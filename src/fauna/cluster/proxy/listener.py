@@ -1,7 +1,8 @@
 """The proxy's listener: the only route to the MariaDB server, for query nodes and other agents.
 
 Both present a certificate of the cluster and send one line of JSON. A query node gets one line in reply and is then connected
-to the server, already logged in (`sessions`). An agent's line is a request (`ask`), and the reply ends the connection.
+to the server, already logged in (`sessions`). An agent's line is a request (`ask`), and the reply ends the connection
+unless the request has `keep` and the reply `kept`.
 """
 
 from __future__ import annotations
@@ -148,6 +149,10 @@ class ProxyConnection(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
         enable_keepalive(self.transport)
+        self._await_line()
+
+    def _await_line(self) -> None:
+        self._line, self._greeting = b"", None
         self._too_late = asyncio.get_running_loop().call_later(_HELLO_S_MAX, self.transport.abort)
 
     def data_received(self, data: bytes) -> None:
@@ -172,6 +177,10 @@ class ProxyConnection(asyncio.Protocol):
                 await self._proxy.admit(self.transport, hello)
                 return
             answer = await asyncio.get_running_loop().run_in_executor(self._proxy.threads, self._proxy.ask, hello)
+            if "keep" in hello and not self.transport.is_closing():
+                self.transport.write(_line(answer | {"kept": True}))
+                self._await_line()
+                return
         except SqlError as refused:
             answer = {"error": [refused.errno, refused.sqlstate, refused.message]}
         except FaunaError as problem:
