@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from contextlib import closing, suppress
+from contextlib import suppress
 from typing import Any, Final
 
 from fauna.cluster.chain.requests import SOCKET, LedgerConnection
@@ -43,6 +43,7 @@ class LedgerSupervisor:
         self.status: dict[str, Any] = {"problem": "the ledger has not started yet"}
         self._expiry_s = binlog_expiry_s(self._place.directory / FILE_NAME)
         self._process: subprocess.Popen[bytes] | None = None
+        self._connection: LedgerConnection | None = None
         self._started_s = self._answered_s = self._purged_s = float("-inf")
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._run, name="ledger supervisor", daemon=True)
@@ -70,10 +71,17 @@ class LedgerSupervisor:
                 self._keep_running(group)
                 self._ask(group)
             except (FaunaError, OSError) as problem:
+                self._disconnect()
                 self.status = {"problem": str(problem), "durable_us": self.status.get("durable_us", 0)}
             with suppress(FaunaError):
                 self._purge()
+        self._disconnect()
         self._kill()
+
+    def _disconnect(self) -> None:
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
 
     def _keep_running(self, group: Group) -> None:
         now_s = time.monotonic()
@@ -95,8 +103,8 @@ class LedgerSupervisor:
         fence_state = self._fence_state
         may_write = fence_state.is_primary and fence_state.open and not (fence_state.draining or group.alone)
         peers = [member.address for name, member in group.members.items() if name != self._name]
-        with closing(LedgerConnection.local(self.socket)) as ledger:
-            self.status = ledger.call("supervise", may_write, peers)
+        self._connection = self._connection or LedgerConnection.local(self.socket)
+        self.status = self._connection.call("supervise", may_write, peers)
         self._answered_s = time.monotonic()
 
     def _purge(self) -> None:

@@ -49,6 +49,7 @@ class Node:
     lost       the start of the chain that this node cannot continue without a peer's file, or ''
     behind_us  the time up to which the ledger is known to have sealed everything
     sealed     is notified after each window
+    promoted   is set while the agent's last request allowed writes
     """
 
     name: str
@@ -63,6 +64,7 @@ class Node:
     behind_us: int = 0
     durable_us: int = 0
     sealed: threading.Condition = field(default_factory=threading.Condition)
+    promoted: threading.Event = field(default_factory=threading.Event)
     _writes_until_s: float = 0.0
 
     @property
@@ -71,6 +73,7 @@ class Node:
 
     def supervise(self, may_write: bool, peers: list[str]) -> dict[str, Any]:
         self._writes_until_s, self.peers = time.monotonic() + _ROLE_S_MAX if may_write else 0.0, peers
+        (self.promoted.set if may_write else self.promoted.clear)()
         return self.status()
 
     def status(self) -> dict[str, Any]:

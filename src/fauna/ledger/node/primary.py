@@ -29,6 +29,7 @@ def keep_writing(node: Node, work: Callable[[ServerLink], None]) -> None:
     """Repeat `work` whenever the node is the primary, without end."""
     while True:
         time.sleep(_TICK_S)
+        node.promoted.wait()
         try:
             if node.may_write and node.store is not None:
                 with closing(connect(writes=True)) as link:

@@ -33,6 +33,7 @@ log = logging.getLogger(__name__)
 _CONNECTIONS_MAX: Final = 512
 _WAIT_S: Final = 1.0
 _EACH_NODE_WAIT_S: Final = 30.0  # for a request that no other node can answer
+_AT_ONCE: Final = b'{"call":"supervise",'  # the agent's periodic request, which never waits and so needs no worker thread
 _REPLY_BYTES: Final = 1 << 20
 _OPERATORS: Final = frozenset({"=", "<", "<=", ">", ">="})
 _OF_CATALOGS: Final = frozenset({
@@ -66,6 +67,9 @@ class _Connection:
         with line, self._resources, ThreadPoolExecutor(1, "request") as worker, line.makefile("rb") as requests:
             with suppress(OSError):
                 for request in requests:
+                    if request.startswith(_AT_ONCE):
+                        line.sendall(self._answer(request))
+                        continue
                     reply = worker.submit(self._answer, request)
                     while not wait([reply], _WAIT_S).done:
                         line.sendall(WORKING)
