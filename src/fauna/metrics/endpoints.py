@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import Iterable
 from typing import Final, NamedTuple
@@ -34,6 +35,10 @@ class Monitor:
 
     def health(self) -> Health:
         return Health()
+
+    async def trouble(self) -> None:
+        """Wait until the health may have become worse."""
+        await asyncio.sleep(1)
 
     def metrics(self) -> Iterable[Metric]:
         return ()

@@ -74,6 +74,10 @@ class QueryNodeMonitor(Monitor):
                 return Health(UNAVAILABLE if is_unavailable else "degraded", f"shard {shard}: {health.reason}")
         return found[0]
 
+    async def trouble(self) -> None:
+        await self._shards.troubled.wait()
+        self._shards.troubled.clear()
+
     def metrics(self) -> Iterator[Metric]:
         yield from _client_metrics(self._instance)
         waiting = sum(not each.done() for group in self._groups for each in group.pool.waiting)

@@ -36,5 +36,5 @@ class WritePauses:
 
     async def _until(self, *, healthy: bool) -> Health:
         while ((health := self.monitor.health()).status == Health().status) != healthy:
-            await asyncio.sleep(POLL_INTERVAL_S)
+            await (asyncio.sleep(POLL_INTERVAL_S) if healthy else self.monitor.trouble())
         return health

@@ -76,6 +76,7 @@ class Pool:
         self.is_closed = False
         self.written = 0
         self.keeps_chain: bool | None = None  # whether the primary has a ledger; None before the first connection
+        self.on_trouble: Callable[[], None] = lambda: None  # called when the primary may have stopped serving writes
         self.threads = RelayThreads()
         self.catalog = CatalogVersion(lambda: self.connect(0), wait_s)
         self.throttle = Throttle(lambda: primary.group.throttle if primary.group is not None else 0, primary.changed)
@@ -260,6 +261,7 @@ class Pool:
         """Block all commands until `proceed`."""
         self.current = False
         self._again_current.clear()
+        self.on_trouble()
 
     def proceed(self) -> None:
         self.current = True
@@ -357,6 +359,7 @@ class Pool:
         """Close connections to a former primary, which may be frozen and never close them; waiting sessions are notified."""
         while True:
             await self._primary.changed(_POLL_INTERVAL_S)
+            self.on_trouble()
             self._recall()
             address = self._primary.address
             for backend in [each for each in self._made if address not in (None, each.address)]:
@@ -427,6 +430,7 @@ class Pool:
         self._backends.pop(backend, None)
         self._made.discard(backend)
         self._primary.refresh()
+        self.on_trouble()
         self.wake()
 
     def wake(self) -> None:

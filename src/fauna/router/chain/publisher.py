@@ -5,12 +5,13 @@ A failure here never fails DDL. Each shard stores the digest of what it has been
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import json
 import logging
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import Any, Final
 
 from fauna.catalog.mariadb import SHARED
@@ -42,23 +43,26 @@ class Publisher:
     def _groups(self, count: int) -> list[ShardGroup]:
         return [each for each in self._shards.groups[:count] if each.pool.keeps_chain and each.pool.is_connected]
 
+    def _known_digest(self, catalog: Catalog) -> str:
+        return next((digest for each, digest in self._digests if each is catalog), "")
+
     def _digest(self, catalog: Catalog) -> str:
-        found = next((digest for each, digest in self._digests if each is catalog), "")
+        found = self._known_digest(catalog)
         if not found:
             found = hashlib.sha256(json.dumps(sorted(store.changed_entries(Catalog(), catalog))).encode()).hexdigest()
             self._digests = [(catalog, found), *self._digests[:1]]
         return found
 
-    @property
-    def is_needed(self) -> bool:
-        return bool(self._groups(self._shards.count))
-
-    def is_outdated(self) -> bool:
-        """Tell whether some shard lacks the loaded catalog. This needs no lock."""
-        current = [self._digest(self._shards.cache.loaded.catalog), ""]
+    async def is_outdated(self) -> bool:
+        """Tell whether some shard lacks the loaded catalog. This takes no lock, so `publish` checks again."""
+        catalog = self._shards.cache.loaded.catalog
         for group in self._groups(self._shards.count):
-            with suppress(BackendClosed, FaunaError), self._shards.admin_connection(group.shard) as server:
-                if _state_of(server) != current:
+            digest = self._known_digest(catalog) or await asyncio.to_thread(self._digest, catalog)
+            try:
+                if list(await group.control.ask(_STATE)) != [(digest, "")]:
+                    return True
+            except (BackendClosed, FaunaError) as problem:
+                if isinstance(problem, SqlError) and problem.errno == _NO_SUCH_TABLE:
                     return True
         return False
 

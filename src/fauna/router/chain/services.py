@@ -47,6 +47,7 @@ class ClusterChain(ChainServices):
         self._announced: dict[int, int] = {}
         self._lock = threading.Lock()
         self._used_s = float("-inf")
+        self._used = asyncio.Event()
         super().__init__(instance.storage, ClusterPast(self._shards, instance.storage.clock))
         self.shards = cast(Any, self._shards)
 
@@ -71,6 +72,9 @@ class ClusterChain(ChainServices):
 
     def _shards(self) -> Sequence[RemoteShard]:
         self._used_s = time.monotonic()
+        if not self._used.is_set():
+            with suppress(RuntimeError):  # the event loop has ended
+                self._groups.bridge.loop.call_soon_threadsafe(self._used.set)
         return self._current()
 
     def _current(self) -> Sequence[RemoteShard]:
@@ -133,8 +137,16 @@ class ClusterChain(ChainServices):
         """Tell waiting change streams of new commits, until cancelled."""
         while True:
             await asyncio.sleep(_POLL_S if self.is_kept else _WATCHED_S)
-            if self.is_kept and (self.changes.readers or time.monotonic() < self._used_s + _WATCHED_S):
+            if not self._is_watched:
+                self._used.clear()
+                if not self._is_watched:  # a thread that has used the chain meanwhile may have found the event set
+                    await self._used.wait()
+            elif self.is_kept:
                 await self._groups.in_thread(self._poll)
+
+    @property
+    def _is_watched(self) -> bool:
+        return bool(self.changes.readers) or time.monotonic() < self._used_s + _WATCHED_S
 
     def _poll(self) -> None:
         for ledgers in [shard.ledgers for shard in self._current()]:

@@ -128,7 +128,7 @@ class GroupCatalog:
             if scheduler != (scheduler := self._instance.variables.values["event_scheduler"]):
                 self._instance.event_runs.changed()
             header = self.cache.loaded.header
-            is_outdated = self.publisher.is_needed and await asyncio.to_thread(self.publisher.is_outdated)
+            is_outdated = await self.publisher.is_outdated()
             is_done = not (header.intent or is_outdated) and header.old_log is None or await asyncio.to_thread(self._maintain)
             await asyncio.sleep(_MAINTENANCE_S if is_done else _MAINTENANCE_RETRY_S)
 

@@ -94,6 +94,7 @@ class ShardGroups:
         self.tls = tls
         self.bridge = LoopBridge()
         self.cache: CatalogCache
+        self.troubled = asyncio.Event()  # set by any pool's `on_trouble`
         self._coordinator = coordinator
         self._instance = instance
         self._group = partial(ShardGroup, coordinator, node=node, tls=tls, sessions=instance.sessions)
@@ -110,6 +111,7 @@ class ShardGroups:
         async with self._connecting:
             for shard in range(len(self.groups), count):
                 group = self._group(shard, is_sharded=lambda: self.count > 1)
+                group.pool.on_trouble = self.troubled.set
                 await group.start()
                 if shard:
                     group.pool.catalog.reload = lambda: self.cache.reload()
