@@ -5,6 +5,8 @@ is in microseconds per statement and includes the process's background work. It 
 clients have connected, because the machine may be busy. The command fails if the primary changes, so `--clients 1000` also
 shows that many connections cause no failover.
 
+First it reports the CPU time of the idle cluster, as a percentage of one core. `--clients ''` reports only that.
+
 It uses a new local cluster, or the one in `--data`. Run it as root or as the user that the cluster's servers run as.
 """
 
@@ -14,6 +16,7 @@ import argparse
 import os
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
@@ -28,6 +31,8 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 from bench import processor, sysbench  # noqa: E402
+from fauna.cluster.local.local_cluster import SERVICES  # noqa: E402
+from fauna.cluster.local.processes import read_processes  # noqa: E402
 from tests.harness import free_port  # noqa: E402
 from tests.harness.local_cluster import LocalCluster  # noqa: E402
 from tests.harness.server import PASSWORD  # noqa: E402
@@ -61,6 +66,26 @@ def cpu_us(pids: Sequence[int], server: pymysql.Connection[Any], run: Callable[[
 
 def parent_of(pid: int) -> int:
     return int(Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[1])
+
+
+def with_descendants(pid: int) -> list[int]:
+    children = [child for task in Path(f"/proc/{pid}/task").iterdir() for child in (task / "children").read_text().split()]
+    return [pid, *(each for child in children for each in with_descendants(int(child)))]
+
+
+def measure_idle(cluster: LocalCluster, time_s: int) -> None:
+    """Print the CPU time of each program with its child processes, once the work of the start is over."""
+    time.sleep(time_s)
+    programs = {name: with_descendants(process.pid) for name, process in read_processes(cluster.directory).items()}
+
+    def cpu_ns() -> list[int]:
+        return [sum(map(processor.of_process_ns, pids)) for pids in programs.values()]
+
+    before = cpu_ns()
+    time.sleep(time_s)
+    shares = [(end - start) / time_s / 1e7 for start, end in zip(before, cpu_ns(), strict=True)]
+    each = ", ".join(f"{name} {share:.2f}" for name, share in zip(programs, shares, strict=True))
+    print(f"idle: {sum(shares):.1f} % of a core ({each})", flush=True)
 
 
 def measure(cluster: LocalCluster, args: argparse.Namespace) -> None:
@@ -98,13 +123,18 @@ def main() -> int:
     parser.add_argument("--clients", default="1,8", help="numbers of clients; at most 64 of them connect directly")
     parser.add_argument("--time", type=int, default=4, help="seconds for each sysbench run, at least 3")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--idle", type=int, default=30, help="seconds for which the idle cluster settles, and is then measured")
+    parser.add_argument("--coordinator", choices=SERVICES, help="of a new cluster")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="fauna-bench-") as directory:
         cluster = LocalCluster(args.data or Path(directory) / "cluster")
         if args.data is None:
-            cluster.run("up", "--port", str(free_port()))
+            cluster.run("up", "--port", str(free_port()), *(["--coordinator", args.coordinator] if args.coordinator else []))
         try:
-            measure(cluster, args)
+            if args.idle:
+                measure_idle(cluster, args.idle)
+            if args.clients:
+                measure(cluster, args)
         finally:
             if args.data is None:
                 cluster.run("down")
