@@ -374,7 +374,7 @@ class Agent:
         self.fence_state.open_for(group.epoch, group.catalog, is_primary=True, until_s=self.leader_lease.until_s)
         self._observer.publish(group)
 
-    def _report_no_replica(self, _: str) -> None:
+    def _tell_alone(self, _: str) -> None:
         assert self._observer.group is not None
         self._observer.publish(replace(self._observer.group, alone=not self._observer.group.alone))
 
