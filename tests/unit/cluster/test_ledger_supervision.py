@@ -1,4 +1,4 @@
-"""The agent's periodic request to its ledger."""
+"""Requests to a data node's ledger."""
 
 from __future__ import annotations
 
@@ -42,3 +42,17 @@ def test_it_needs_one_connection_and_no_worker_thread(tmp_path: Path, monkeypatc
     (thread,) = serving
     thread.join(30)
     assert not thread.is_alive()
+
+
+def test_a_request_waits_for_a_ledger_that_is_starting(monkeypatch: pytest.MonkeyPatch) -> None:
+    node = Node("a", "cluster", 0, ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
+    store = SimpleNamespace(committed=(SimpleNamespace(closed_us=1), SimpleNamespace(version=1)))
+
+    def seal(_: float) -> bool:
+        monkeypatch.setattr(node, "store", store)
+        return True
+
+    monkeypatch.setattr(node.sealed, "wait", seal)
+    connection = service._Connection(node)
+    connection._await_sealed(30)
+    assert connection._store is store

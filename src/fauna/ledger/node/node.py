@@ -17,6 +17,7 @@ from fauna.link.address import Address
 from fauna.link.server_link import ServerLink
 
 _SERVER_SOCKET: Final = "mariadb/socket"  # the process runs in the node's directory
+STARTING: Final = "the ledger is starting"
 _ROLE_S_MAX: Final = 2.0
 _SETTINGS: Final = (
     "SET sql_mode = 'ALLOW_INVALID_DATES', time_zone = '+00:00', autocommit = 1, max_statement_time = 0, lock_wait_timeout = 1, "
@@ -59,7 +60,7 @@ class Node:
     peers: list[str] | None = None
     store: Store | None = None
     reader: WindowReader | None = None
-    problem: str = "the ledger is starting"
+    problem: str = STARTING
     lost: str = ""
     behind_us: int = 0
     durable_us: int = 0

@@ -24,7 +24,7 @@ from fauna.follow.file_copies import FileCopies
 from fauna.ledger.node import commit_tags
 from fauna.ledger.node.acquiring import must_have_room
 from fauna.ledger.node.comparison import Comparison
-from fauna.ledger.node.node import Node
+from fauna.ledger.node.node import STARTING, Node
 from fauna.ledger.node.store import ALL_TABLES, Store
 from fauna.shard.sqlite.history.versions import Versions
 from fauna.txn.history import not_kept
@@ -98,7 +98,7 @@ class _Connection:
             while (
                 (store := node.store) is None or not store.committed[1].version or store.committed[0].closed_us < self._needed_us
             ):
-                if node.problem or not node.sealed.wait(deadline_s - time.monotonic()):
+                if node.problem not in ("", STARTING) or not node.sealed.wait(deadline_s - time.monotonic()):
                     raise FaunaError(node.problem or "the ledger is behind")
         self._store = store
 
