@@ -50,12 +50,15 @@ SCHEMA = (
     "CREATE TABLE label (id INT PRIMARY KEY, half INT AS (n DIV 2) VIRTUAL UNIQUE, name TEXT, n INT, size INT AS (LENGTH(name)), "
     "parent INT, UNIQUE (name(2)), FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE)",
     "CREATE TABLE stock (k INT, id INT, n INT NOT NULL, PRIMARY KEY (k, id)) SINGLE",
+    "CREATE TABLE sale (id INT AUTO_INCREMENT PRIMARY KEY, code VARCHAR(9) UNIQUE, k INT, item INT, n INT, "
+    "FOREIGN KEY (k, item) REFERENCES stock (k, id)) SINGLE",
+    "CREATE TABLE line (code VARCHAR(9), at INT, PRIMARY KEY (code, at), FOREIGN KEY (code) REFERENCES sale (code)) SINGLE",
     f"INSERT INTO stock SELECT 1, seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO counter SELECT seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO account SELECT seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO parent SELECT seq, CONCAT('a', seq), 0 FROM seq_1_to_{KEYS}",
 )
-TABLES = ("counter", "account", "stock", "journal", "parent", "child", "note", "bulk", "label")
+TABLES = ("counter", "account", "stock", "journal", "parent", "child", "note", "bulk", "label", "sale", "line")
 VIOLATIONS = (
     "SELECT name FROM parent WHERE name IS NOT NULL GROUP BY name HAVING COUNT(*) > 1",
     "SELECT code FROM bulk GROUP BY code HAVING COUNT(*) > 1",
@@ -64,6 +67,7 @@ VIOLATIONS = (
     "SELECT id FROM child GROUP BY id, k HAVING COUNT(*) > 1",
     "SELECT id FROM child WHERE parent NOT IN (SELECT id FROM parent)",
     "SELECT id FROM note WHERE parent NOT IN (SELECT id FROM parent)",
+    "SELECT code FROM line WHERE code NOT IN (SELECT code FROM sale WHERE code IS NOT NULL)",
     "SELECT id FROM account a WHERE n <> (SELECT COALESCE(SUM(n), 0) FROM journal WHERE account = a.id)",
 )
 
@@ -95,6 +99,21 @@ def _repeated_read(rng: random.Random) -> list[Step]:
     """Read the same rows by their key and by a scan."""
     read = rng.choice(["SELECT * FROM child WHERE", "SELECT * FROM stock WHERE k = 1 AND"]) + f" {rng.randint(1, KEYS)} = id"
     return [Step(read), Step(f"{read} + 0".replace("k =", "k + 0 ="), repeats=True)]
+
+
+def _sale(rng: random.Random) -> list[Step]:
+    """Insert a parent and its children, among other changes to their keys."""
+    number, steps = rng.randint(1, 12), []
+    for _ in range(rng.randint(2, 5)):
+        code, at = f"'{rng.choice('sssS')}{number}'", rng.randint(1, 4)
+        steps.append(rng.choice([
+            *[f"INSERT INTO sale VALUES (NULL, {code}, 1, {rng.randint(1, KEYS + 2)}, 0)"] * 3,
+            *[f"INSERT INTO line VALUES ({code}, {at})"] * 4,
+            f"UPDATE sale SET n = n + 1 WHERE code = {code}",
+            f"UPDATE sale SET code = 's{rng.randint(1, 12)}' WHERE code = {code}",
+            f"DELETE FROM {rng.choice(['sale', 'line'])} WHERE code = {code}",
+        ]))  # fmt: skip
+    return [Step(sql) for sql in steps]
 
 
 def _statement(rng: random.Random) -> str:
@@ -151,6 +170,7 @@ def _transaction(rng: random.Random, *, serial: bool) -> list[Step]:
     steps = [Step(f"SET innodb_snapshot_isolation = {is_on}, SESSION tx_isolation = '{level.replace(' ', '-')}'"), Step("BEGIN")]
     for _ in range(rng.choice([2, 3, 6] if serial else [2, 6, 16])):
         steps += _increment(rng, checks_snapshot=checks) if rng.random() < 0.3 else [Step(_statement(rng))]
+        steps += _sale(rng) if not serial and rng.random() < 0.15 else []  # a rollback leaves gaps in generated ids
         steps += _repeated_read(rng) if level == "REPEATABLE READ" and rng.random() < 0.15 else []
     return [*steps, Step("COMMIT" if rng.random() < 0.9 else "ROLLBACK")]
 

@@ -18,7 +18,9 @@ from fauna.sqltypes import INT64_MAX, INTEGERS, UINT64_MAX, from_unsigned, integ
 
 DOUBLE_LIMIT: Final = 1 << 53
 INTERVAL_DOUBLINGS_MAX: Final = 15
-_RAISE: Final = "UPDATE auto_increment SET next = max(next, ?1) WHERE table_id = ?2"
+_RAISE: Final = (
+    "INSERT INTO auto_increment(next, table_id) VALUES (?1, ?2) ON CONFLICT(table_id) DO UPDATE SET next = max(next, ?1)"
+)
 Mark = tuple[int, int, int, int, int, int]
 """A snapshot of a statement's AUTO_INCREMENT allocation state."""
 

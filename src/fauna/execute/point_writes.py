@@ -13,19 +13,20 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.run import Args, Counts, assignments
 from fauna.plan.context import StatementContext
-from fauna.plan.parameters import Supply
-from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UniqueUpdate, UpdatePlan
+from fauna.plan.parameters import Parameters, Supply
+from fauna.plan.writing import DeletePlan, InsertPlan, KeyedInsert, PointWrite, UniqueUpdate, UpdatePlan
 from fauna.shard.shard import MatchCheck, Statements, Transaction
-from fauna.sqltypes import Row, Stored
+from fauna.sqltypes import INTEGERS, Row, Stored
 
 
 class RowRun:
     """The execution context of point writes, created once per session and updated for each run.
 
     autos, must_be_current, found_rows   as in `Run`
+    numbers_plainly                      no session variable changes the next AUTO_INCREMENT value
     """
 
-    __slots__ = ("autos", "context", "found_rows", "inline", "must_be_current", "supply", "transaction")
+    __slots__ = ("autos", "context", "found_rows", "inline", "must_be_current", "numbers_plainly", "supply", "transaction")
 
     def __init__(
         self, supply: Supply, autos: AutoIncrement, must_be_current: Callable[[], None], context: StatementContext, *,
@@ -38,15 +39,16 @@ class RowRun:
         self.context = context
         self.transaction: Transaction
         self.inline = False
+        self.numbers_plainly = False
 
 
 def insert(run: RowRun, plan: InsertPlan, args: Args) -> Counts | None:
-    point, program = plan.point, plan.rows[0].values
-    if point is None or program is None:
+    point, keyed, program = plan.point, plan.keyed, plan.rows[0].values
+    if program is None:
         return None
-    rowid = point.rowid(args, run.supply)
-    if type(rowid) is not int:
-        return None
+    rowid = point.rowid(args, run.supply) if point is not None else None
+    if point is None or type(rowid) is not int:
+        return _insert_with_keys(run, plan, keyed, program, args) if keyed is not None else None
     writer = _writer(run, point, rowid)
     if not _is_free(run, writer, plan, point, rowid):
         return None
@@ -85,6 +87,45 @@ def _is_free(run: RowRun, writer: Statements, plan: InsertPlan, point: PointWrit
 def _inserted(writer: Statements, plan: InsertPlan, point: PointWrite, rowid: int, values: Sequence[Stored]) -> Counts:
     writer.write_row("INSERT", point.table, rowid, point.write, values)
     return _one_row(plan, rowid)
+
+
+def _insert_with_keys(run: RowRun, plan: InsertPlan, keyed: KeyedInsert, program: Parameters, args: Args) -> Counts | None:
+    writer, warnings = run.transaction.writer(SINGLE_SHARD), run.context.warnings_count
+    if not writer.begin_insert():
+        return None
+    try:
+        run.must_be_current()
+        counts = _insert_numbered(run, writer, plan, keyed, list(program.build(args, run.supply)))
+    finally:
+        writer.end_insert()
+    if counts is None:
+        _discard_warnings(run.context, warnings)
+    return counts
+
+
+def _insert_numbered(run: RowRun, writer: Statements, plan: InsertPlan, keyed: KeyedInsert, row: list[Stored]) -> Counts | None:
+    """Give the row its AUTO_INCREMENT value, if it needs one, and defer it."""
+    number, generated, done = 0, 0, False
+    if plan.auto >= 0:
+        given = row[plan.auto]
+        if type(given) is int and run.autos.is_behind(plan.table, given):
+            number = given
+        elif given is None and run.numbers_plainly and plan.columns[plan.auto].sql_type.kind in INTEGERS:
+            row[plan.auto] = number = generated = run.autos.take_alone(plan.table)
+        if not number:
+            return None
+    counter = run.autos.kept_with(plan.table, generated) if generated else None
+    try:
+        if not lacks_value(row, keyed):
+            done = writer.insert_row(keyed.row, row, counter, checks_parents=run.context.foreign_key_checks, inline=run.inline)
+    finally:
+        if generated and not done:
+            run.autos.give_back(plan.table, generated)
+    if not done:
+        return None
+    counts = _one_row(plan, number)
+    counts.generated_id = generated
+    return counts
 
 
 def _one_row(plan: InsertPlan, rowid: int) -> Counts:
@@ -154,7 +195,7 @@ def _discard_warnings(context: StatementContext, count: int) -> None:
     context.warnings_count = count
 
 
-def lacks_value(values: Sequence[Stored], point: PointWrite | UniqueUpdate) -> bool:
+def lacks_value(values: Sequence[Stored], point: PointWrite | UniqueUpdate | KeyedInsert) -> bool:
     """Return whether a NOT NULL column would get NULL."""
     for i in point.required:  # noqa: SIM110 (a generator takes longer, and this is asked at every write)
         if values[i] is None:

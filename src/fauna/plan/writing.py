@@ -15,7 +15,7 @@ from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
 from fauna.plan.query import InnerLock, LockedRows
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
-from fauna.shard.shard import Into, TableAccess
+from fauna.shard.shard import Into, NewRow, TableAccess
 from fauna.sqltypes import ResultColumn, Stored
 
 
@@ -55,6 +55,14 @@ class PointWrite:
     required: tuple[int, ...] = ()
     shard_of: Callable[[Sequence[Stored]], int] | None = None
     given: tuple[tuple[Slot, Column], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class KeyedInsert:
+    """A `PointWrite` for an INSERT on the first shard that has unique or foreign keys to check, or needs a rowid."""
+
+    row: NewRow
+    required: tuple[int, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,6 +213,7 @@ class InsertPlan:
     policy_check: RowQuery | None = None  # fails for a row that policies refuse as BEFORE triggers have left it
     has_unbounded_cost: bool = False  # writing a row computes a CHECK, a generated column or full-text entries
     echoed: tuple[int, ...] = ()  # RETURNING only repeats the values at these positions; `insert` then returns nothing
+    keyed: KeyedInsert | None = None
 
     @property
     def reads_back(self) -> bool:

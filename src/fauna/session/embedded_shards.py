@@ -172,6 +172,8 @@ class EmbeddedShards:
         run = self._row_run
         run.transaction, run.context, run.inline = transaction, context, self._session.statement.inline
         if isinstance(plan, InsertPlan):
+            values = self._session.variables.values
+            run.numbers_plainly = values["auto_increment_increment"] == 1 and not values["insert_id"]
             return point_writes.insert(run, plan, args)
         if isinstance(plan, UpdatePlan):
             return point_writes.update(run, plan, args)

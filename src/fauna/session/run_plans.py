@@ -426,7 +426,7 @@ def _insert_in_transaction(
     transaction = writable(session, plan)
     if plan.sequences:  # before the write lock, so that the reservation is no part of the transaction
         session.sequences_ready(plan.sequences)
-    named = not many and plan.point is not None and session.transactions.explicit
+    named = not many and (plan.point is not None or plan.keyed is not None) and session.transactions.explicit
     # A single row's shard is locked once the row is known.  A statement that needs other shards locks all, in order.
     others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
     spreads = bool(many or plan.triggered or plan.requirements.calls)  # what these write may be on any shard

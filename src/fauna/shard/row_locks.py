@@ -252,6 +252,10 @@ class RowLocks:
             for table in tables:
                 self._barred[table] = owner
 
+    def is_any_held(self, keys: Iterable[Key]) -> bool:
+        """Return whether any owner holds one of these keys. The answer may be outdated at once."""
+        return not self._locks.keys().isdisjoint(keys)
+
     def has_holders(self, table: str) -> bool:
         """Return whether any owner holds a key of the table. The answer may be outdated at once."""
         return table in self._holders

@@ -336,6 +336,22 @@ class Transaction(Protocol):
         ...
 
 
+class ParentKey(NamedTuple):
+    """A foreign key whose `columns` are stored like the `referenced` columns of the parent `table`. The names are physical."""
+
+    columns: tuple[str, ...]
+    table: str
+    referenced: tuple[str, ...]
+
+
+class NewRow(NamedTuple):
+    """The target of a deferred INSERT: the physical names of its table and of its values' columns, and its foreign keys."""
+
+    table: str
+    columns: tuple[str, ...]
+    parents: tuple[ParentKey, ...]
+
+
 class Statements(Protocol):
     """The statement executor of a branch."""
 
@@ -402,6 +418,22 @@ class Statements(Protocol):
         once.
         """
         ...
+
+    def begin_insert(self) -> bool:
+        """Take the write lock for `insert_row`, without waiting or replaying. After True, the caller must call `end_insert`."""
+        ...
+
+    def insert_row(
+        self, new: NewRow, values: Sequence[Stored], counter: Counted | None, *, checks_parents: bool, inline: bool
+    ) -> bool:  # fmt: skip
+        """Check the keys of a new row, lock it and its parents, and defer its INSERT and `counter` like `write_row`.
+
+        The values must be valid for their columns. Return False if the caller must use `lock` and `write`, which report errors
+        and wait; some of the locks that they take may be held already.
+        """
+        ...
+
+    def end_insert(self) -> None: ...
 
     def change_row(self, change: KeyedChange, rowid: int, params: Params) -> int:
         """Do `read_row` and `write_row` inline, and return an outcome from `keyed_change`. May raise MustWait.

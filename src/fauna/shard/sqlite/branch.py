@@ -46,6 +46,7 @@ from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.row_locks import TransactionRowLocks
 from fauna.shard.sqlite.mvcc.row_ownership import rows_belong_here
 from fauna.shard.sqlite.mvcc.snapshot import Snapshot
+from fauna.shard.sqlite.mvcc.write_set import as_row_changes
 from fauna.shard.sqlite.open_results import OpenResults
 from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranch, RecordedBranch
 from fauna.shard.write_lock import COMMIT_WAIT_S, LockTicket
@@ -271,11 +272,16 @@ class SqliteBranch:
             return
         if self.reads_lock:
             self.snapshot.open()  # the next lock settles it together with those of its siblings
-        elif self.snapshot.found_rows and not self.reads_latest and not self.snapshot.queues:
-            self.snapshot.pin()
+        elif self.snapshot.found_rows:
+            self.pin_snapshot()
         if rows.relies_on_write_lock:
             rows.unbar()  # a bulk insert has locked its rows by now
         work.offer()
+
+    def pin_snapshot(self) -> None:
+        """Keep the snapshot from moving past rows that a statement has looked for at the latest state."""
+        if not self.reads_latest and not self.snapshot.queues:
+            self.snapshot.pin()
 
     def stop_waiting(self) -> None:
         self.waiting.give_up()
@@ -628,12 +634,13 @@ class SqliteBranch:
         if work.savepoints.are_set or self.results.streams or self.waiting.ticket is not None or self.published is not None:
             return None
         shard.check_writable()
-        if not shard.queue.try_acquire(self.rows.owner):
+        changes = as_row_changes(work.changes)
+        if changes is None or not shard.queue.try_acquire(self.rows.owner):
             return None
         ticket: Ticket | None = None
         try:
             if homes is None or homes.version == self.placed:
-                ticket = shard.writer.commit_rows(work.changes, Stamp(at_us, self.terms.user))
+                ticket = shard.writer.commit_rows(changes, Stamp(at_us, self.terms.user))
         finally:
             if ticket is None:
                 shard.queue.release()

@@ -1,8 +1,9 @@
 """Execution of a transaction's statements on its shard: reads, locking reads, writes and DDL.
 
 A write of one row by key uses `read_row` or `lock_unique_row`, and then `write_row`: the row is locked, and written with the next
-other statement or the commit. All other writes take the write lock (`write`): the engine runs them, and then the touched rows
-and unique keys are locked. If another transaction holds one, the statement is undone and waits.
+other statement or the commit. `insert_row` does the same for a new row with further keys. All other writes take the write lock
+(`write`): the engine runs them, and then the touched rows and unique keys are locked. If another transaction holds one, the
+statement is undone and waits.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.row_locks import Key, RowTicket
-from fauna.shard.shard import FixedColumns, Into, Isolation, MatchCheck, Params, TableAccess, Written
+from fauna.shard.shard import Counted, FixedColumns, Into, Isolation, MatchCheck, NewRow, Params, TableAccess, Written
 from fauna.shard.sqlite.added_columns import without_needless_scan
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
@@ -33,10 +34,13 @@ from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import Mode, ViewOutgrown
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.fastpath_stream import PacketStream
+from fauna.shard.sqlite.mvcc.deferred_inserts import highest_rowid, insert_check, parent_rows
 from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
 from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
 from fauna.shard.sqlite.mvcc.row_locks import OWNED_KEYS_MAX
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT
 from fauna.shard.sqlite.reader_pool import AnyRows
+from fauna.shard.sqlite.writer import has_large
 from fauna.shard.statement_thread import leniently
 from fauna.shard.write_lock import LockTicket
 from fauna.sqltypes import MustWait, Row, Stored
@@ -404,6 +408,47 @@ class SqliteStatements:
 
     def write_row(self, op: str, table: str, rowid: int, sql: str, params: Params) -> None:
         self.branch.work.add((table, op, rowid, rowid, sql, params))
+
+    def begin_insert(self) -> bool:
+        branch = self.branch
+        if not branch.is_open or branch.reads_lock or branch.waiting.ticket is not None or not self.defers_rows():
+            return False
+        self._shard.check_writable()
+        return self._shard.queue.try_acquire(branch.rows.owner)
+
+    def end_insert(self) -> None:
+        self._shard.queue.release()
+
+    def insert_row(
+        self, new: NewRow, values: Sequence[Stored], counter: Counted | None, *, checks_parents: bool, inline: bool
+    ) -> bool:  # fmt: skip
+        branch, writer, table = self.branch, self._shard.writer, new.table
+        work, rows, snapshot = branch.work, branch.rows, branch.snapshot
+        check = insert_check(new, writer.shapes)
+        if check is None or has_large(values):
+            return False
+        shape, row = check.shape, [values[at] if at >= 0 else None for at in check.sources]
+        found = writer.read(check.query, [row[at] for at in check.positions], branch.terms.watch, inline=inline)[0]
+        if shape.hidden:
+            first = highest_rowid(work.changes, table, found[1]) + 1
+            row[shape.rowid] = rows.free_rowid(table, shape, first, snapshot.has_changed_row)
+        rowid = row[shape.rowid]
+        if found[0] or not isinstance(rowid, int):
+            return False
+        keys: list[Key] = [(table, rowid), *writer.shapes.values_in(table, shape.keys or (), row)]
+        parents = parent_rows(check, row, found[2:], work.changes) if checks_parents else []
+        if parents is None or rows.locks.is_any_held(keys):  # a key that this transaction holds may belong to a row of its own
+            return False
+        if not snapshot.is_new_row(table, rowid, check.duplicate, [row[at] for at in check.key_positions]):
+            return False
+        if rows.locks.take(rows.owner, keys) is not None or rows.locks.take(rows.owner, parents, shared=True) is not None:
+            return False
+        if counter is not None:
+            work.add((STATEMENT, counter.table, counter.rowid, counter.rowid, counter.sql, counter.params))
+        work.add((table, "INSERT", rowid, rowid, writer.shapes.insert_of(table), row))
+        snapshot.found_rows = True
+        branch.pin_snapshot()
+        return True
 
     def change_row(self, change: KeyedChange, rowid: int, params: Params) -> int:
         op, table = change.op, change.table

@@ -65,7 +65,7 @@ from fauna.sql.bind.new_rows import (
     with_new_values,
 )
 from fauna.sql.bind.operators import compare
-from fauna.sql.bind.point import point_insert
+from fauna.sql.bind.point import keyed_insert, point_insert
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.quotients import as_quotient, item_quotient
 from fauna.sql.bind.returning import echoed_positions, needs_query, returned_columns, unqualified
@@ -144,12 +144,13 @@ class InsertBinder:
         insert = self.context.compiler.row_statement(row)
         upsert = self._upsert(row) if statement.on_duplicate else None
         replacement = self._replacement(written) if statement.replace else None
-        point = None
+        point = keyed = None
         special = upsert or replacement or returning or statement.ignore or self.context.needed.hashes.any
         special = special or table.row_security.enabled or self._triggered or bool(self.target.partitions)
         special = special or self.target.is_view or any(reads_row(self.context, column) for column in written)
         if len(self._values) == 1 and not special:
             point = point_insert(self.context, table, written, self._values[0], insert)
+            keyed = None if self._parents or _computes_on_write(table) else keyed_insert(self.context, table, written)
         keys = spread_keys(self.context.compiler, self.context.catalog, table)
         # REPLACE and upserts look for the row in the way first.  A plain INSERT checks computed keys afterwards.
         looks = has_generated_key(table) and (replacement is not None or upsert is not None and (bool(keys) or upsert.by_row))
@@ -180,6 +181,7 @@ class InsertBinder:
             generated=generated_query(self.context, table, written) if looks else None,
             has_unbounded_cost=_computes_on_write(table),
             echoed=echoed,
+            keyed=keyed,
         )
 
     def _writes_rows_as_given(self) -> bool:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from fauna.catalog.schema import Catalog, Column, Table
+from fauna.catalog.foreign_keys import parent_of, search_value
+from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
 from fauna.ir.expressions import BoundSelect, Const, ParamSource, SessionValue, Slot, TableSource, Typed
 from fauna.ir.row_statements import DeleteRow, SetValues
 from fauna.ir.statements import ChangedRow, Named, Sets
 from fauna.plan.parameters import ShardStatement, value_of
-from fauna.plan.writing import PointWrite, UniqueUpdate
+from fauna.plan.writing import KeyedInsert, PointWrite, UniqueUpdate
+from fauna.shard.shard import NewRow, ParentKey
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.subqueries import is_unique_lookup
@@ -33,6 +35,35 @@ def point_insert(
     find = context.compiler.statement(Named(table, value))
     given = _given(zip(written, values, strict=True))
     return PointWrite(table.physical, value_of(value), value, find, sql, _required(written), _shard_of(catalog, table), given)
+
+
+def keyed_insert(context: BindContext, table: Table, written: Sequence[Column]) -> KeyedInsert | None:
+    """Plan a single-row INSERT whose foreign keys are all enforced by triggers as a point write; None if it does not qualify."""
+    catalog = context.catalog
+    if context.remote or table.temporary or is_spread(catalog, table) or not _has_no_rules(table, table.columns):
+        return None
+    parents = []
+    for key in table.foreign_keys:
+        parent = _parent_key(catalog, table, key)
+        if parent is None:
+            return None
+        parents.append(parent)
+    return KeyedInsert(NewRow(table.physical, tuple([each.physical for each in written]), tuple(parents)), _required(written))
+
+
+def _parent_key(catalog: Catalog, table: Table, key: ForeignKey) -> ParentKey | None:
+    """Describe a foreign key; None unless its parent exists and is searched for the child's values as they are stored."""
+    parent = parent_of(table, key, catalog)
+    if parent is None:
+        return None
+    columns, referenced = [], []
+    for name, ref_name in zip(key.columns, key.ref_columns, strict=True):
+        column, target = table.by_name[name.lower()], parent.column(ref_name)
+        if target is None or search_value((table, column), "?", (parent, target)) != "?":
+            return None
+        columns.append(column.physical)
+        referenced.append(target.physical)
+    return ParentKey(tuple(columns), parent.physical, tuple(referenced))
 
 
 def point_update(context: BindContext, source: TableSource, sets: Sets, where: Typed | None) -> PointWrite | None:

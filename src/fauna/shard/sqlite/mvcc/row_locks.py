@@ -15,7 +15,7 @@ from fauna.shard.row_locks import Key, RowLocks
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.mvcc.matched_rows import MatchedRows
 from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
-from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, TableMetadata
 
 OWNED_KEYS_MAX: Final = 10_000
 """The most keys that a transaction locks; beyond that it keeps the write lock instead."""
@@ -217,14 +217,17 @@ class TransactionRowLocks:
 
     def _find_free_rowid(self, index: int, was_used: Callable[[str, int], bool]) -> None:
         """Renumber a new row whose hidden rowid identifies another row: an uncommitted one, or one in the snapshot."""
-        locks, writer = self.locks, self._work.writer
+        writer = self._work.writer
         table, _, given = writer.change_capture.changes[index][:3]
         shape = writer.shapes.of(table)
-        if not shape.hidden:
-            return
-        # A gap keeps the next rows of two transactions from colliding again. Without a key, rowids give the order of insertion.
-        rowid, step = given, _ROWID_GAP if shape.keys else 1
-        while locks.blocked(self.owner, [(table, rowid)]) == (table, rowid) or was_used(table, rowid):
-            rowid += step
+        rowid = self.free_rowid(table, shape, given, was_used) if shape.hidden else given
         if rowid != given:
             writer.give_new_rowid(table, index, rowid)
+
+    def free_rowid(self, table: str, shape: TableMetadata, first: int, was_used: Callable[[str, int], bool]) -> int:
+        """Return a hidden rowid from `first` on that others have neither locked nor used since the snapshot."""
+        # A gap keeps the next rows of two transactions from colliding again. Without a key, rowids give the order of insertion.
+        rowid, step = first, _ROWID_GAP if shape.keys else 1
+        while self.locks.blocked(self.owner, [(table, rowid)]) == (table, rowid) or was_used(table, rowid):
+            rowid += step
+        return rowid

@@ -25,7 +25,7 @@ from fauna.errors import SqlError, error
 from fauna.result.packets import PacketQuery
 from fauna.shard.conflict import Changed, Place, ReadSet, SnapshotFate, decide, is_changed, merge, place_of
 from fauna.shard.engine_errors import EngineError, NoSuchObject
-from fauna.shard.shard import REPEATABLE_READ, Isolation, MatchCheck, Siblings, TableAccess, TransactionOptions
+from fauna.shard.shard import REPEATABLE_READ, Isolation, MatchCheck, Params, Siblings, TableAccess, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.mvcc.index_entries import have_left_index
@@ -498,6 +498,14 @@ class Snapshot:
         tables.update([table for table in changed if table in left.tables or table in writer.change_capture.whole])
         if tables or self._refilled_rows(mark):
             self.must_move(tables)
+
+    def is_new_row(self, table: str, rowid: int, duplicate: str, params: Params) -> bool:
+        """Tell whether a row that has no duplicate now is sure to replace no row of the snapshot, which `duplicate` finds."""
+        if self.reader is None:
+            return True
+        if not self._catch_up() or is_changed(table, rowid, self._changed):
+            return False
+        return table not in self._deleted_from or not self.finds(MatchCheck(duplicate, params, table))
 
     def note_overwritten(self, mark: int) -> None:
         """Record the snapshot's rows that the writes from `mark` on replace; they stay hidden if the new rows are deleted."""

@@ -28,7 +28,7 @@ from fauna.sqltypes import Stored
 Change = tuple[str, str, int, int, Any, Any]
 
 # The table name of a change that is a whole statement on a table without row locks. The real table takes the place of the
-# operation, and the statement is replayed verbatim.
+# operation, and the statement is replayed verbatim. The rowid is that of the only row that it updates, or 0 if that is unknown.
 STATEMENT: Final = ""
 
 _EXPRESSION: Final = -2  # the column number that SQLite reports for an index part that is an expression
@@ -118,11 +118,13 @@ class TableMetadataCache:
         self._equal_key = equal_key
         self._shapes: dict[str, TableMetadata] = {}
         self._inserts: dict[str, str] = {}
+        self.insert_checks: dict[object, Any] = {}  # of `deferred_inserts`, which are derived from the metadata
 
     def forget(self) -> None:
         """Clear the cache, because the schema is changing."""
         self._shapes.clear()
         self._inserts.clear()
+        self.insert_checks.clear()
 
     def of(self, table: str) -> TableMetadata:
         shape = self._shapes.get(table)
@@ -157,14 +159,15 @@ class TableMetadataCache:
         if not shape.keys:
             return []
         row = self.image(table, rowid)
-        return self._values(table, shape.keys, row) if row is not None else []
+        return self.values_in(table, shape.keys, row) if row is not None else []
 
     def keys_among(self, table: str, values: dict[str, Stored]) -> list[tuple[Any, ...]]:
         """Return the values of the unique keys whose columns are all in `values`."""
         shape = self.of(table)
-        return self._values(table, shape.keys or (), [values.get(name) for name in shape.columns])
+        return self.values_in(table, shape.keys or (), [values.get(name) for name in shape.columns])
 
-    def _values(self, table: str, keys: Sequence[UniqueKey], row: Sequence[Stored]) -> list[tuple[Any, ...]]:
+    def values_in(self, table: str, keys: Sequence[UniqueKey], row: Sequence[Stored]) -> list[tuple[Any, ...]]:
+        """Return a row's comparable values in these keys, except those with a NULL."""
         values = []
         for key in keys:
             parts = [self._comparable(row[part.position], part) for part in key.parts]
@@ -283,6 +286,19 @@ class TableMetadataCache:
     def _pragma(self, name: str, subject: str) -> list[Any]:
         self._handle.guard.start(None, inline=False)
         return self._handle.connection.execute(f'PRAGMA {name}("{subject}")').fetchall()
+
+
+def as_row_changes(changes: list[Change]) -> list[Change] | None:
+    """Return frozen changes with each STATEMENT as an UPDATE of its row, or None if the rows of one are unknown."""
+    rows: list[Change] = []
+    for change in changes:
+        if change[0] != STATEMENT:
+            rows.append(change)
+        elif change[2]:
+            rows.append((change[1], "UPDATE", change[2], change[3], change[4], change[5]))
+        else:
+            return None
+    return rows
 
 
 def size_of(changes: Iterable[Change]) -> int:

@@ -1,0 +1,124 @@
+"""Deferred inserts: a row with unique and foreign keys joins the write set without a replay, and its keys still hold."""
+
+from __future__ import annotations
+
+import pytest
+
+from fauna.sqltypes import MustWait
+from tests.generators.interleavings import answer, database
+from tests.unit.session.test_private_views import assert_intact, script
+
+SCHEMA = (
+    "CREATE TABLE shop (id INT PRIMARY KEY, n INT) SINGLE",
+    "CREATE TABLE sale (shop INT, code VARCHAR(9), n INT NOT NULL, PRIMARY KEY (shop, code), "
+    "FOREIGN KEY (shop) REFERENCES shop (id)) SINGLE",
+    "CREATE TABLE line (id INT AUTO_INCREMENT PRIMARY KEY, shop INT, code VARCHAR(9), tag VARCHAR(9) UNIQUE, "
+    "FOREIGN KEY (shop, code) REFERENCES sale (shop, code)) SINGLE",
+    "CREATE TABLE log (n INT) SINGLE",
+    "INSERT INTO shop VALUES (1, 0), (2, 0), (3, 0)",
+    "INSERT INTO sale VALUES (1, 'old', 0), (1, 'spare', 0)",
+    "INSERT INTO line VALUES (NULL, 1, 'old', 'old')",
+)
+ELSEWHERE = "UPDATE shop SET n = n + 1 WHERE id = 3"
+
+
+@pytest.fixture(params=[1, 4])
+def pair(request):
+    with database(request.param, 2) as sessions:
+        script(sessions[0], *SCHEMA)
+        yield sessions
+        for session in sessions:
+            script(session, "ROLLBACK")
+        assert_intact(sessions[0])
+
+
+def is_in_engine(session):
+    work = session.transactions.current.writer(0).branch.work
+    return work.offered or work.view is not None
+
+
+def test_a_parent_and_its_children_are_written_only_at_commit(pair):
+    first, second = pair
+    script(first, "BEGIN", "UPDATE shop SET n = 1 WHERE id = 1", "INSERT INTO sale VALUES (1, 'a', 0)")
+    for number in range(2, 12):
+        for sql in (f"INSERT INTO log VALUES ({number})", f"INSERT INTO line (code, shop, tag) VALUES ('a', 1, {number})"):
+            script(second, ELSEWHERE)
+            assert script(first, sql) == 1 and not is_in_engine(first)
+        assert script(first, "SELECT LAST_INSERT_ID()") == [(number,)]
+    script(first, "COMMIT")
+    assert script(second, "SELECT GROUP_CONCAT(n) FROM log") == [("2,3,4,5,6,7,8,9,10,11",)]
+    assert script(second, "SELECT COUNT(*) FROM line WHERE id = tag AND code = 'a'") == [(10,)]
+    assert list(second.storage.shards[0].autocommit_query("SELECT max(next) FROM auto_increment", (), inline=False)) == [(12,)]
+
+
+@pytest.mark.parametrize(
+    ("before", "insert", "expected"),
+    [
+        ((), "sale VALUES (1, 'OLD ', 0)", "ERROR 1062"),
+        ((), "sale VALUES (9, 'a', 0)", "ERROR 1452"),
+        ((), "sale VALUES (1, 'a', NULL)", "ERROR 1048"),
+        ((), "sale VALUES (1, 'a\udc80', 0)", "ERROR 1366"),
+        ((), "line VALUES (1, 1, 'old', NULL)", "ERROR 1062"),
+        ((), "line VALUES (NULL, 9, NULL, NULL)", 1),
+        (("SET foreign_key_checks = 0",), "sale VALUES (9, 'a', 0)", 1),
+        (("INSERT INTO sale VALUES (1, 'a', 0)",), "sale VALUES (1, 'A', 0)", "ERROR 1062"),
+        (("INSERT INTO sale VALUES (1, 'a', 0)",), "line VALUES (NULL, 1, 'A', NULL)", 1),
+        (("INSERT INTO sale VALUES (1, 'a', 0)",), "line VALUES (NULL, 2, 'a', NULL)", "ERROR 1452"),
+        (("INSERT INTO line VALUES (NULL, 1, 'old', 'a')",), "line VALUES (2, 1, 'old', 'b')", "ERROR 1062"),
+        (("UPDATE line SET tag = 'new'",), "line VALUES (NULL, 1, 'old', 'new')", "ERROR 1062"),
+        (("DELETE FROM sale WHERE code = 'spare'",), "sale VALUES (1, 'spare', 0)", 1),
+        (("DELETE FROM sale WHERE code = 'spare'",), "line VALUES (NULL, 1, 'spare', NULL)", "ERROR 1452"),
+        (("UPDATE sale SET code = 'a' WHERE code = 'spare'",), "line VALUES (NULL, 1, 'spare', NULL)", "ERROR 1452"),
+        (("UPDATE shop SET id = 9 WHERE id = 2",), "sale VALUES (2, 'a', 0)", "ERROR 1452"),
+        (("INSERT INTO shop VALUES (9, 0)", "DELETE FROM shop WHERE id = 9"), "sale VALUES (9, 'a', 0)", "ERROR 1452"),
+        (("SAVEPOINT s", "INSERT INTO shop VALUES (9, 0)", "ROLLBACK TO s"), "sale VALUES (9, 'a', 0)", "ERROR 1452"),
+        (("SAVEPOINT s", "INSERT INTO sale VALUES (1, 'a', 0)", "ROLLBACK TO s"), "sale VALUES (1, 'a', 0)", 1),
+    ],
+)
+def test_keys_are_checked_against_the_write_set(pair, before, insert, expected):
+    first, second = pair
+    script(first, "BEGIN", *before)
+    script(second, ELSEWHERE)
+    assert answer(first, f"INSERT INTO {insert}") == expected
+    script(first, "COMMIT")
+
+
+@pytest.mark.parametrize(
+    ("held", "waiting", "expected"),
+    [
+        ("INSERT INTO sale VALUES (2, 'a', 0)", "INSERT INTO sale VALUES (2, 'A', 0)", "ERROR 1062"),
+        ("INSERT INTO sale VALUES (2, 'a', 0)", "DELETE FROM shop WHERE id = 2", "ERROR 1451"),
+        ("DELETE FROM shop WHERE id = 2", "INSERT INTO sale VALUES (2, 'a', 0)", "ERROR 1452"),
+        ("DELETE FROM sale WHERE code = 'spare'", "INSERT INTO sale VALUES (1, 'spare', 0)", 1),
+    ],
+)
+def test_keys_and_parents_are_locked(pair, held, waiting, expected):
+    first, second = pair
+    script(first, "BEGIN", held)
+    script(second, "BEGIN")
+    with pytest.raises(MustWait):
+        answer(second, waiting)
+    script(first, "COMMIT")
+    assert answer(second, waiting) == expected
+
+
+def test_a_key_that_was_deleted_since_the_snapshot_is_a_conflict(pair):
+    first, second = pair
+    script(first, "BEGIN", "SELECT * FROM sale")
+    script(second, "DELETE FROM sale WHERE code = 'spare'")
+    assert script(first, "INSERT INTO sale VALUES (1, 'a', 0)") == 1 and not is_in_engine(first)
+    assert answer(first, "INSERT INTO sale VALUES (1, 'spare', 0)") == "ERROR 1213"
+
+
+def test_a_refused_row_warns_once_and_uses_one_id(pair):
+    first, _ = pair
+    script(first, "SET sql_mode = ''", "BEGIN")
+    assert answer(first, "INSERT INTO line VALUES (NULL, 1, 'much too long', NULL)") == "ERROR 1452"
+    assert [row[1] for row in script(first, "SHOW WARNINGS")] == [1452, 1265]
+    assert script(first, "INSERT INTO line VALUES ()", "SELECT LAST_INSERT_ID()") == [(3,)]
+
+
+def test_a_new_unique_key_is_checked(pair):
+    first, _ = pair
+    script(first, "BEGIN", "INSERT INTO log VALUES (1)", "COMMIT", "ALTER TABLE log ADD UNIQUE (n)", "BEGIN")
+    assert answer(first, "INSERT INTO log VALUES (1)") == "ERROR 1062"
