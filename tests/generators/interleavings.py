@@ -107,9 +107,10 @@ def _sale(rng: random.Random) -> list[Step]:
     for _ in range(rng.randint(2, 5)):
         code, at = f"'{rng.choice('sssS')}{number}'", rng.randint(1, 4)
         steps.append(rng.choice([
-            *[f"INSERT INTO sale VALUES (NULL, {code}, 1, {rng.randint(1, KEYS + 2)}, 0)"] * 3,
+            *[f"INSERT INTO sale VALUES (NULL, {code}, 1, {rng.randint(1, KEYS + 2)}, 0){rng.choice(['', ' RETURNING id'])}"] * 3,
             *[f"INSERT INTO line VALUES ({code}, {at})"] * 4,
-            f"UPDATE sale SET n = n + 1 WHERE code = {code}",
+            f"UPDATE sale SET n = n + 1{rng.choice(['', f', code = {code}', f', item = {at}'])} WHERE code = {code}",
+            f"DELETE FROM line WHERE code = {code} AND at = {at}",
             f"UPDATE sale SET code = 's{rng.randint(1, 12)}' WHERE code = {code}",
             f"DELETE FROM {rng.choice(['sale', 'line'])} WHERE code = {code}",
         ]))  # fmt: skip

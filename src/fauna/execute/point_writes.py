@@ -71,7 +71,7 @@ def update(run: RowRun, plan: UpdatePlan, args: Args) -> Counts | None:
 def delete(run: RowRun, plan: DeletePlan, args: Args) -> Counts | None:
     point = plan.point
     if point is None:
-        return None
+        return _delete_by_unique_key(run, plan, args) if plan.unique else None
     rowid = point.rowid(args, run.supply)
     return _delete(run, point, rowid, point.select.params.build(args, run.supply)) if type(rowid) is int else None
 
@@ -125,6 +125,8 @@ def _insert_numbered(run: RowRun, writer: Statements, plan: InsertPlan, keyed: K
         return None
     counts = _one_row(plan, number)
     counts.generated_id = generated
+    if plan.echoed:
+        counts.rows.append(plan.echo(row))
     return counts
 
 
@@ -162,6 +164,8 @@ def _updated(
 ) -> Counts | None:
     changed = 0
     for changes, *values in found:
+        if changes is None:  # a key changes
+            return None
         if changes:
             if lacks_value(values, plan):
                 return None
@@ -177,6 +181,22 @@ def _delete(run: RowRun, point: PointWrite, rowid: int, params: Sequence[Stored]
     if found:
         writer.write_row("DELETE", point.table, rowid, point.write, (rowid,))
     return Counts(len(found)) if found is not None else None
+
+
+def _delete_by_unique_key(run: RowRun, plan: DeletePlan, args: Args) -> Counts | None:
+    warnings, writer, table = run.context.warnings_count, run.transaction.writer(SINGLE_SHARD), plan.table.physical
+    if not writer.defers_rows():
+        return None
+    match = MatchCheck(plan.match.sql, plan.match.params.build(args, run.supply), table)
+    rowid = writer.lock_unique_row(match, inline=run.inline)
+    if rowid is not None:
+        run.must_be_current()
+        found = writer.read_locked_row(table, rowid, match.sql, match.params, inline=run.inline)
+        if found and run.context.warnings_count == warnings:
+            writer.write_row("DELETE", table, rowid, plan.unique, (rowid,))
+            return Counts(1)
+    _discard_warnings(run.context, warnings)
+    return None
 
 
 def _writer(run: RowRun, point: PointWrite, rowid: int) -> Statements:

@@ -53,11 +53,15 @@ class NewValues:
 
 @dataclass(frozen=True, slots=True)
 class ChangedRow:
-    """A SELECT of whether an UPDATE changes its single row, followed by the new values.  Their warnings are issued twice."""
+    """A SELECT of whether an UPDATE changes its single row, followed by the new values.  Their warnings are issued twice.
+
+    keys  assigned columns whose new values are left out; the first column is NULL if one of them changes
+    """
 
     source: TableSource
     sets: Sets
     where: Typed
+    keys: tuple[Column, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

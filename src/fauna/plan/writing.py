@@ -243,7 +243,10 @@ class InsertPlan:
 
 @dataclass(frozen=True, slots=True)
 class UniqueUpdate:
-    """A `PointWrite` for an UPDATE on the first shard that fixes a unique key instead of the rowid."""
+    """A `PointWrite` for an UPDATE on the first shard that fixes a unique key instead of the rowid.
+
+    It may assign key columns, as an ORM does that saves a whole row, but applies only if their values stay the same.
+    """
 
     select: ShardStatement
     write: str
@@ -368,6 +371,7 @@ class DeletePlan:
     reads_others: bool = False  # as in `RowwiseUpdatePlan`
     has_pure_subquery: bool = False  # the condition has a subquery, and can be evaluated again; only on one shard
     typed: Delete | None = None  # as in `UpdatePlan`
+    unique: str = ""  # deletes by rowid the row that `match` finds by a unique key, as a point write on the first shard
 
 
 @dataclass(frozen=True, slots=True)

@@ -525,7 +525,7 @@ def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Coun
 def _names_one_row(plan: ChangePlan) -> bool:
     if isinstance(plan, UpdatePlan):
         return plan.point is not None or plan.unique is not None
-    return isinstance(plan, DeletePlan) and plan.point is not None
+    return isinstance(plan, DeletePlan) and (plan.point is not None or bool(plan.unique))
 
 
 def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:

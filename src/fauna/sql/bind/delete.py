@@ -20,7 +20,7 @@ from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
-from fauna.sql.bind.point import point_delete
+from fauna.sql.bind.point import point_delete, unique_delete
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
@@ -87,6 +87,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
                 reads_others=has_query(where) and reads_others(context, BoundSelect((), source, where), [source]),
                 has_pure_subquery=has_query(where) and is_pure(context) and not any_volatile([where]),
                 typed=Delete(source, where) if context.remote else None,
+                unique="" if point is not None or statement.returning else unique_delete(context, source, where),
             )  # fmt: skip
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)

@@ -145,11 +145,11 @@ class InsertBinder:
         upsert = self._upsert(row) if statement.on_duplicate else None
         replacement = self._replacement(written) if statement.replace else None
         point = keyed = None
-        special = upsert or replacement or returning or statement.ignore or self.context.needed.hashes.any
+        special = upsert or replacement or returning and not echoed or statement.ignore or self.context.needed.hashes.any
         special = special or table.row_security.enabled or self._triggered or bool(self.target.partitions)
         special = special or self.target.is_view or any(reads_row(self.context, column) for column in written)
         if len(self._values) == 1 and not special:
-            point = point_insert(self.context, table, written, self._values[0], insert)
+            point = None if returning else point_insert(self.context, table, written, self._values[0], insert)
             keyed = None if self._parents or _computes_on_write(table) else keyed_insert(self.context, table, written)
         keys = spread_keys(self.context.compiler, self.context.catalog, table)
         # REPLACE and upserts look for the row in the way first.  A plain INSERT checks computed keys afterwards.

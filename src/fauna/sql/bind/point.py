@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from fauna.catalog.expressions import names_in
 from fauna.catalog.foreign_keys import parent_of, search_value
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
 from fauna.ir.expressions import BoundSelect, Const, ParamSource, SessionValue, Slot, TableSource, Typed
-from fauna.ir.row_statements import DeleteRow, SetValues
+from fauna.ir.row_statements import DeleteRow, SetValues, is_on_update
 from fauna.ir.statements import ChangedRow, Named, Sets
+from fauna.parser import parse_expression
 from fauna.plan.parameters import ShardStatement, value_of
 from fauna.plan.writing import KeyedInsert, PointWrite, UniqueUpdate
 from fauna.shard.shard import NewRow, ParentKey
@@ -72,7 +74,7 @@ def point_update(context: BindContext, source: TableSource, sets: Sets, where: T
     rowid = _fixed_rowid(source, where)
     if rowid is None or where is None or context.remote or not _is_found_by_rowid(catalog, table):
         return None
-    if not _assigns_alone(catalog, table, columns):
+    if not _has_no_rules(table, columns) or _keys_among(catalog, table, columns):
         return None
     find = context.compiler.statement(ChangedRow(source, sets, where))
     write = context.compiler.row_statement(SetValues(table, columns))
@@ -81,13 +83,23 @@ def point_update(context: BindContext, source: TableSource, sets: Sets, where: T
 
 
 def unique_update(context: BindContext, source: TableSource, sets: Sets, where: Typed | None) -> UniqueUpdate | None:
-    columns = tuple([column for column, _ in sets])
-    if where is None or not finds_unique_row(context, BoundSelect((), source, where)):
+    table, assigned = source.table, [column for column, _ in sets]
+    if where is None or not finds_unique_row(context, BoundSelect((), source, where)) or not _has_no_rules(table, assigned):
         return None
-    if not _assigns_alone(context.catalog, source.table, columns):
+    keys = _keys_among(context.catalog, table, assigned)
+    columns = tuple([column for column in assigned if column not in keys])
+    if not columns or any(column in keys and is_on_update(value) for column, value in sets):
         return None
-    write = context.compiler.row_statement(SetValues(source.table, columns))
-    return UniqueUpdate(context.compiler.statement(ChangedRow(source, sets, where)), write, _required(columns))
+    write = context.compiler.row_statement(SetValues(table, columns))
+    return UniqueUpdate(context.compiler.statement(ChangedRow(source, sets, where, keys)), write, _required(columns))
+
+
+def unique_delete(context: BindContext, source: TableSource, where: Typed | None) -> str:
+    """Return the DELETE by rowid for a row that a unique key finds and that no row can refer to; otherwise ""."""
+    table = source.table
+    if not _has_no_rules(table, ()) or context.catalog.children_of(table):
+        return ""
+    return context.compiler.row_statement(DeleteRow(table)) if finds_unique_row(context, BoundSelect((), source, where)) else ""
 
 
 def finds_unique_row(context: BindContext, select: BoundSelect) -> bool:
@@ -143,16 +155,25 @@ def _writes_alone(catalog: Catalog, table: Table) -> bool:
     return _has_no_rules(table, table.columns) and not has_keys and not catalog.children_of(table)
 
 
-def _assigns_alone(catalog: Catalog, table: Table, columns: Sequence[Column]) -> bool:
-    """Return whether valid values can be assigned to these columns without failing and without effects elsewhere."""
+def _keys_among(catalog: Catalog, table: Table, columns: Sequence[Column]) -> tuple[Column, ...]:
+    """Return the columns whose change may violate a key, or affect other rows or the AUTO_INCREMENT counter."""
     keyed = [part.column for index in table.indexes if index.unique for part in index.parts]
     keyed += [name for key in table.foreign_keys for name in key.columns]
     keyed += [name for _, key in catalog.children_of(table) for name in key.ref_columns]
     names = {name.lower() for name in keyed}
-    return _has_no_rules(table, columns) and not any(each.auto_increment or each.name.lower() in names for each in columns)
+    return tuple([each for each in columns if each.auto_increment or each.name.lower() in names])
 
 
 def _has_no_rules(table: Table, written: Sequence[Column]) -> bool:
-    if table.checks or table.partitioning is not None and table.partitioning.refuses:
+    """Tell whether the engine stores valid values of these columns as they are, without checking or computing anything."""
+    if table.partitioning is not None and table.partitioning.refuses or _is_checked(table, written):
         return False
     return not any(each.generated or each.is_encrypted for each in table.columns) and not any(c.declared_json for c in written)
+
+
+def _is_checked(table: Table, written: Sequence[Column]) -> bool:
+    """Tell whether writing these columns evaluates a CHECK.  An UPDATE evaluates only those that name an assigned column."""
+    if len(written) == len(table.columns):
+        return bool(table.checks)
+    checked = {name.lower() for check in table.checks for name in names_in(parse_expression(check.text))}
+    return any(column.name.lower() in checked for column in written)

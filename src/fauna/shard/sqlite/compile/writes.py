@@ -65,7 +65,10 @@ def new_values(emitter: Emitter, statement: s.NewValues) -> str:
 def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
     source, sets = statement.source, statement.sets
     changes = _changes(emitter, source.table, source.alias, sets)
-    values = ", ".join(emitter.value(value) for _, value in sets)
+    if statement.keys:
+        rekeys = _changes(emitter, source.table, source.alias, tuple([each for each in sets if each[0] in statement.keys]))
+        changes = f"CASE WHEN NOT ({changes}) THEN 0 WHEN NOT ({rekeys}) THEN 1 END"
+    values = ", ".join(emitter.value(value) for column, value in sets if column not in statement.keys)
     condition = emitter.condition(statement.where) + if_long(source.table, source.alias)
     return f"SELECT {changes}, {values} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
 

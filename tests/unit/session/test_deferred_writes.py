@@ -1,4 +1,4 @@
-"""Deferred inserts: a row with unique and foreign keys joins the write set without a replay, and its keys still hold."""
+"""Deferred writes: a row with unique and foreign keys joins the write set without a replay, and its keys still hold."""
 
 from __future__ import annotations
 
@@ -122,3 +122,51 @@ def test_a_new_unique_key_is_checked(pair):
     first, _ = pair
     script(first, "BEGIN", "INSERT INTO log VALUES (1)", "COMMIT", "ALTER TABLE log ADD UNIQUE (n)", "BEGIN")
     assert answer(first, "INSERT INTO log VALUES (1)") == "ERROR 1062"
+
+
+def test_returning_repeats_the_values_of_a_deferred_row(pair):
+    first, _ = pair
+    assert script(first, "BEGIN", "INSERT INTO line (tag) VALUES ('a') RETURNING shop, id") == [(None, 2)]
+    assert not is_in_engine(first)
+
+
+@pytest.mark.parametrize(
+    ("sql", "expected", "is_deferred", "after"),
+    [
+        ("UPDATE post SET shop = 1, slug = 'a', n = 5, id = 1 WHERE id = 1", 1, True, [(1, "a", 5)]),
+        ("UPDATE post SET shop = 1, slug = 'a', n = 0 WHERE id = 1", 0, True, [(1, "a", 0)]),
+        ("UPDATE post SET shop = 1, slug = 'A', n = 5 WHERE id = 1", 1, False, [(1, "A", 5)]),
+        ("UPDATE post SET shop = NULL, n = 0 WHERE slug = 'a'", 1, False, [(None, "a", 0)]),
+        ("UPDATE post SET n = 2, shop = n WHERE id = 1", 1, False, [(2, "a", 2)]),
+        ("UPDATE post SET shop = 9, n = 5 WHERE id = 1", "ERROR 1452", False, [(1, "a", 0)]),
+        ("UPDATE post SET slug = 'b', n = 5 WHERE id = 1", "ERROR 1062", False, [(1, "a", 0)]),
+        ("UPDATE post SET doc = '{' WHERE id = 1", "ERROR 4025", False, [(1, "a", 0)]),
+        ("UPDATE post SET HIGH = -1, n = 5 WHERE id = 1", "ERROR 4025", False, [(1, "a", 0)]),
+        ("DELETE FROM post WHERE slug = 'A'", 1, True, []),
+        ("DELETE FROM post WHERE id = 1 AND n = 1", 0, False, [(1, "a", 0)]),
+        ("DELETE FROM sale WHERE shop = 1 AND code = 'old'", "ERROR 1451", False, [(1, "a", 0)]),
+    ],
+)
+def test_a_change_of_one_row_is_deferred_unless_a_key_or_check_applies(pair, sql, expected, is_deferred, after):
+    first, second = pair
+    script(
+        first,
+        "CREATE TABLE post (id INT PRIMARY KEY, shop INT, slug VARCHAR(9) UNIQUE, n INT, doc JSON, low INT, high INT, "
+        "CHECK (low <= high), FOREIGN KEY (shop) REFERENCES shop (id)) SINGLE",
+        "INSERT INTO post VALUES (1, 1, 'a', 0, '{}', 0, 0), (2, 1, 'b', 0, '{}', 0, 0)",
+        "BEGIN",
+    )
+    assert answer(first, sql) == expected and is_in_engine(first) != is_deferred
+    script(first, "COMMIT")
+    assert script(second, "SELECT shop, slug, n FROM post WHERE id = 1") == after
+
+
+def test_a_deferred_delete_keeps_its_unique_values_until_commit(pair):
+    first, second = pair
+    script(first, "BEGIN", "DELETE FROM line WHERE tag = 'old'")
+    assert not is_in_engine(first)
+    script(second, "BEGIN")
+    with pytest.raises(MustWait):
+        answer(second, "INSERT INTO line (tag) VALUES ('old')")
+    script(first, "COMMIT")
+    assert answer(second, "INSERT INTO line (tag) VALUES ('old')") == 1
