@@ -170,3 +170,11 @@ def test_a_deferred_delete_keeps_its_unique_values_until_commit(pair):
         answer(second, "INSERT INTO line (tag) VALUES ('old')")
     script(first, "COMMIT")
     assert answer(second, "INSERT INTO line (tag) VALUES ('old')") == 1
+
+
+def test_large_deferred_rows_are_not_committed_on_the_event_loop(pair):
+    first, _ = pair
+    script(first, "CREATE TABLE page (body MEDIUMTEXT) SINGLE", "BEGIN")
+    for _ in range(12):
+        answer(first, f"INSERT INTO page VALUES ('{'x' * 100_000}')", inline=False)
+    assert not is_in_engine(first) and first.transactions.current.is_large == (first.storage.shards[0].views is not None)

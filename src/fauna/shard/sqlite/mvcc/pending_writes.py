@@ -314,6 +314,7 @@ class PendingWrites:
     def add(self, change: Change) -> None:
         """Append a frozen change, which the engine applies with the next statement or the commit."""
         self.changes.append(change)
+        self._bytes += size_of(self.changes[-1:])
         self.savepoints.kept = self._counted = self.base = len(self.changes)
 
     def take_back_latest(self) -> None:
