@@ -150,8 +150,8 @@ def _update_by_unique_key(run: RowRun, plan: UpdatePlan, unique: UniqueUpdate, a
     if not writer.defers_rows():
         return None
     params = assignments(unique.select.params, args, run.supply)
-    match = MatchCheck(plan.match.sql, plan.match.params.build(args, run.supply), table)
-    rowid = writer.lock_unique_row(match, inline=run.inline)
+    find = unique.find or plan.match
+    rowid = writer.lock_unique_row(MatchCheck(find.sql, find.params.build(args, run.supply), table), inline=run.inline)
     if rowid is None:
         return None
     run.must_be_current()

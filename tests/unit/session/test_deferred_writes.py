@@ -178,3 +178,10 @@ def test_large_deferred_rows_are_not_committed_on_the_event_loop(pair):
     for _ in range(12):
         answer(first, f"INSERT INTO page VALUES ('{'x' * 100_000}')", inline=False)
     assert not is_in_engine(first) and first.transactions.current.is_large == (first.storage.shards[0].views is not None)
+
+
+def test_a_refused_change_of_a_key_locks_what_the_general_path_locks(pair):
+    first, second = pair
+    script(first, "BEGIN")
+    assert answer(first, "UPDATE sale SET code = 'a', n = 1 WHERE shop = 1 AND code = 'old'") == "ERROR 1451"
+    assert answer(second, "INSERT INTO sale VALUES (1, 'old', 0)") == "ERROR 1062"

@@ -91,7 +91,8 @@ def unique_update(context: BindContext, source: TableSource, sets: Sets, where: 
     if not columns or any(column in keys and is_on_update(value) for column, value in sets):
         return None
     write = context.compiler.row_statement(SetValues(table, columns))
-    return UniqueUpdate(context.compiler.statement(ChangedRow(source, sets, where, keys)), write, _required(columns))
+    find = context.compiler.statement(ChangedRow(source, sets, where, keys, finds=True)) if keys else None
+    return UniqueUpdate(context.compiler.statement(ChangedRow(source, sets, where, keys)), write, _required(columns), find)
 
 
 def unique_delete(context: BindContext, source: TableSource, where: Typed | None) -> str:

@@ -63,14 +63,21 @@ def new_values(emitter: Emitter, statement: s.NewValues) -> str:
 
 
 def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
-    source, sets = statement.source, statement.sets
-    changes = _changes(emitter, source.table, source.alias, sets)
-    if statement.keys:
-        rekeys = _changes(emitter, source.table, source.alias, tuple([each for each in sets if each[0] in statement.keys]))
-        changes = f"CASE WHEN NOT ({changes}) THEN 0 WHEN NOT ({rekeys}) THEN 1 END"
-    values = ", ".join(emitter.value(value) for column, value in sets if column not in statement.keys)
+    source, sets, keys = statement.source, statement.sets, statement.keys
+    if statement.finds:
+        selected = f"CASE WHEN {_keeps_keys(emitter, statement)} THEN {source.alias}._rowid_ END"
+    else:
+        changes = _changes(emitter, source.table, source.alias, sets)
+        if keys:
+            changes = f"CASE WHEN NOT ({changes}) THEN 0 WHEN {_keeps_keys(emitter, statement)} THEN 1 END"
+        selected = ", ".join([changes, *[emitter.value(value) for column, value in sets if column not in keys]])
     condition = emitter.condition(statement.where) + if_long(source.table, source.alias)
-    return f"SELECT {changes}, {values} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
+    return f"SELECT {selected} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
+
+
+def _keeps_keys(emitter: Emitter, statement: s.ChangedRow) -> str:
+    sets = tuple([each for each in statement.sets if each[0] in statement.keys])
+    return f"NOT ({_changes(emitter, statement.source.table, statement.source.alias, sets)})"
 
 
 def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
