@@ -112,7 +112,7 @@ def test_lost_keys_are_refused(tmp_path: Path) -> None:
         run(data, "SELECT 1")
     (data / "row-keys.db").touch()
     assert run(data, "SELECT id FROM t") == [(1,)]
-    with pytest.raises(FaunaError, match="whose key .* is not in row-keys.db"):
+    with pytest.raises(FaunaError, match="whose encryption key .* is not in row-keys.db"):
         run(data, "SELECT s FROM t")
     (data / "row-keys.db").write_bytes(kept)
     assert run(data, "SELECT s FROM t") == [("a",)]

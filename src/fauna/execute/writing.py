@@ -391,7 +391,9 @@ def _settle(run: Run, target: TargetUpdate, shard: int, rowid: Stored, old: Mapp
     if target.move is not None:
         move_row(transaction, target.move, shard, rowid)
     if run.context.foreign_key_checks:
-        hold_parents(run, target.parents, row, old)
+        # As in InnoDB, a row with a new primary key needs its parents even if its foreign keys are unchanged.
+        key = [part.column.lower() for part in table.primary_key.parts] if table.primary_key is not None else []
+        hold_parents(run, target.parents, row, old if all(old.get(name) == row[name] for name in key) else None)
         parents_changed(run, target.children, old, row)
 
 
