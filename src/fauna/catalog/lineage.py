@@ -43,8 +43,9 @@ def lineage(table: Table) -> int:
 def continues(earlier: Table, later: Table) -> bool:
     """Tell whether `later`, which took the place of `earlier`, is the same table.
 
-    Older releases record no origin for TRUNCATE, and the first release none for ALTER, but both keep the time of creation. So
-    does their CREATE OR REPLACE within the same second, which must not lift the policies or masks of the earlier history.
+    Older releases record no origin for TRUNCATE, and the first release none for ALTER, but both statements keep the creation
+    time. An old CREATE OR REPLACE in the same second looks the same. A table with policies or secret columns is therefore
+    continued only by an identical definition, so that a replacement cannot expose its history.
     """
     if lineage(earlier) == lineage(later):
         return True
