@@ -142,6 +142,8 @@ os.register_at_fork(after_in_child=_forget_in_child)
 class EmbeddedLink:
     """A link to one session of an embedded database."""
 
+    _held = False  # a default, because `__del__` also runs after a failed `__init__`
+
     def __init__(
         self, path: Path, database: str | None, settings: Settings, *,
         local_infile: bool = False, multi_statements: bool = False, found_rows: bool = False,
@@ -150,7 +152,6 @@ class EmbeddedLink:
         from fauna.session.client_info import ClientInfo
         from fauna.session.session import Session
 
-        self._held = False
         self.key = _key_of(path)
         self._session: Any = None
         self._statements: EmbeddedStatements | None = None
