@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import gc
 import logging
 import os
 import shutil
@@ -236,6 +237,7 @@ def prepare_process(settings: Settings) -> None:
     for warning in environment_warnings(os.environ):
         log.warning(warning)
     compact_dataclasses()
+    gc.freeze()  # scanning the imported modules would stop all clients for a tenth of a second in each full collection
     background.supervise()
     if statement_timing.observe not in OBSERVERS:
         OBSERVERS.append(statement_timing.observe)
