@@ -61,3 +61,17 @@ def test_a_connection_is_not_handed_on_before_it_is_reset(group: Cluster) -> Non
         await pool.close()
 
     asyncio.run(check())
+
+
+def test_a_connection_that_its_session_has_closed_is_not_taken(group: Cluster) -> None:
+    async def check() -> None:
+        pool = Pool(FixedPrimary(group), "test", None, 1, 10)
+        first, second = BackendSession(pool, CLIENT_DEPRECATE_EOF), BackendSession(pool, CLIENT_DEPRECATE_EOF)
+        await first.whole(b"\x03DO 0", READ)
+        asking = asyncio.create_task(second.whole(b"\x03SELECT 'mine'", READ))
+        await asyncio.sleep(0)  # the pool looks before the transport reports the loss
+        first.abandon()
+        assert rows_of(await asyncio.wait_for(asking, 20), True) == [("mine",)]
+        await pool.close()
+
+    asyncio.run(check())

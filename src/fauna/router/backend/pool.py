@@ -111,12 +111,14 @@ class Pool:
         return bool(self._made)
 
     def has_spare(self, attachments: BackendSession) -> bool:
-        owners = self._backends.values()
-        return self._has_room() or any(owner is None or owner is not attachments and self._can_spare(owner) for owner in owners)
+        return self._has_room() or any(
+            owner is None or owner is not attachments and self._can_spare(owner, backend)
+            for backend, owner in self._backends.items()
+        )
 
-    def _can_spare(self, owner: BackendSession) -> bool:
+    def _can_spare(self, owner: BackendSession, backend: BackendConnection) -> bool:
         """Return whether the session would give up its connection. Prepared statements keep one only if the server has plenty."""
-        return owner.can_leave if self._capacity.crowded else owner.can_share
+        return _holds(owner, backend) and (owner.can_leave if self._capacity.crowded else owner.can_share)
 
     def _is_shared(self, owner: BackendSession | None) -> bool:
         if owner is None:
@@ -286,7 +288,7 @@ class Pool:
     def _taken(self) -> BackendConnection | None:
         """Take a connection from a session that can continue on another, preferring those not recently used."""
         for backend, owner in [*self._backends.items()] * 2:
-            if owner is not None and self._can_spare(owner):
+            if owner is not None and self._can_spare(owner, backend):
                 if owner.recent:
                     owner.recent = False
                 else:
@@ -381,7 +383,7 @@ class Pool:
                         self._drop(backend)
                 elif owner.recent:
                     owner.recent = False
-                elif owner.can_leave:
+                elif _holds(owner, backend) and owner.can_leave:
                     owner.leave()
                     self._drop(backend)
 
@@ -469,6 +471,11 @@ async def _enter(backend: BackendConnection, database: str | None) -> bool:
             return False
         backend.database = database
     return True
+
+
+def _holds(owner: BackendSession, backend: BackendConnection) -> bool:
+    """Return whether the session still has the connection.  The pool lists a closed one until its transport reports the loss."""
+    return backend.open and owner.backend is backend
 
 
 def _fits(backend: BackendConnection, session: BackendSession) -> bool:
