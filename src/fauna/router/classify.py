@@ -10,7 +10,7 @@ from typing import Final
 
 from fauna.errors import unsupported
 from fauna.parser import ast
-from fauna.router.backend.outcome import FINDS, INSERTS, MAY_GIVE_IDS, RAN
+from fauna.router.backend.outcome import FINDS, HIDES_IDS, INSERTS, RAN
 from fauna.router.backend.session import COMMIT, READ, ROLLBACK, WRITE, Command
 from fauna.router.hazards import Hazard
 from fauna.router.references import Name, StatementReferences
@@ -120,7 +120,9 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         return route
     if isinstance(inner, ast.QueryStatement):
         return replace(route, is_repeatable=inner is statement and not used.functions, locks=used.locks, outcome=RAN | FINDS)
-    return _of_write(inner, route)
+    route = _of_write(inner, route)
+    is_analyzed = isinstance(statement, ast.Explain) and statement.analyze
+    return replace(route, outcome=route.outcome | HIDES_IDS) if is_analyzed and route.outcome & INSERTS else route
 
 
 def _must_be_supported(statement: ast.Statement, used: StatementReferences, database: str) -> None:
@@ -137,14 +139,15 @@ def _of_write(statement: ast.Statement, route: Route) -> Route:
     route = replace(route, command=WRITE, written=route.relations)
     if isinstance(statement, ast.CallProcedure):
         procedure = statement.name[0] if len(statement.name) > 1 else None, statement.name[-1]
-        return replace(route, procedure=procedure, outcome=RAN | FINDS | INSERTS | MAY_GIVE_IDS)
+        return replace(route, procedure=procedure, outcome=RAN | FINDS | INSERTS | HIDES_IDS)
     if isinstance(statement, ast.Insert):
         is_listed = statement.columns is not None and not statement.on_duplicate
         columns = frozenset([name.lower() for name in statement.columns or ()]) if is_listed else None
         target = statement.table.schema, statement.table.name
-        return replace(route, written=(target,), insert_columns=columns, outcome=RAN | INSERTS)
+        outcome = RAN | INSERTS | HIDES_IDS * bool(statement.returning)
+        return replace(route, written=(target,), insert_columns=columns, outcome=outcome)
     if isinstance(statement, ast.LoadData):
-        return replace(route, loads=not statement.charset, outcome=RAN | INSERTS | MAY_GIVE_IDS)
+        return replace(route, loads=not statement.charset, outcome=RAN | INSERTS | HIDES_IDS)
     return route
 
 
@@ -168,6 +171,6 @@ def combined(routes: list[Route]) -> Route:
     """Return the route of a multi-statement text whose statements all pass through."""
     outcome = 0
     for route in routes:
-        outcome |= route.outcome | MAY_GIVE_IDS * bool(route.outcome & INSERTS)
+        outcome |= route.outcome
     command = Command(writes=any(each.command.writes for each in routes), commits=any(each.command.commits for each in routes))
     return Route(True, command, outcome=outcome, counted=tuple([name for route in routes for name in route.counted]))

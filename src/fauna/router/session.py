@@ -21,7 +21,7 @@ from fauna.plan.context import Warning_
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS
 from fauna.router.backend.connection import BackendClosed, BackendConnection
 from fauna.router.backend.key_errors import OF_KEYS, sees_tables_in, without_hidden_names
-from fauna.router.backend.outcome import FINDS, INSERTS, MAY_GIVE_IDS, Outcome, read_outcome
+from fauna.router.backend.outcome import FINDS, GENERATES, HIDES_IDS, INSERTS, MAY_GIVE_IDS, Outcome, read_outcome
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.replies import replies_of
@@ -330,19 +330,26 @@ class RouterSession:
         """Record statements that have passed through."""
         for name in route.counted:
             self.session.status_counters.count(name, times)
-        self._answered = server or self.server
-        self._answered.unread |= route.outcome | (MAY_GIVE_IDS if route.outcome & INSERTS and self._may_give_ids(route) else 0)
+        answered = self._answered = server or self.server
+        flags = self._outcome_of_insert(route) if route.outcome & INSERTS else route.outcome
+        answered.unread |= flags
+        if not answered.running:  # a relay thread's finished statements are counted after the one that it has left running
+            answered.latest = flags
         self._forwarded = True
 
-    def _may_give_ids(self, route: Route) -> bool:
-        if len(route.written) != 1:
-            return True
+    def _outcome_of_insert(self, route: Route) -> int:
+        """Return the route's outcome flags, completed from the definition of its target."""
+        if len(route.written) != 1 or route.procedure is not None:
+            return route.outcome | GENERATES | MAY_GIVE_IDS
         schema, name = route.written[0]
         table = self.session.storage.catalog.relation(schema or self.session.database or "", name)
         if not isinstance(table, Table):
-            return True
+            return route.outcome | GENERATES | MAY_GIVE_IDS
         auto = table.auto_column
-        return auto is not None and (route.insert_columns is None or auto.name.lower() in route.insert_columns)
+        if auto is None:
+            return route.outcome & ~HIDES_IDS
+        may_give = route.insert_columns is None or auto.name.lower() in route.insert_columns or bool(table.triggers)
+        return route.outcome | GENERATES | MAY_GIVE_IDS * may_give
 
     def _redacted_reply(self, reply: bytes, errno: int) -> bytes:
         """Remove the names that the client may not see from a reply that ends with this error."""
@@ -365,6 +372,8 @@ class RouterSession:
                 self._refused = wanted
                 return False
             remembered.settings |= changes
+            if server.backend is not None:
+                server.backend.end.insert_id = 0  # the ids in the row store's replies are not the client's
             if len(self._shared.accepted) < _ACCEPTED_MAX:
                 self._shared.accepted.update(changes.values())
         link.has_written, self._refused = False, {}
@@ -511,10 +520,10 @@ class RouterSession:
         diagnostics = self.session.diagnostics
         self.session.new_context(storing=False)
         self._lost |= {"ROW_COUNT", "FOUND_ROWS"} if flags & FINDS else {"ROW_COUNT"}
-        if flags & INSERTS and last_id and flags & MAY_GIVE_IDS:
+        if flags & HIDES_IDS or last_id and flags & MAY_GIVE_IDS:
             self._lost.add("LAST_INSERT_ID")
             diagnostics.last_insert_id = 0  # an earlier id would name the wrong row
-        elif flags & INSERTS and last_id:
+        elif last_id and flags & GENERATES:
             diagnostics.last_insert_id = last_id
 
     def hand_to_session(self, route: Route) -> None:

@@ -19,6 +19,10 @@ FINDS: Final = 2
 INSERTS: Final = 4
 MAY_GIVE_IDS: Final = 8
 """An insert may have given its own AUTO_INCREMENT value, which its OK packet does not distinguish from a generated one."""
+GENERATES: Final = 16
+"""An insert's target has an AUTO_INCREMENT column, or is unknown."""
+HIDES_IDS: Final = 32
+"""An id that the statement generates is in no OK packet: it returns rows, is LOAD DATA or CALL, or has not succeeded."""
 # Numbers become text in character_set_connection, which may be UTF-16, unless a binary argument makes the result binary.
 _COUNTS: Final = "SELECT CONCAT_WS(X'20', ROW_COUNT(), FOUND_ROWS(), LAST_INSERT_ID(), @@warning_count) LIMIT 1"
 _ROW_NUMBER: Final = "GET DIAGNOSTICS CONDITION {} @fauna_row = ROW_NUMBER; SELECT CONCAT(X'30', @fauna_row) LIMIT 1"

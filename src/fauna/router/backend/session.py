@@ -17,6 +17,7 @@ from fauna.router.backend.catalog_version import EVICTED, CatalogVersion, StaleC
 from fauna.router.backend.collector import Collector
 from fauna.router.backend.connection import NOT_FORWARDED, BackendConnection
 from fauna.router.backend.key_errors import OF_KEYS, with_last
+from fauna.router.backend.outcome import GENERATES, HIDES_IDS
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PREPARED
 from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.backend.throttle import Throttle, WritePace
@@ -141,6 +142,7 @@ class BackendSession:
     author      the account that its commits are stamped with, and `next_tag` the source of their tags
     aborts      the number of rolled-back transactions that have been reported
     unread      the flags of the `outcome` that is still on the connection
+    latest   those of the last passed-through statement alone
     leaving     is called before the session gives up a connection with an unread outcome, or after it has lost one
     """
 
@@ -157,7 +159,7 @@ class BackendSession:
         self._is_stamping = False  # the reply that is being read precedes the command's own
         self.pace = WritePace()
         self.redact_reply: Callable[[bytes, int], bytes] = _everything
-        self.aborts = self.unread = 0
+        self.aborts = self.unread = self.latest = 0
         self.leaving: Callable[[BackendSession, BackendConnection | None], None] = _unheard
         self.catalog = backends.catalog
         self._backends = backends
@@ -564,6 +566,7 @@ class BackendSession:
 
     def _failed(self, backend: BackendConnection, reply: bytes) -> bytes:
         """Return the reply with its error rewritten for the client."""
+        self._note_unreported_id()
         if backend.end.error in _ROLLED_BACK:
             backend.end.status &= ~IN_TRANSACTION
             self.aborts += 1
@@ -572,6 +575,11 @@ class BackendSession:
         if backend.end.error == _TRANS_CACHE_FULL and b"max_binlog_cache_size" in reply:
             return with_last(reply, reply.rindex(b"\xff\xad\x04#"), error("TRANSACTION_TOO_LARGE"))
         return self.redact_reply(reply, backend.end.error) if backend.end.error in _NAMING else reply
+
+    def _note_unreported_id(self) -> None:
+        """Record that a passed-through insert has ended without an OK packet.  Even if it failed, it may have set the id."""
+        if self.unread and self.latest & GENERATES and self._command.writes:
+            self.unread |= HIDES_IDS
 
     def _run_elsewhere(self, backend: BackendConnection) -> None:
         """Retry on another connection: the proxy is closing and has not forwarded the command."""
@@ -602,6 +610,9 @@ class BackendSession:
         elif kept_at_once or command.commits and (in_transaction or command.writes):
             self._transaction_lost = False
             self.aborts += 1
+            self._note_unreported_id()
+            if self.unread:
+                self.leaving(self, None)  # the next connection does not have this statement's outcome
             self.refused(error("OUTCOME_UNKNOWN"))
         elif self._losses >= _RESENDS_MAX and not in_transaction:
             self.refused(error("SERVER_LOST_REPEATEDLY", self._losses + 1))
@@ -612,9 +623,8 @@ class BackendSession:
     def _note_losses(self, backend: BackendConnection) -> bool:
         """Record the state that was lost with the connection; return whether it included a transaction."""
         if self.unread:
-            flags = self.unread
             self.leaving(self, backend)
-            self.unread = flags if self.running else 0  # the running statement may be sent again
+            self.unread = self.latest if self.running and self._command.kind != PREPARED else 0  # it may be sent again
         in_transaction = bool(backend.end.status & IN_TRANSACTION)
         self._transaction_lost |= in_transaction
         self._state_lost |= self.remembered.lost
