@@ -43,9 +43,11 @@ class SqlError(FaunaError):
     tables     (database, name) of the tables that the message names after its first parenthesis; they must be hidden from
                accounts that may not see them
     in_row     the number of the VALUES row that could not be parsed or bound; 0 for other errors
+    catchable  a routine's handler may catch it
     """
 
     retryable: bool = False
+    catchable: bool = True
     in_row: int = 0
     tables: tuple[tuple[str, str], ...] = ()
 
@@ -973,6 +975,10 @@ _FATAL: Final = frozenset(
         "CONNECTION_KILLED",
     }
 )
+# These take the place of a lost connection to a single server, which no handler could hide from the client.
+_UNCATCHABLE: Final = frozenset({
+    "TRANSACTION_LOST", "SESSION_LOST", "OUTCOME_UNKNOWN", "SERVER_LOST_REPEATEDLY", "NO_PRIMARY", "SHARD_DOWN",
+})  # fmt: skip
 
 STOPPED: Final = frozenset({1205, 1317, 1969})
 """The error numbers of a statement that was interrupted, or that waited or ran for too long."""
@@ -985,11 +991,11 @@ def error(condition: str, *args: object) -> SqlError:
     """
     errno, sqlstate, template = CONDITIONS[condition]
     message = template.format(*args)
-    if condition in _RETRYABLE:
-        return RetryableError(errno, sqlstate, message)
-    if condition in _FATAL:
-        return FatalError(errno, sqlstate, message)
-    return SqlError(errno, sqlstate, message)
+    kind = RetryableError if condition in _RETRYABLE else FatalError if condition in _FATAL else SqlError
+    problem = kind(errno, sqlstate, message)
+    if condition in _UNCATCHABLE:
+        problem.catchable = False
+    return problem
 
 
 def without_names(problem: SqlError) -> SqlError:

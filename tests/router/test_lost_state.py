@@ -62,3 +62,19 @@ def test_an_insert_without_a_reply_loses_the_id(group, client):
         client._read_query_result()
     run(client, "SELECT * FROM p")
     assert errno(client, "SELECT LAST_INSERT_ID()") == LOST
+
+
+@pytest.mark.parametrize(
+    ("before", "expected"),
+    [(["BEGIN", "INSERT INTO p (v) VALUES (1)"], 1213), (["DO GET_LOCK('job', 0)"], LOST)],
+)
+@pytest.mark.parametrize("call", ["CALL careless()", "SELECT wrapped()"])
+def test_a_handler_cannot_catch_a_loss(group, client, before, expected, call):
+    handler = "DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, 1213, 1927 SET @caught = 1"
+    run(client, PARENTS, f"CREATE PROCEDURE careless() BEGIN {handler}; INSERT INTO p (v) VALUES (2); END")
+    run(client, f"CREATE FUNCTION wrapped() RETURNS INT BEGIN {handler}; CALL careless(); RETURN 1; END", *before)
+    fail_over(group)
+    assert errno(client, call) == expected
+    assert run(client, "COMMIT", "SELECT COUNT(*), @caught FROM p") == [(0, None)]
+    run(client, f"BEGIN NOT ATOMIC {handler}; SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = {expected}; END")
+    assert run(client, "SELECT @caught") == [(1,)]

@@ -194,7 +194,7 @@ class Running:
         stopped = session.watch.stop_reason()
         if not isinstance(found, SqlError) or stopped is not None:
             raise stopped or found from None
-        if session.transactions.within and self._ends_statement(found):
+        if not found.catchable or session.transactions.within and self._ends_statement(found):
             raise found from None
         caught = of_error(found)
         while True:
@@ -564,6 +564,8 @@ def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
         for target, value in signals.diagnosed(session, number, it):
             assign(session, frame, target, _name(frame, target), value)
     except SqlError as problem:  # not a failure: the next GET DIAGNOSTICS reports it
+        if not problem.catchable:
+            raise
         session.diagnostics.context.warn_error(problem, "Error")
         return
     run.suppresses_warnings = True
