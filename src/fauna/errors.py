@@ -541,6 +541,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     ),
     "SERVER_LOST_REPEATEDLY": (1317, "70100", "The data node was lost {} times during this statement, which may have crashed it"),
     "SESSION_LOST": (1927, "70100", "The primary was replaced, and this session's state there was lost: {}"),
+    "VALUE_LOST": (1927, "70100", "The primary was replaced, and this session's state there was lost: the value of {}()"),
     "NO_REPLICA": (
         1290,
         "HY000",
@@ -977,7 +978,7 @@ _FATAL: Final = frozenset(
 )
 # These take the place of a lost connection to a single server, which no handler could hide from the client.
 _UNCATCHABLE: Final = frozenset({
-    "TRANSACTION_LOST", "SESSION_LOST", "OUTCOME_UNKNOWN", "SERVER_LOST_REPEATEDLY", "NO_PRIMARY", "SHARD_DOWN",
+    "TRANSACTION_LOST", "SESSION_LOST", "VALUE_LOST", "OUTCOME_UNKNOWN", "SERVER_LOST_REPEATEDLY", "NO_PRIMARY", "SHARD_DOWN",
 })  # fmt: skip
 
 STOPPED: Final = frozenset({1205, 1317, 1969})

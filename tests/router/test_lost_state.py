@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
+
 import pymysql
 import pytest
 
@@ -78,3 +80,41 @@ def test_a_handler_cannot_catch_a_loss(group, client, before, expected, call):
     assert run(client, "COMMIT", "SELECT COUNT(*), @caught FROM p") == [(0, None)]
     run(client, f"BEGIN NOT ATOMIC {handler}; SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = {expected}; END")
     assert run(client, "SELECT @caught") == [(1,)]
+
+
+def test_every_read_of_a_lost_value_is_an_error(group, client):
+    run(
+        client, PARENTS, "CREATE TABLE c (a INT)", "CREATE TABLE fired (a INT)", "CREATE VIEW v AS SELECT LAST_INSERT_ID() AS id",
+        "CREATE FUNCTION f() RETURNS INT RETURN LAST_INSERT_ID()",
+        "CREATE TRIGGER t BEFORE INSERT ON fired FOR EACH ROW SET NEW.a = LAST_INSERT_ID()",
+        "CREATE PROCEDURE child() BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION DO 0; INSERT INTO c VALUES (f()); END",
+        "CREATE PROCEDURE changed() SELECT ROW_COUNT()", "CREATE PROCEDURE counted() SELECT FOUND_ROWS()",
+    )  # fmt: skip
+    of_id = [
+        "SELECT f()", "SET @a = f()", "CALL child()", "SELECT * FROM v", "INSERT INTO fired VALUES (1)", "SELECT @@last_insert_id",
+        "EXECUTE IMMEDIATE 'INSERT INTO c VALUES (LAST_INSERT_ID())'", "SHOW VARIABLES LIKE 'last_insert_id'",
+        "INSERT INTO c VALUES (LAST_INSERT_ID())", "BEGIN NOT ATOMIC DECLARE a INT DEFAULT LAST_INSERT_ID(); END",
+    ]  # fmt: skip
+    reads = [*of_id, "CALL changed()", "CALL counted()", "GET DIAGNOSTICS @r = ROW_COUNT"]
+    with ExitStack() as stack:
+        sessions = {read: stack.enter_context(group.node.connect(database="relay")) for read in reads}
+        for read, session in sessions.items():
+            run(session, read, "INSERT INTO p VALUES (NULL, NULL)", "SELECT * FROM p")  # the first run caches its plan
+        run(client, "DELETE FROM c", "DELETE FROM fired")
+        fail_over(group)
+        for read in of_id:
+            run(sessions[read], "SET @other = 1", "SHOW VARIABLES LIKE 'sql_mode'")
+        assert {read: answer(session, read) for read, session in sessions.items()} == dict.fromkeys(reads, LOST)
+        assert run(client, "SELECT * FROM c UNION SELECT * FROM fired") == []
+        assert [read for read, session in sessions.items() if answer(session, read) == LOST] == []
+
+
+def test_a_lost_value_stays_lost_until_it_is_read_or_replaced(group, client):
+    run(client, PARENTS, "INSERT INTO p VALUES (NULL, 1)", "SELECT * FROM p")
+    fail_over(group)
+    run(client, "SET @a = 1", "DO 0")
+    assert errno(client, "SELECT FOUND_ROWS()") == LOST
+    assert dict(run(client, "SHOW VARIABLES"))["last_insert_id"] is None
+    listed = "SELECT variable_value FROM information_schema.session_variables WHERE variable_name = 'last_insert_id'"
+    assert run(client, listed) == [(None,)]
+    assert run(client, "INSERT INTO p VALUES (NULL, 2)", "SELECT LAST_INSERT_ID()") == [(2,)]

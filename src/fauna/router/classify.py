@@ -34,7 +34,6 @@ class Route:
     counted        the SHOW STATUS counters of its statements
     loads          it reads a file in the character set that character_set_database names
     confirms       in the local session it needs the latest catalog and accounts
-    asks           the functions by which it asks about earlier statements
     reads_local_time  a function in it turns a local time into an instant
     lists_text_rows   an IN list in it has several rows that may hold strings
     searches       the lower-case columns of each full-text search
@@ -60,7 +59,6 @@ class Route:
     counted: tuple[str, ...] = ()
     loads: bool = False
     confirms: bool = True
-    asks: frozenset[str] = frozenset()
     digest: str = ""
     shard: int = -1
     reads_local_time: bool = False
@@ -109,7 +107,6 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         with_names=frozenset(used.with_names),
         functions=tuple(used.functions),
         confirms=bool(used.relations or used.functions) or not isinstance(statement, (ast.QueryStatement, ast.Do, ast.Kill)),
-        asks=frozenset(used.asks),
         reads_local_time=used.reads_local_time,
         hazards=used.hazards,
         lists_text_rows=used.lists_text_rows,

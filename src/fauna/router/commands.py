@@ -145,7 +145,7 @@ class RouterCommands(CommandPhase):
 
     def _local_command(self, route: Route, handler: _Handler, payload: bytes) -> None:
         def run(found: Forward | None) -> None:
-            self._statements.hand_to_session(route)
+            self._statements.hand_to_session()
             handler(payload)
             if payload[0] in _NEVER_WAIT and not self._incoming.idle:
                 self.reply.end()
@@ -187,7 +187,7 @@ class RouterCommands(CommandPhase):
             self._await(statements.take_outcome(), lambda _: self._direct(route, payload, start, planned))
             return
         routed = statements.session.routed
-        statements.hand_to_session(route)
+        statements.hand_to_session()
         otherwise = partial(self._route, partial(self._plan, route, planned, routed), payload)
         steps = start()
         if steps is None:
@@ -217,7 +217,7 @@ class RouterCommands(CommandPhase):
 
     def _send_text(self, payload: bytes, route: Route, sent: str, found: Forward | None) -> None:
         if found is None:
-            self._statements.hand_to_session(route)
+            self._statements.hand_to_session()
             self._texts.answer(payload)
             return
         self._statements.passing(route, sent, found.server)

@@ -206,7 +206,7 @@ class RouterHttpSession:
             ):
                 return reply
             await self._dispatched(LOCAL, text)
-        statements.hand_to_session(route)
+        statements.hand_to_session()
         return None
 
     async def _reply(self, found: Forward, route: Route, became_long: Callable[[StreamedReply], None]) -> bytes:

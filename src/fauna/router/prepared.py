@@ -119,7 +119,7 @@ class RouterPrepared:
         self._local_routes[number] = replace(route, passes=False) if route.passes else route
         if route.is_repeatable:
             self._on_shards.add(number, self._context(route))
-        self._statements.hand_to_session(LOCAL)
+        self._statements.hand_to_session()
         self._local_statements.com_stmt_prepare(payload)
 
     async def _prepare_on_server(self, command: bytes, statement: _OnServer) -> bytes | None:
@@ -151,7 +151,7 @@ class RouterPrepared:
         statement = self._on_server.get(number)
         if statement is None:
             route = self._local_routes.get(number, LOCAL)
-            locally = partial(self._locally, route, here, payload)
+            locally = partial(self._locally, here, payload)
             if self._statements.direct.is_candidate(route):
                 self._direct(route, payload, partial(self._on_shards.direct, number, payload), locally)
                 return
@@ -175,8 +175,8 @@ class RouterPrepared:
         route = statement.route
         return statement.context == self._context(route) and self._statements.may_pass(route, statement.text)
 
-    def _locally(self, route: Route, here: Callable[[bytes], None], payload: bytes, found: Forward | None) -> None:
-        self._statements.hand_to_session(route)
+    def _locally(self, here: Callable[[bytes], None], payload: bytes, found: Forward | None) -> None:
+        self._statements.hand_to_session()
         here(payload)
 
     def _execute(self, number: int, payload: bytes, here: Callable[[bytes], None], found: Forward | None) -> None:
@@ -188,7 +188,7 @@ class RouterPrepared:
             self._statements.passing(statement.route, statement.text)
             self._forward(statement.route, payload, None)
             return
-        self._statements.hand_to_session(statement.route)
+        self._statements.hand_to_session()
         execute = partial(self._execute_locally, number, payload, here)
         if statement.is_local:
             execute()
@@ -261,7 +261,7 @@ class RouterPrepared:
             self._forward(route, _with_number(payload, number), None)
         else:
             payload = payload if statement is None else _with_number(payload, number)
-            self._when_ready(_OF_THE_NODE, "", partial(self._locally, _OF_THE_NODE, here, payload))
+            self._when_ready(_OF_THE_NODE, "", partial(self._locally, here, payload))
 
     def com_stmt_send_long_data(self, payload: bytes) -> None:
         """Handle COM_STMT_SEND_LONG_DATA, which has no reply."""

@@ -12,12 +12,12 @@ from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
 
 Name = tuple[str | None, str]
 """A database, or None for the session's, and a name in it."""
-_OUTCOME_FUNCTIONS: Final = frozenset({"LAST_INSERT_ID", "FOUND_ROWS", "ROW_COUNT"})
-_OF_THE_SESSION: Final = _OUTCOME_FUNCTIONS | {
+_OF_THE_SESSION: Final = frozenset({
+    "LAST_INSERT_ID", "FOUND_ROWS", "ROW_COUNT",
     "CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE", "VERSION", "DATABASE", "SCHEMA",
     "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS", "IS_FREE_LOCK", "IS_USED_LOCK", "LASTVAL",
     "CONVERT_TZ",  # the servers have no time zone tables
-}  # fmt: skip
+})  # fmt: skip
 # Functions for replication, the binary log or the server's files.
 _OF_THE_SERVER: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
@@ -32,7 +32,6 @@ class StatementReferences:
     relations   the tables and views, including names that may be WITH queries
     with_names  the names of its WITH queries, in lower case; `with_clauses` counts the clauses
     calls       the built-in functions, by name
-    asks        those that read the previous statement's outcome; LAST_INSERT_ID(n) only sets it
     functions   the other functions
     hazards     those of its expressions
     locks       it has a locking read
@@ -48,7 +47,6 @@ class StatementReferences:
         self.with_names: set[str] = set()
         self.with_clauses = 0
         self.calls: set[str] = set()
-        self.asks: set[str] = set()
         self.functions: dict[Name, None] = {}
         self.refused = ""
         self.hazards = Hazard.NONE
@@ -71,8 +69,6 @@ class StatementReferences:
                 self.refused = node.name.upper()
             elif node.schema is None and (is_native(node.name) or node.name in _OF_THE_SESSION):
                 self.calls.add(node.name)
-                if node.name in _OUTCOME_FUNCTIONS and not node.args:
-                    self.asks.add(node.name)
                 self.reads_local_time |= node.name == "UNIX_TIMESTAMP" and bool(node.args)
                 self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
                 self._differs |= node.name in NOT_IN_MARIADB
@@ -90,8 +86,6 @@ class StatementReferences:
             self.searches.add(frozenset([column.parts[-1].lower() for column in node.columns]))
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
             self._has_state = True
-            if isinstance(node, ast.SystemVariable) and node.name.lower() in ("last_insert_id", "identity"):
-                self.asks.add("LAST_INSERT_ID")
         elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
             self._differs |= bool(node.order_by) or any(isinstance(each, ast.WindowCall) for each in walk(node.items))
         elif isinstance(node, ast.Select) and isinstance(node.source, ast.DerivedTable):

@@ -43,6 +43,7 @@ from fauna.rowstore.direct_writes import DirectPlans
 from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
 from fauna.session.charset import LONG_BYTES, UTF8MB4, charset_named
+from fauna.session.diagnostics import LOST
 from fauna.session.long_planning import LONG_CHARACTERS
 from fauna.session.privileges.restrictions import check_restrictions
 from fauna.session.session import Session
@@ -104,7 +105,6 @@ class RouterSession:
         self._answered = server  # where the last statement passed through
         self._reading: asyncio.Task[None] | None = None
         self._refused: dict[str, str] = {}  # settings that the server does not accept
-        self._lost: set[str] = set()  # functions whose values were lost with a connection
         self._forwarded = False
         self.is_synced = False
         server.capabilities = capabilities
@@ -496,10 +496,8 @@ class RouterSession:
         session = self.session
         diagnostics, context = session.diagnostics, session.new_context(storing=False)
         diagnostics.row_count = outcome.row_count
-        self._lost.discard("ROW_COUNT")
         if flags & FINDS:
             diagnostics.found_rows = outcome.found_rows
-            self._lost.discard("FOUND_ROWS")
         if flags & INSERTS and outcome.insert_id:
             diagnostics.last_insert_id = outcome.insert_id
         codec = (charset_named(str(session.variables.values["character_set_results"])) or UTF8MB4).codec
@@ -516,17 +514,18 @@ class RouterSession:
         return Warning_(level, int(number), message, row=row_number)
 
     def _lose(self, flags: int, last_id: int) -> None:
-        """Keep what the OK packets have told of an outcome whose connection is gone, and remember what they have not."""
+        """Keep what the OK packets have told of an outcome whose connection is gone, and mark the rest as lost."""
         diagnostics = self.session.diagnostics
         self.session.new_context(storing=False)
-        self._lost |= {"ROW_COUNT", "FOUND_ROWS"} if flags & FINDS else {"ROW_COUNT"}
+        diagnostics.row_count = LOST
+        if flags & FINDS:
+            diagnostics.found_rows = LOST
         if flags & HIDES_IDS or last_id and flags & MAY_GIVE_IDS:
-            self._lost.add("LAST_INSERT_ID")
-            diagnostics.last_insert_id = 0  # an earlier id would name the wrong row
+            diagnostics.last_insert_id = LOST
         elif last_id and flags & GENERATES:
             diagnostics.last_insert_id = last_id
 
-    def hand_to_session(self, route: Route) -> None:
+    def hand_to_session(self) -> None:
         """Leave the statement to the local session, which begins and ends it itself. Call `take_outcome` first."""
         session = self.session
         session.routed = session.watch.stop_waiting = None
@@ -535,8 +534,6 @@ class RouterSession:
         if self._forwarded:
             self._forwarded = False
             self.adopt_transaction()
-        if self._lost:
-            self._must_not_ask_for_lost(route)
 
     def adopt_transaction(self) -> None:
         """Let the local session continue, or forget, the transaction that passed-through statements have left."""
@@ -552,16 +549,8 @@ class RouterSession:
                 transactions.begin(read_only=bool(server.status & _IN_READ_ONLY_TRANSACTION))
             cast(Transaction, transactions.for_reading()).begun = True
 
-    def _must_not_ask_for_lost(self, route: Route) -> None:
-        if self.session.diagnostics.last_insert_id:
-            self._lost.discard("LAST_INSERT_ID")
-        asked = self._lost & route.asks
-        self._lost &= {"LAST_INSERT_ID"} - asked
-        if asked:
-            raise error("SESSION_LOST", ", ".join([f"the value of {name}()" for name in sorted(asked)]))
-
     def forget(self) -> None:
         """Start over after COM_RESET_CONNECTION."""
         self.server.forget()
         self.leave_replica()
-        self._answered, self._refused, self._lost, self.is_synced, self._forwarded = self.server, {}, set(), False, False
+        self._answered, self._refused, self.is_synced, self._forwarded = self.server, {}, False, False

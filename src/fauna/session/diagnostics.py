@@ -2,7 +2,21 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+from fauna.errors import SqlError, error
 from fauna.plan.context import StatementContext
+
+LOST: Final = -(1 << 64)
+"""The marker for a value that a query node has lost with a backend connection.  It is saved, restored and overwritten like any
+value, but a statement that reads it must go through `known`."""
+
+
+def known(value: int, function: str) -> int:
+    """Return the value of LAST_INSERT_ID, ROW_COUNT or FOUND_ROWS; raise error 1927 if it is lost."""
+    if value == LOST:
+        raise error("VALUE_LOST", function)
+    return value
 
 
 class Diagnostics:
@@ -25,6 +39,13 @@ class Diagnostics:
         """Take over the value of the statement's LAST_INSERT_ID(n).  Until then, another attempt starts from the earlier one."""
         if context.insert_id is not None:
             self.last_insert_id = context.insert_id
+
+    def reported(self, problem: SqlError) -> None:
+        """Reset the lost value, if any, that a failed statement has asked for, so that the client gets the error once."""
+        if self.last_insert_id == LOST and problem.message == error("VALUE_LOST", "LAST_INSERT_ID").message:
+            self.last_insert_id = 0
+        if self.found_rows == LOST and problem.message == error("VALUE_LOST", "FOUND_ROWS").message:
+            self.found_rows = 0
 
     def keep_context(self) -> None:
         """Prevent the next statement from reusing the current context, which is still in use."""

@@ -10,6 +10,7 @@ from fauna.ir.expressions import OF_DEFINER
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.distribution import SIZE
 from fauna.plan.query import TAKEN
+from fauna.session.diagnostics import known
 from fauna.session.privileges.definers import as_definer
 from fauna.session.status import information
 from fauna.session.table_readers import table_estimate
@@ -69,9 +70,9 @@ _SUPPLIES: dict[str, Callable[[State], Stored]] = {
     "current_role": lambda s: current_role(s.security.effective, s.security.role),
     "database": _database,
     "version": lambda s: SERVER_VERSION,
-    "last_insert_id": lambda s: to_unsigned(s.diagnostics.last_insert_id),
-    "row_count": lambda s: s.diagnostics.row_count,
-    "found_rows": lambda s: s.diagnostics.found_rows,
+    "last_insert_id": lambda s: to_unsigned(known(s.diagnostics.last_insert_id, "LAST_INSERT_ID")),
+    "row_count": lambda s: known(s.diagnostics.row_count, "ROW_COUNT"),
+    "found_rows": lambda s: known(s.diagnostics.found_rows, "FOUND_ROWS"),
     "collation_connection": lambda s: s.variables.values["collation_connection"],
     "lc_time_names": lambda s: s.variables.values["lc_time_names"],
     "default_week_format": lambda s: s.variables.values["default_week_format"],

@@ -30,7 +30,7 @@ from fauna.session.as_of import DEFAULT
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.transaction_pause import RowWaits
-from fauna.session.diagnostics import Diagnostics
+from fauna.session.diagnostics import Diagnostics, known
 from fauna.session.instance.table_locks import TableLocks
 from fauna.session.named_locks import SessionLocks
 from fauna.session.plan_scope import PlanScope
@@ -285,7 +285,7 @@ class State:
 
     def system_variable(self, name: str, scope: str | None) -> object:
         if name in ("last_insert_id", "identity"):
-            return self.diagnostics.last_insert_id
+            return known(self.diagnostics.last_insert_id, "LAST_INSERT_ID")
         if name == "warning_count":
             return self.diagnostics.context.conditions.count
         if name == "error_count":

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, error
 from fauna.plan.context import Warning_
+from fauna.session.diagnostics import known
 from fauna.session.routines.conditions import Caught, of_warning
 from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.sql.routines.code import Diagnose, Signal, Target
@@ -116,6 +117,8 @@ def diagnosed(session: State, number: Stored, it: Diagnose) -> Iterator[tuple[Ta
     """Yield the target and value of each GET DIAGNOSTICS item."""
     warnings = session.diagnostics.context.conditions.listed
     if it.number is None:
+        if any(what == "ROW_COUNT" for _, what in it.items):
+            known(session.diagnostics.row_count, "ROW_COUNT")
         found: dict[str, tuple[SqlType, Any]] = {
             "NUMBER": (UBIGINT_TYPE, len(warnings)), "ROW_COUNT": (BIGINT_TYPE, session.diagnostics.row_count),
         }  # fmt: skip

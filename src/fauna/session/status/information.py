@@ -28,6 +28,7 @@ from fauna.session.accounts.names import lacks
 from fauna.session.ddl.cluster_catalog import ServerStatistics, TableFacts
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.ddl.view_columns import described_view
+from fauna.session.diagnostics import LOST
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import is_held
@@ -239,7 +240,9 @@ def _next_auto_increment(session: State, facts: TableFacts | None, table: Table)
     return max(found, default=1)
 
 
-def _variables(session: State, scope: str | None) -> list[tuple[str, str]]:
-    computed = {name: str(session.system_variable(name, None)) for name in ("last_insert_id", "identity", "in_transaction")}
+def _variables(session: State, scope: str | None) -> list[tuple[str, str | None]]:
+    insert_id = session.diagnostics.last_insert_id
+    computed = dict.fromkeys(("last_insert_id", "identity"), None if insert_id == LOST else str(insert_id))
+    computed["in_transaction"] = str(session.system_variable("in_transaction", None))
     computed["last_commit"] = str(session.system_variable("last_commit", None) or "")
     return [(name, computed.get(name, value)) for name, value in session.variables.rows(scope)]

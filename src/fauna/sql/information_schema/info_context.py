@@ -87,7 +87,7 @@ class InfoContext:
     statistics           returns a table's statistics; called once per table
     now                  'YYYY-MM-DD HH:MM:SS'
     next_auto_increment  returns a table's next AUTO_INCREMENT value; 0 if unknown
-    variables, status    (scope 'GLOBAL' or 'SESSION') -> (name, value) pairs, in any order
+    variables, status    (scope 'GLOBAL' or 'SESSION') -> (name, value) pairs, in any order; None for a lost insert id
     processes            the connections that the user may see
     user_variables       the session's user variables: name, type, value
     user, role           the session's account and its active role
@@ -108,7 +108,7 @@ class InfoContext:
     user: tuple[str, str] = ("root", "localhost")
     database: str | None = None
     statistics: Callable[[Table], TableStatistics] = _no_statistics
-    variables: Callable[[str], Iterable[tuple[str, str]]] = _nothing
+    variables: Callable[[str], Iterable[tuple[str, str | None]]] = _nothing
     status: Callable[[str], Iterable[tuple[str, str]]] = _nothing
     system_variables: Callable[[], Iterable[SystemVariable]] = lambda: ()
     processes: Callable[[], Iterable[Process]] = lambda: ()

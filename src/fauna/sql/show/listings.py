@@ -663,6 +663,9 @@ def _create_routine(statement: ast.Show, context: ShowContext) -> ShowResult:
 def _variables(statement: ast.Show, context: ShowContext) -> ShowResult:
     source = context.info.variables if statement.what == "VARIABLES" else context.info.status
     rows: list[Row] = [*sorted(source(statement.scope or "SESSION"), key=lambda item: item[0].lower())]
+    matches = _matching(statement)
+    if matches is not None and any(value is None and matches(str(name)) for name, value in rows):
+        raise error("VALUE_LOST", "LAST_INSERT_ID")
     return ShowResult(_heads(("Variable_name", "varchar(64)"), ("Value", "varchar(4096)")), rows)
 
 
