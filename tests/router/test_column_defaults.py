@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
 import pytest
 
-from tests.router.shards.support import errno, run
+from tests.router.shards.support import errno, run, until
 
 BERLIN = "CONVERT_TZ(d, '+00:00', 'Europe/Berlin')"
 
@@ -97,3 +100,27 @@ def test_a_new_column_can_refer_to_one_with_the_substitute_collation(client):
     run(client, "CREATE TABLE p (k VARCHAR(9) COLLATE utf8mb4_unicode_520_nopad_ci PRIMARY KEY)", "INSERT INTO p VALUES ('a')")
     run(client, "CREATE TABLE c (k VARCHAR(9) COLLATE utf8mb4_0900_ai_ci REFERENCES p (k))", "INSERT INTO c VALUES ('A')")
     assert errno(client, "INSERT INTO c VALUES ('b')") == 1452
+
+
+@pytest.mark.parametrize("default", ["UUID()", "RAND()", "NEXTVAL(s)", "@v"])
+def test_a_snapshot_from_before_a_fill_cannot_read_the_table(group, client, default):
+    run(client, "CREATE SEQUENCE s", "SET @v = 1")
+    with group.node.connect(database="relay") as reader:
+        run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        run(client, f"ALTER TABLE t ADD x CHAR(36) DEFAULT ({default})")
+        assert errno(reader, "SELECT x FROM t") == 1412
+        assert run(reader, "COMMIT", "SELECT COUNT(x) FROM t") == [(1,)]
+
+
+def test_a_snapshot_from_during_a_fill_reads_no_nulls(group, client):
+    run(client, "INSERT INTO t (id) VALUES (2)")
+    filling = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE %fauna_new%'"
+    with ThreadPoolExecutor() as threads, group.node.connect(database="relay") as reader:
+        altering = threads.submit(run, client, "ALTER TABLE t ADD x TEXT DEFAULT (MD5(REPEAT(UUID(), 400000)))")
+        until(lambda: altering.done() or group.server.query(filling), every_s=0)
+        run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        altering.result(60)
+        try:
+            assert run(reader, "SELECT COUNT(x) FROM t") == [(2,)]  # the snapshot came too late
+        except pymysql.OperationalError as problem:
+            assert problem.args[0] == 1412

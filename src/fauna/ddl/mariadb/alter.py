@@ -2,6 +2,7 @@
 
 MariaDB replicates ALTER TABLE as a statement, so each replica would compute its own values for a column that is added with a
 default such as UUID().  Such a column is first added under another name and filled by UPDATE, which is replicated as rows.
+The main statement then rebuilds the table, so that a snapshot from before the UPDATE gets error 1412 instead of reading NULL.
 """
 
 from __future__ import annotations
@@ -99,6 +100,7 @@ class _Change:
 
     def __init__(self, old: Table, new: Table, zone: str, fills: Mapping[int, Fill]) -> None:
         self.prepare: list[Step] = []
+        self._has_filled = False
         self._old, self._new, self._zone, self._fills = old, new, zone, fills
         self._before = {column.number: column for column in old.columns}
         renamed = [(self._before[each.number].name, each.name) for each in new.columns if each.number in self._before]
@@ -197,6 +199,7 @@ class _Change:
             )
         table = name_of(self._old)
         undo = f"ALTER TABLE {table} DROP COLUMN IF EXISTS {name}"
+        self._has_filled = True
         self.prepare += [
             Step(f"ALTER TABLE {table} ADD COLUMN {name} {column_type} NULL INVISIBLE", undo),
             Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({fill.text})"),
@@ -246,11 +249,12 @@ class _Change:
     # ── the table as a whole ──
 
     def options(self, statement: ast.AlterTable) -> list[str]:
+        """Return the clauses for the whole table.  Call `columns` first."""
         before = definitions.table_options(self._old)
         written = [action.options for action in statement.actions if isinstance(action, ast.SetTableOptions)]
         rebuilds = any(isinstance(action, ast.RebuildTable) for action in statement.actions) or any(e.engine for e in written)
         changed = [text for name, text in definitions.table_options(self._new).items() if text != before[name]]
-        return [*changed, *definitions.written_options(written), *["FORCE"] * rebuilds]
+        return [*changed, *definitions.written_options(written), *["FORCE"] * (rebuilds or self._has_filled)]
 
     def partitioning(self) -> str:
         before, after = self._old.partitioning, self._new.partitioning
