@@ -124,3 +124,11 @@ def test_a_snapshot_from_during_a_fill_reads_no_nulls(group, client):
             assert run(reader, "SELECT COUNT(x) FROM t") == [(2,)]  # the snapshot came too late
         except pymysql.OperationalError as problem:
             assert problem.args[0] == 1412
+
+
+@pytest.mark.parametrize("later", ["d + INTERVAL ({}) DAY", "ADDDATE(d, {})", "TIMESTAMPADD(DAY, {}, d)"])
+def test_a_view_has_an_interval_that_begins_with_a_row(group, client, later):
+    run(client, f"CREATE VIEW v AS SELECT DAY({later.format('(id, 0) = (1, 0)')}) AS c FROM t")
+    assert run(client, "SELECT c FROM v") == [(4,)]
+    assert not group.server.query("SHOW TABLES IN relay LIKE 'v'")
+    assert run(client, "DROP VIEW v", run(client, "SHOW CREATE VIEW v")[0][1], "SELECT c FROM v") == [(4,)]

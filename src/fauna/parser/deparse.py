@@ -73,6 +73,7 @@ from fauna.parser.ast import (
 )
 from fauna.parser.ast.routines import NoArgument
 from fauna.parser.raw_text import is_text, raw
+from fauna.parser.trees import walk
 
 # Levels, loosest first, as the printer needs them.
 _OR, _XOR, _AND, _NOT, _COMPARE, _BETWEEN, _LIKE, _BIT_OR, _BIT_AND, _SHIFT, _SUM, _PRODUCT, _POWER, _UNARY, _ATOM = range(15)
@@ -381,7 +382,19 @@ def _date_arithmetic(expr: Call) -> tuple[str, int]:
     date, amount, unit = expr.args
     assert isinstance(unit, UnitArg)
     sign = "+" if expr.name == "DATE_ADD" else "-"
-    return f"{_print(date, _SUM)} {sign} interval {_print(amount, _OR)} {unit.name.lower()}", _SUM
+    return f"{_print(date, _SUM)} {sign} interval {_amount(amount)} {unit.name.lower()}", _SUM
+
+
+def _amount(expr: Expr) -> str:
+    """Print the operand of INTERVAL.  A row at its start would be read as the arguments of the function INTERVAL()."""
+    text = _print(expr, _OR)
+    return f"({text})" if text[0] == "(" and begins_with_row(expr) else text
+
+
+def begins_with_row(expr: Expr) -> bool:
+    """Tell whether the expression's text begins with a row constructor."""
+    rows = tuple([_print(node, _OR) for node in walk(expr) if isinstance(node, RowExpr)])
+    return bool(rows) and _print(expr, _OR).startswith(rows)
 
 
 def _timestampadd(expr: Call) -> tuple[str, int] | None:

@@ -98,3 +98,11 @@ def test_system_time(text: str, printed: str) -> None:
     statement = parse(f"select 1 from {text}")
     assert isinstance(statement, ast.QueryStatement)
     assert deparse_query(statement.query) == f"select 1 AS `1` from {printed}"
+
+
+@pytest.mark.parametrize(
+    "amount", ["(a, 0) = (1, 0)", "(a, 0) IN ((1, 0), (2, 0)) OR b > 1", "((a, 0) = (1, 0)) + 1", "(a + 1) * 2"]
+)
+def test_an_interval_that_begins_with_a_parenthesis_parses_again(amount: str) -> None:
+    expr = parse_expression(f"d + INTERVAL ({amount}) DAY")
+    assert parse_expression(deparse(expr)) == expr

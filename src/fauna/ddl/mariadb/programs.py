@@ -16,6 +16,7 @@ from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb.definitions import OF_THE_SESSION, expression
 from fauna.ddl.mariadb.script import Step
 from fauna.parser import ast, parse
+from fauna.parser.deparse import begins_with_row
 from fauna.parser.trees import walk
 from fauna.sql.bind.functions import is_always_native
 from fauna.sql.show.routines import parameters_text, returns_text
@@ -25,6 +26,7 @@ OWN_TRIGGERS: Final = "@fauna_runs_triggers"
 GUARD: Final = f"IF {OWN_TRIGGERS} IS NULL THEN "
 """The start of a trigger body that MariaDB runs only for query nodes of the release before the stored catalog."""
 _OF_THE_QUERY_NODE: Final = (ast.SystemTime, ast.NextValue, ast.SetValue)
+_WITH_INTERVAL: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
 
 
 def may_copy(view: View) -> bool:
@@ -36,6 +38,8 @@ def may_copy(view: View) -> bool:
             return False
         if isinstance(node, ast.Cast) and (node.to.collation or node.to.binary):  # MariaDB stores a cast without its collation
             return False
+        if isinstance(node, ast.Call) and node.name in _WITH_INTERVAL and any(map(begins_with_row, node.args)):
+            return False  # MariaDB stores such an INTERVAL without its parentheses, and then cannot read the view
     return True
 
 
