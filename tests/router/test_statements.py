@@ -127,3 +127,14 @@ def test_a_cast_in_a_view_keeps_its_collation(client: pymysql.Connection) -> Non
 def test_a_statement_without_tables_keeps_passed_through_warnings(client: pymysql.Connection) -> None:
     run(client, "CREATE TABLE t (a INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
     assert run(client, "SELECT a / 0 FROM t", "SELECT 1", "SHOW WARNINGS") == (("Warning", 1365, "Division by 0"),)
+
+
+def test_a_read_only_transaction_refuses_temporary_ddl_that_changes_nothing(client: pymysql.Connection) -> None:
+    run(client, "CREATE TEMPORARY TABLE own (a INT)", "START TRANSACTION READ ONLY")
+    for statement in (
+        "DROP TEMPORARY TABLE IF EXISTS missing",
+        "DROP TEMPORARY TABLE missing",
+        "CREATE TEMPORARY TABLE IF NOT EXISTS own (a INT)",
+    ):
+        with pytest.raises(pymysql.MySQLError, match="1792"):
+            run(client, statement)

@@ -71,6 +71,8 @@ def run(session: State, statement: ast.Statement) -> Result:
         if on_cluster.commits:
             return _finish_on_cluster(session, statement, on_cluster)
     if temporary and _changes_nothing(session, statement):  # so it needs no lock, and leaves the transaction as it is
+        if session.transactions.is_read_only:
+            raise error("READ_ONLY_TRANSACTION")
         _plan_without_rows(session, statement, session.storage.catalog)
         return session.done()
     if isinstance(statement, ast.CreateTable) and statement.query is not None and session.table_locks.active:
