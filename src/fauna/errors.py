@@ -571,6 +571,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "The transaction has written more than {} MB to each of two shards, and is rolled back; commit in smaller batches",
     ),
+    "SNAPSHOT_LACKS_SHARD": (
+        1213,
+        "40001",
+        "The transaction was rolled back because shard {} had no primary when its snapshot was taken; try restarting transaction",
+    ),
     "SHARD_DOWN": (1429, "HY000", "Shard {} is unavailable. {}"),
     "NO_PRIMARY": (1429, "HY000", "Unable to connect to the primary of the cluster: {}"),
     "MALFORMED_COMMUNICATION_PACKET": (1835, "HY000", "Malformed communication packet: {}"),
@@ -979,6 +984,7 @@ _FATAL: Final = frozenset(
 # These take the place of a lost connection to a single server, which no handler could hide from the client.
 _UNCATCHABLE: Final = frozenset({
     "TRANSACTION_LOST", "SESSION_LOST", "VALUE_LOST", "OUTCOME_UNKNOWN", "SERVER_LOST_REPEATEDLY", "NO_PRIMARY", "SHARD_DOWN",
+    "SNAPSHOT_LACKS_SHARD",
 })  # fmt: skip
 
 STOPPED: Final = frozenset({1205, 1317, 1969})

@@ -154,7 +154,7 @@ class ShardedTransaction:
             raise self.abort(error("ROLLED_BACK_ON_SHARDS", "rows have moved to other shards since its snapshot"))
         if shard not in (self._snapshot or ()):
             self._branch(shard).control("DO 0")  # if it is still down, its error says so
-            raise self.abort(error("ROLLED_BACK_ON_SHARDS", f"shard {shard} had no primary when its snapshot was taken"))
+            raise self.abort(error("SNAPSHOT_LACKS_SHARD", shard))
 
     def open_snapshot(self, needed: int | None = None) -> None:
         """Take the snapshots of all shards at one moment, because a later one could show half of another transaction."""
