@@ -64,6 +64,9 @@ class Rebuild:
         results = [self._alter(self._runners[shard]) for shard in altering]
         result = staged(new) if method is Method.COPY else self._distribute(after)
         self.check_references(result)
+        # A snapshot that began while the copy was filled lacks some of its rows.  InnoDB refuses one that precedes a rebuild.
+        for runner in self._runners:
+            run_step(runner, Step(f"ALTER TABLE {name_of(result)} FORCE", database=old.schema), self._settings, self._stop)
         swap = Step(f"RENAME TABLE {name_of(old)} TO {SHARED}.replaced, {name_of(result)} TO {name_of(new)}")
         applied = Applied(sum([each.affected for each in results]), [warning for each in results for warning in each.warnings])
         return Script(swap, COPYING.prepare, (Step(_DROP_COPIES),), ((SHARED, result.name),)), applied
