@@ -44,7 +44,7 @@ from fauna.parser.types import cast_type
 
 def interval_operand(p: Stream) -> tuple[Expr, UnitArg] | None:
     """Parse INTERVAL n unit, at INTERVAL; None (nothing read) when it is the function INTERVAL(n, a, b …)."""
-    if p.peek().key == "(" and _has_comma(p):
+    if p.peek().key == "(" and p.peek(2).key not in ("SELECT", "WITH") and _has_comma(p):
         return None
     p.expect("INTERVAL")
     amount = p.expression()

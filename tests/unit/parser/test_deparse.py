@@ -106,3 +106,10 @@ def test_system_time(text: str, printed: str) -> None:
 def test_an_interval_that_begins_with_a_parenthesis_parses_again(amount: str) -> None:
     expr = parse_expression(f"d + INTERVAL ({amount}) DAY")
     assert parse_expression(deparse(expr)) == expr
+
+
+@pytest.mark.parametrize(
+    "query", ["SELECT a FROM t, u", "SELECT a FROM t ORDER BY a, b LIMIT 0, 1", "WITH x AS (SELECT 1), y AS (SELECT 2) SELECT 3"]
+)
+def test_a_comma_in_a_subquery_does_not_make_interval_a_function(query: str) -> None:
+    assert parse_expression(f"d + INTERVAL ({query}) DAY") == parse_expression(f"d + INTERVAL (({query})) DAY")
