@@ -132,5 +132,5 @@ def test_a_lost_insert_id_is_reported_for_the_variable_too(group, client):
     run(client, "CREATE TABLE t (a INT AUTO_INCREMENT PRIMARY KEY)", "DO LAST_INSERT_ID(9)", "INSERT INTO t VALUES (NULL)")
     with failover(group):
         assert errno(client, "SELECT @@identity") == 1927
-    assert run(client, "SELECT LAST_INSERT_ID()") == ((0,),)
+    assert errno(client, "INSERT INTO t VALUES (LAST_INSERT_ID() + 100)") == 1927
     assert run(client, "INSERT INTO t VALUES (NULL)", "SHOW VARIABLES LIKE 'last_insert_id'")[0][1] == "2"

@@ -106,10 +106,10 @@ def test_every_read_of_a_lost_value_is_an_error(group, client):
             run(sessions[read], "SET @other = 1", "SHOW VARIABLES LIKE 'sql_mode'")
         assert {read: answer(session, read) for read, session in sessions.items()} == dict.fromkeys(reads, LOST)
         assert run(client, "SELECT * FROM c UNION SELECT * FROM fired") == []
-        assert [read for read, session in sessions.items() if answer(session, read) == LOST] == []
+        assert [read for read in of_id if answer(sessions[read], read) != LOST] == []  # a retry must not store 0
 
 
-def test_a_lost_value_stays_lost_until_it_is_read_or_replaced(group, client):
+def test_a_lost_value_stays_lost_until_it_is_replaced(group, client):
     run(client, PARENTS, "INSERT INTO p VALUES (NULL, 1)", "SELECT * FROM p")
     fail_over(group)
     run(client, "SET @a = 1", "DO 0")

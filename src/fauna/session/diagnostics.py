@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.errors import SqlError, error
+from fauna.errors import error
 from fauna.plan.context import StatementContext
 
 LOST: Final = -(1 << 64)
@@ -39,13 +39,6 @@ class Diagnostics:
         """Take over the value of the statement's LAST_INSERT_ID(n).  Until then, another attempt starts from the earlier one."""
         if context.insert_id is not None:
             self.last_insert_id = context.insert_id
-
-    def reported(self, problem: SqlError) -> None:
-        """Reset the lost value, if any, that a failed statement has asked for, so that the client gets the error once."""
-        if self.last_insert_id == LOST and problem.message == error("VALUE_LOST", "LAST_INSERT_ID").message:
-            self.last_insert_id = 0
-        if self.found_rows == LOST and problem.message == error("VALUE_LOST", "FOUND_ROWS").message:
-            self.found_rows = 0
 
     def keep_context(self) -> None:
         """Prevent the next statement from reusing the current context, which is still in use."""

@@ -78,7 +78,6 @@ def failed(
         if hides and (message := without_value(problem.errno, problem.message)) != problem.message:
             problem = SqlError(problem.errno, problem.sqlstate, message)
         session.diagnostics.row_count = -1
-        session.diagnostics.reported(problem)
         if not session.statement.has_context:  # it failed before it had a list of warnings of its own
             session.new_context(storing=False)
         context = session.diagnostics.context

@@ -142,7 +142,7 @@ class BackendSession:
     author      the account that its commits are stamped with, and `next_tag` the source of their tags
     aborts      the number of rolled-back transactions that have been reported
     unread      the flags of the `outcome` that is still on the connection
-    latest   those of the last passed-through statement alone
+    latest      those of the last passed-through statement alone
     leaving     is called before the session gives up a connection with an unread outcome, or after it has lost one
     """
 
