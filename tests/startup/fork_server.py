@@ -1,9 +1,10 @@
 """The fork server: imports FaunaDB once, and forks a process for each request on its socket.
 
 tests/harness/forking.py starts this script and sends the requests. The script imports no test or harness, so that a forked
-process holds only what `python -m fauna` would have imported.
+process holds only FaunaDB and its dependencies.
 """
 
+import atexit
 import ctypes
 import gc
 import importlib
@@ -11,30 +12,28 @@ import io
 import itertools
 import json
 import os
+import pkgutil
 import runpy
 import signal
 import socket
 import sys
+import threading
 import time
 
 from cheap_keys import use_cheap_keys
 
-PRELOADED = (
-    "fauna.wire.server",
-    "fauna.web.server",
-    "fauna.cli.serve",
-    "fauna.cli.sql",
-    "fauna.server.standalone",
-    "fauna.database",
-    "fauna.client.embedded_link",
-    "fauna.server.query_node",
-    "fauna.session.call.system_procedures",
-    "fauna.session.ddl.temporaries_apart",
-    "cryptography.hazmat.backends.openssl",
-)
+NOT_PRELOADED = ("fauna.__main__", "fauna.dialects", "fauna.client.pytest_plugin")  # programs, and users of other frameworks
 RSA_KEYS = 16
 REQUEST_BYTES_MAX = 1 << 17
 PR_SET_PDEATHSIG = 1
+
+
+def preload():
+    package = importlib.import_module("fauna")
+    for module in pkgutil.walk_packages(package.__path__, "fauna."):
+        if not module.name.startswith(NOT_PRELOADED):
+            importlib.import_module(module.name)
+    importlib.import_module("cryptography.hazmat.backends.openssl")
 
 
 def warm_up():
@@ -105,9 +104,17 @@ def reopened(stream, descriptor):
     return io.TextIOWrapper(binary, stream.encoding, stream.errors, "\n", descriptor == 2, unbuffered)
 
 
+def exit_without_teardown(status):
+    """Exit as the interpreter does, but without freeing the modules, which would copy every page that the fork shares."""
+    threading._shutdown()
+    atexit._run_exitfuncs()
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(status)
+
+
 if __name__ == "__main__":
-    for name in PRELOADED:
-        importlib.import_module(name)
+    preload()
     use_cheap_keys()
     warm_up()
     gc.freeze()  # a collection in a forked process would copy every page of the imported modules
@@ -115,4 +122,9 @@ if __name__ == "__main__":
         request, descriptors = serve(channel)
         become(request, descriptors)
         channel.send(str(os.getpid()).encode())
-    runpy.run_module(request["module"], run_name="__main__", alter_sys=True)
+    try:
+        runpy.run_module(request["module"], run_name="__main__", alter_sys=True)
+    except SystemExit as ending:
+        if isinstance(ending.code, int):
+            exit_without_teardown(ending.code)
+        raise
