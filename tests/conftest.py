@@ -33,7 +33,7 @@ from tests.router.cluster import cluster
 from tests.startup.cheap_keys import use_cheap_keys
 from tools.compile import stale
 
-pytest_plugins = ["tests.durations", "tests.watchdog"]
+pytest_plugins = ["tests.configurations", "tests.durations", "tests.watchdog"]
 
 LONG_MAX_S = 7200
 YOUNG_OBJECTS_MAX = 10_000  # with the default of 700, collections take a tenth of the time
@@ -162,7 +162,7 @@ def pytest_collection() -> Iterator[None]:
 
 
 def _checks_only_its_expectations(item: pytest.Item) -> bool:
-    is_third_party = item.nodeid.startswith(("tests/drivers/", "tests/apps/")) and item.path.name != "test_node_package.py"
+    is_third_party = item.nodeid.startswith(("tests/drivers/", "tests/apps/"))
     on_mariadb = hasattr(item, "callspec") and item.callspec.params.get("server") == "mariadb"
     return is_third_party and on_mariadb and "faunadb_server" not in item.fixturenames
 

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 import fauna
 from fauna.web.api.events import latest_commit
 from tests.api.client import Client
 from tests.api.statement_cases import *  # noqa: F403
+
+pytestmark = pytest.mark.configurations("api")
 
 
 def test_a_write_reports_its_commit(api: Client, db: str) -> None:

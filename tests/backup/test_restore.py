@@ -18,6 +18,8 @@ from fauna.verification.verify import verify as verify_directory
 from tests.backup.workload import ACCOUNTS, AMOUNT, Noted, Workload, differences, heads, opened, restored
 from tests.backup.workload import content as content_of
 
+pytestmark = pytest.mark.configurations("shards")
+
 
 def filled(tmp_path: Path, shards: int, seed: int, moments: int) -> tuple[Path, list[Noted]]:
     """A backup taken bit by bit while clients write, and what there was at some moments."""

@@ -30,6 +30,8 @@ from fauna.txn.retention import Retention
 from tests.backup.workload import content, differences, opened, restored
 from tests.harness import Server, faunadb
 
+pytestmark = pytest.mark.configurations("shards")
+
 DEADLINE_S = 60.0
 
 

@@ -13,6 +13,8 @@ import pytest
 
 from fauna.client import database
 
+pytestmark = pytest.mark.configurations("run")
+
 pytest.importorskip("django")
 PROJECT = Path(__file__).parents[1] / "drivers" / "django_shop"
 

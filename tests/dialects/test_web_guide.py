@@ -29,13 +29,6 @@ FILES = re.findall(r"```python\n# (\S+)\n(.*?)```", GUIDE, re.S)
 COMMANDS = re.findall(r"^    ([a-zA-Z].*)$", re.sub(r"```.*?```", "", GUIDE, flags=re.S), re.M)
 WAIT_S = 120
 
-# An installed package has these; here it runs from its sources.
-SITE = """
-with __import__("contextlib").suppress(ImportError):
-    from sqlalchemy.dialects import registry
-    registry.register("faunadb", "fauna.dialects.sqlalchemy", "FaunaDialect")
-"""
-
 
 @pytest.fixture
 def here(tmp_path: Path) -> Path:
@@ -43,8 +36,6 @@ def here(tmp_path: Path) -> Path:
     for name, text in reversed(FILES):  # the first of a name is what the guide begins with
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
-    (tmp_path / "site").mkdir()
-    (tmp_path / "site" / "sitecustomize.py").write_text(SITE)
     return tmp_path
 
 
@@ -59,7 +50,7 @@ def begin(here: Path, line: str, port: int, **environment: str) -> subprocess.Po
     while "=" in words[0]:
         name, _, value = words.pop(0).partition("=")
         environment[name] = environment.get(name, value)
-    paths = [str(here / "site"), str(here), *sys.path]
+    paths = [str(here), os.environ.get("PYTHONPATH", ""), *sys.path]
     return subprocess.Popen(
         words, cwd=here, text=True, stdout=(here / "output").open("a"), stderr=subprocess.STDOUT, start_new_session=True,
         env=os.environ | environment | {
@@ -159,6 +150,7 @@ def test_fastapi(here: Path) -> None:
         assert [ask(port, "/visits", {"page": "/"})["visits"] for _ in range(3)] == [1, 2, 3]
 
 
+@pytest.mark.long
 def test_django(here: Path) -> None:
     pytest.importorskip("django")
     pytest.importorskip("gunicorn")

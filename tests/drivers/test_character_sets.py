@@ -124,6 +124,7 @@ def test_mysqlclient_by_the_handshake_and_after_a_change_of_user(database: Serve
 
 @charsets
 @pytest.mark.parametrize("client", ["mysql2", "mariadb"])
+@pytest.mark.configurations("client")
 def test_node(database: Server, charset: str, client: str) -> None:
     _, name, text = SETS[charset]
     text = text.replace("€", "")  # their latin1 is ISO 8859-1

@@ -32,6 +32,7 @@ def test_story(database: Server, shop: Path) -> None:
     assert told.stdout.strip().endswith("told")
 
 
+@pytest.mark.long
 def test_usual_grants(database: Server, shop: Path) -> None:
     """An account that has one database migrates it; for a test database it needs a right to that, and is told so."""
 

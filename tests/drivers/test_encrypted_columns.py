@@ -43,10 +43,12 @@ def options(server: Server) -> dict[str, Any]:
     return named | {"database": "drivers", "charset": "utf8mb4"}
 
 
+@pytest.mark.long
 def test_pymysql(database: Server) -> None:
     story.tell(lambda: pymysql.connect(**options(database)), pymysql)
 
 
+@pytest.mark.long
 def test_mysqlclient(database: Server) -> None:
     module = pytest.importorskip("MySQLdb")
     story.tell(lambda: module.connect(**options(database)), module)

@@ -9,6 +9,8 @@ import pytest
 
 from tests.harness import Server, faunadb
 
+pytestmark = pytest.mark.configurations("shards")
+
 WORKERS = 8
 BATCH = 70
 TAKE = "SELECT id FROM jobs WHERE done = 0 ORDER BY prio, id LIMIT 1 FOR UPDATE SKIP LOCKED"

@@ -41,6 +41,7 @@ def escaped(data: bytes) -> bytes:
 
 
 @pytest.mark.parametrize("before, after", [(b"X'", b"'"), (b"0x", b""), (b"_binary'", b"'"), (b"'", b"'")])
+@pytest.mark.configurations("before", "after")
 def test_in_the_text(small_server: Server, before: bytes, after: bytes) -> None:
     written = escaped(BLOB) if before.endswith(b"'") and before != b"X'" else BLOB.hex().encode()
     with contextlib.closing(small_server.connect(database="large")) as connection, connection.cursor() as cursor:

@@ -10,6 +10,8 @@ import pytest
 from tests.harness import faunadb
 from tests.harness.server import Server
 
+pytestmark = pytest.mark.configurations("server")
+
 ROWS = 3000
 
 

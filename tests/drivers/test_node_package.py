@@ -40,6 +40,7 @@ def run_suite(server: Server, suite: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.long
 def test_types() -> None:
     done = subprocess.run(
         ["node", "node_modules/typescript/bin/tsc", "--project", "test"], cwd=PACKAGE, capture_output=True, text=True, check=False

@@ -9,6 +9,8 @@ from fauna.wire.offload import STREAK_MAX
 from tests.drivers.test_status_counters import gained, status
 from tests.harness import faunadb
 
+pytestmark = pytest.mark.configurations("running")
+
 ROWS = 30_000
 STATS = ("Select_scan", "Handler_read_rnd_next", "Sort_scan", "Sort_range", "Select_full_join", "Created_tmp_disk_tables")
 NONE = dict.fromkeys(STATS, 0)

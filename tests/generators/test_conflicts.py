@@ -11,6 +11,8 @@ from tests.extent import extent
 from tests.generators import conflicts
 from tests.harness import faunadb
 
+pytestmark = pytest.mark.configurations("tested")
+
 
 @pytest.fixture(scope="module", params=["1", "4"])
 def tested(request):

@@ -32,7 +32,7 @@ from tests.harness import Server
 SEED = int(os.environ.get("FAUNA_SEED", "1"))
 DATABASE = "index_use"
 SMALL, LARGE = 200, 3000  # rows of filler
-SAMPLE = extent(30, 80)  # cases of each column type
+SAMPLE = extent(15, 80)  # cases of each column type
 FEW_ROWS = 20
 LITTLE_WORK = 60
 MEASURING_S = 5

@@ -7,6 +7,8 @@ import pytest
 from tests.extent import extent
 from tests.generators.online_ddl import Comparison, compare, outcome
 
+pytestmark = pytest.mark.configurations("shards")
+
 LONG = [pytest.param(seed, 40, marks=pytest.mark.long) for seed in (2, 3)]
 
 

@@ -9,6 +9,8 @@ import pytest
 from tests.generators.writes import Client
 from tests.harness import faunadb
 
+pytestmark = pytest.mark.configurations("client")
+
 # The old and the new definition, which keep the stored values, and a value that shows the difference.
 CHANGES = [
     ("ENUM('1','2')", "ENUM('1','2','77')", "'77'"),

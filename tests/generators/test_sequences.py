@@ -11,6 +11,8 @@ import pytest
 from tests.extent import extent
 from tests.harness import faunadb
 
+pytestmark = pytest.mark.configurations("server")
+
 DEADLOCK = 1213
 SCHEMA = (
     "CREATE DATABASE q",

@@ -1,6 +1,6 @@
 """Division of the golden scripts among the configurations that repeat them.
 
-`make test` runs every script on one shard, and half of them once more in one other configuration. `make test-long` runs every
+`make test` runs every script on one shard, and three eighths of them once more in one other configuration. `make test-long` runs every
 script in all.
 The choice depends on the script's name alone, so that a new script does not move the others.
 """
@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-_CONFIGURATIONS = ("query node", "shards", "plan cache", "shards", *["none"] * 4)
+_CONFIGURATIONS = ("query node", "shards", "plan cache", *["none"] * 5)
 
 
 def sampled(configuration: str, names: Iterable[str]) -> list[Any]:

@@ -21,6 +21,8 @@ from tests.histories.clients import Layout, RowLists, TextLists, Workload
 from tests.histories.generator import Shape
 from tests.histories.history import Outcome, Transaction, save
 
+pytestmark = pytest.mark.configurations("server")
+
 TEXTS, ROWS = (TextLists(), extent(400, 800)), (RowLists(), 300)
 SHORT = pytest.mark.parametrize(("layout", "count"), [TEXTS, ROWS], ids=["texts", "rows"])
 NEVER = {"G0", "G1a", "G1b", "G1c", "incompatible order", "duplicate", "unwritten"}

@@ -12,6 +12,8 @@ from fauna import database, native
 from fauna.client.database import Database
 from fauna.settings import Settings
 
+pytestmark = pytest.mark.configurations("db")
+
 ROWS = 300
 ENDLESS = "(SELECT COUNT(*) FROM n a, n b, n c, n d WHERE a.id + b.id + c.id + d.id > {} - 5000)"
 STATEMENTS = (

@@ -23,7 +23,10 @@ from tests.harness.local_cluster import until
 from tests.native.conversation import CLOSED, Client
 from tests.unit.wire.raw_client import ServerError
 
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+pytestmark = [
+    pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled"),
+    pytest.mark.configurations("server"),
+]
 BY_KEY = "SELECT n FROM offload.t WHERE id = ?"
 ROWS = 3000
 

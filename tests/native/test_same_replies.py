@@ -230,6 +230,7 @@ def test_spoiled_packets(servers: tuple[Server, Server]) -> None:
 
 @pytest.mark.parametrize("clients", [extent(40, 120), pytest.param(3000, marks=pytest.mark.long)])
 @pytest.mark.parametrize("repeat", [Client.repeat, Client.repeat_text], ids=["prepared", "texts"])
+@pytest.mark.configurations("repeat")
 def test_selects_in_a_row(servers: tuple[Server, Server], clients: int, repeat: Callable[[Client], None]) -> None:
     fill(servers)
     ((_, before),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{OFFLOADED}'")

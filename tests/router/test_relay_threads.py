@@ -164,6 +164,7 @@ def conversation(node, seed, capabilities):
 @pytest.mark.parametrize(
     "capabilities", [0, protocol.CLIENT_DEPRECATE_EOF | protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_SSL]
 )
+@pytest.mark.configurations("capabilities")
 def test_the_bytes_are_those_of_a_node_without_c(group, capabilities):
     with group.start_node(f"python{capabilities}", FAUNADB_NATIVE="off") as in_python:
         wanted, none = conversation(in_python, capabilities, capabilities)

@@ -9,6 +9,7 @@ from tests.router.test_statements import run
 
 
 @pytest.mark.parametrize("zone", ["Asia/Tokyo", "JST-9"])
+@pytest.mark.configurations("zone")
 def test_the_data_nodes_may_have_another_zone(group, client, zone):
     client.autocommit(True)
     run(client, "SET time_zone = '+00:00'", "CREATE TABLE s (id INT PRIMARY KEY, ts TIMESTAMP NULL)")

@@ -22,6 +22,8 @@ from tests.harness.faunadb import environment
 from tests.server.mirror import kept, selected
 from tests.server.worker import Worker
 
+pytestmark = pytest.mark.configurations("loaded")
+
 WRITERS = 4
 TABLES = ("test.stock", "test.names", "test.journal", "test.altered")
 RETRYABLE = frozenset({1205, 1213, 1020, 1402})  # the last: an XA transaction was rolled back

@@ -5,6 +5,8 @@ import pytest
 
 from tests.harness import faunadb
 
+pytestmark = pytest.mark.configurations("server")
+
 BATCH = "t WHERE st = 0 ORDER BY id LIMIT 2"
 BELOW_LAST = "t WHERE id < (SELECT MAX(id) FROM t)"
 OF_PARENTS = "t WHERE id IN (SELECT id FROM p WHERE st = 1)"

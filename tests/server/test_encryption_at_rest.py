@@ -129,6 +129,7 @@ def test_nothing_planted_is_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     assert found.split() == ["21001", str(300_000 * len(SECRET.encode()))]
 
 
+@pytest.mark.long
 def test_it_would_be_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Control test: without a key, the planted values are found in each kind of file."""
     monkeypatch.setenv("TMPDIR", str(tmp_path))

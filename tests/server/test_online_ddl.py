@@ -16,6 +16,8 @@ from tests.harness import faunadb
 from tests.router.shards.support import run, until
 from tests.server.followers import contents, must_be_equal
 
+pytestmark = pytest.mark.configurations("server")
+
 ROWS = 6000
 
 

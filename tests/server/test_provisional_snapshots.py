@@ -11,6 +11,8 @@ import pytest
 from tests.harness import faunadb
 from tests.router.shards.support import errno, run, until
 
+pytestmark = pytest.mark.configurations("tested")
+
 SCHEMA = (
     "CREATE TABLE job (id INT PRIMARY KEY, state INT, n INT, KEY (state))",
     "CREATE TABLE task (id INT PRIMARY KEY) SELECT 3 AS id",

@@ -9,6 +9,8 @@ import pytest
 from tests.harness import faunadb
 from tests.router.shards.support import run
 
+pytestmark = pytest.mark.configurations("server")
+
 REBUILDS = ["ALTER TABLE t FORCE", "ALTER TABLE t DROP x"]
 REPLACEMENTS = [*REBUILDS, "TRUNCATE t"]
 IN_PLACE = ["ALTER TABLE t ADD KEY (v)", "ALTER TABLE t ADD w INT"]

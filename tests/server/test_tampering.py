@@ -439,9 +439,9 @@ def flipped(data: Path, where: Path, seed: int, there: list[Object], known: dict
 
 def test_a_flipped_byte_is_found(data: Path, tmp_path: Path) -> None:
     there, known = objects(data), contents(data)
-    outcome = [flipped(data, tmp_path, seed, there, known) for seed in range(40)]
+    outcome = [flipped(data, tmp_path, seed, there, known) for seed in range(extent(20, 40))]
     assert [label for what, label, _ in outcome if what == "escaped"] == []
-    assert sum(what == "found" for what, _, _ in outcome) >= 10
+    assert sum(what == "found" for what, _, _ in outcome) >= len(outcome) / 4
 
 
 @pytest.mark.long

@@ -21,6 +21,8 @@ from tests.server import bank
 from tests.server.test_crash_recovery import integrity
 from tests.server.worker import Worker
 
+pytestmark = pytest.mark.configurations("server")
+
 CLIENTS = 6
 TOTAL = bank.ACCOUNTS * bank.START_AMOUNT
 UNKNOWN_XID = 1397

@@ -39,7 +39,7 @@ def test_seeds_on_the_engine(seeds: int) -> None:
 
 
 def test_a_seed_of_the_engine_always_tells_the_same_story() -> None:
-    for seed in range(20):
+    for seed in range(extent(5, 20)):
         assert engine.simulate(seed) == engine.simulate(seed)
 
 
@@ -52,6 +52,7 @@ def test_a_protocol_that_answers_before_the_decision_is_found_out(monkeypatch: p
     assert "replay: python -m tests.simulation --seed" in caught.value.__notes__[0]
 
 
+@pytest.mark.long
 def test_so_it_is_on_the_engine(monkeypatch: pytest.MonkeyPatch) -> None:
     _commit_without_a_record(monkeypatch)
     with pytest.raises(engine.Torn) as caught:

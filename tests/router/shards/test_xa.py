@@ -15,6 +15,8 @@ from tests.harness import NotAvailable
 from tests.router.cluster import sharded_cluster
 from tests.router.shards.support import ON, errno, is_settled, on_each, run, until, waits_for_lock
 
+pytestmark = pytest.mark.configurations("_cluster")
+
 A, B, C = KEYS = [keys[0] for keys in ON]
 TRANSFER = f"UPDATE t SET n = n - 1 WHERE id = {B}", f"UPDATE t SET n = n + 1 WHERE id = {C}"
 BALANCES = f"SELECT n FROM t ORDER BY FIELD(id, {A}, {B}, {C})"

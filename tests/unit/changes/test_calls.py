@@ -17,6 +17,8 @@ from fauna.client.database import Database
 from fauna.settings import Settings
 from fauna.shard.sqlite.chain.blocks import BlockReader
 
+pytestmark = pytest.mark.configurations("db")
+
 
 @pytest.fixture(params=[1, 4], ids=["1 shard", "4 shards"])
 def db(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Database]:

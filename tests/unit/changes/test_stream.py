@@ -19,6 +19,8 @@ from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from tests.server.mirror import Mirror, selected
 
+pytestmark = pytest.mark.configurations("db")
+
 Event = dict[str, Any]
 
 

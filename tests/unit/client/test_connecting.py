@@ -42,6 +42,7 @@ def account(request: pytest.FixtureRequest, server: Server) -> Iterator[dict[str
             db.execute(f"SET PASSWORD = PASSWORD('{server.password}')")
 
 
+@pytest.mark.configurations("server")
 def test_passwords_and_names_in_any_letters(account: dict[str, Any]) -> None:
     user, password, port = account["user"], account["password"], account["port"]
     uri = f"mysql://{quote(user, safe='')}:{quote(password, safe='')}@127.0.0.1:{port}"

@@ -20,6 +20,8 @@ from fauna.sqltypes import MustWait
 from tests.unit.session.running import run_on
 from tests.unit.session.work import Meter, metered_node
 
+pytestmark = pytest.mark.configurations("node")
+
 Open = Callable[[], Session]
 
 

@@ -11,6 +11,8 @@ from tests.unit.session.running import run_on
 from tests.unit.session.shards.test_shards import connect
 from tests.unit.session.work import Meter, Work, metered_node
 
+pytestmark = pytest.mark.configurations("shards")
+
 FEW, MANY = 60, 360
 TABLE = (
     "CREATE TABLE {} (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(50) NOT NULL, parent INT, UNIQUE KEY (name), "

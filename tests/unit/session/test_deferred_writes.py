@@ -8,6 +8,8 @@ from fauna.sqltypes import MustWait
 from tests.generators.interleavings import answer, database
 from tests.unit.session.test_private_views import assert_intact, script
 
+pytestmark = pytest.mark.configurations("pair")
+
 SCHEMA = (
     "CREATE TABLE shop (id INT PRIMARY KEY, n INT) SINGLE",
     "CREATE TABLE sale (shop INT, code VARCHAR(9), n INT NOT NULL, PRIMARY KEY (shop, code), "

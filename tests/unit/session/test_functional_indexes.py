@@ -15,6 +15,8 @@ from fauna.settings import Settings
 from tests.unit.session.conftest import rows
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("session")
+
 TABLE = """CREATE TABLE t (id INT PRIMARY KEY AUTO_INCREMENT, a INT, s VARCHAR(20), j JSON, d DATETIME, x TEXT,
     KEY ((a + 1)), UNIQUE KEY lowered ((LOWER(s)) DESC), KEY member ((CAST(j->>'$.n' AS CHAR(10)))), KEY day ((DATE(d)), a))"""
 ROWS = """INSERT INTO t VALUES (1, 1, 'Ab', '{"n": "x", "m": "y"}', '2024-01-01 10:00:00', NULL), (2, 2, 'b', NULL, NULL, NULL)"""

@@ -12,6 +12,8 @@ from fauna.settings import Settings
 from fauna.shard.sqlite.shadow_table import ShadowTable
 from tests.generators.online_ddl import outcome
 
+pytestmark = pytest.mark.configurations("shards")
+
 
 @pytest.mark.parametrize("shards", [1, 4])
 @pytest.mark.parametrize("event", ["nothing", "connection", "kill"])

@@ -16,6 +16,8 @@ from fauna.settings import Settings
 from fauna.txn.commit_gate import CommitGate
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("rows")
+
 VALUE_BYTES = 20_000_000
 BEHIND_THE_GATE_BYTES_MAX = 4_000_000
 

@@ -15,6 +15,8 @@ from fauna.settings import Settings
 from fauna.sqltypes import MustMove
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("session")
+
 LARGE = 2_000_000
 ROWS = [(1, 10, 1), (2, 20, LARGE), (3, 30, 1)]
 

@@ -13,6 +13,8 @@ from fauna.shard.deadlocks import WaitGraph
 from fauna.sqltypes import MustWait
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("sessions")
+
 ROWS = 50_000  # a transaction that changes so many rows keeps the write locks of its shards
 
 

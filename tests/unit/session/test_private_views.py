@@ -16,7 +16,10 @@ from tests.extent import extent
 from tests.generators.interleavings import answer, check, database
 from tests.unit.session.running import run_on
 
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C extension is not compiled")
+pytestmark = [
+    pytest.mark.skipif(native.compiled() is None, reason="the C extension is not compiled"),
+    pytest.mark.configurations("shards"),
+]
 SHARDS = pytest.mark.parametrize("shards", [1, 4])
 ELSEWHERE = "UPDATE other SET n = n + 1"
 

@@ -10,6 +10,8 @@ import pytest
 from fauna.errors import SqlError
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
+pytestmark = pytest.mark.configurations("shards")
+
 SETUP = """
 CREATE DATABASE shop; USE shop;
 CREATE TABLE p (id INT PRIMARY KEY, u INT UNIQUE, n INT DEFAULT 0);

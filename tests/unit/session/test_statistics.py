@@ -17,6 +17,8 @@ from fauna.txn.statistics import StatisticsGatherer
 from tests.unit.session.conftest import rows
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("session")
+
 SELECTIVE = "SELECT id FROM t WHERE owner IN (7, 8, 9) AND active = 1"
 
 

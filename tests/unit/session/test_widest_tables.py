@@ -10,6 +10,7 @@ NAMES = [f"c{number}" for number in range(1010)]
 
 
 @pytest.mark.parametrize("key", ["", "PRIMARY KEY"])
+@pytest.mark.configurations("key")
 def test_every_column(tmp_path, key: str) -> None:
     with database.connect(path=tmp_path / "data") as db:
         db.execute("CREATE DATABASE wide")

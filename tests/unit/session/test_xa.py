@@ -23,6 +23,8 @@ from fauna.shard.sqlite.two_phase.prepared_records import DELETE
 from fauna.txn.xid import read_name
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("node")
+
 _NUMBERS = count(1)
 ROWS = 20
 BEFORE = [(n, 10) for n in range(ROWS)]

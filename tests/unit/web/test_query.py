@@ -18,6 +18,8 @@ from tests.harness import Server, faunadb
 from tests.harness.faunadb import http_port
 from tests.unit.web.running_web import basic
 
+pytestmark = pytest.mark.configurations("server")
+
 
 @pytest.fixture(scope="module", params=[1, 4])
 def server(request: pytest.FixtureRequest) -> Iterator[Server]:

@@ -16,6 +16,8 @@ from fauna.settings import Settings
 from tests.unit.session.shards.test_resharding import reshard
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
+pytestmark = pytest.mark.configurations("node")
+
 
 @pytest.fixture(params=[1, 4])
 def node(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Instance]:

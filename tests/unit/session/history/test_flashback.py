@@ -17,6 +17,8 @@ from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.shards.test_shards import ask, connect
 
+pytestmark = pytest.mark.configurations("node")
+
 
 @pytest.fixture(params=[1, 4])
 def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Instance]:

@@ -22,6 +22,8 @@ from fauna.verification.verify import Request, verify
 from tests.unit.session.running import run_on
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
+pytestmark = pytest.mark.configurations("node")
+
 DAY_US = 86_400_000_000
 
 

@@ -20,6 +20,8 @@ from tests.unit.session.running import run_on
 from tests.unit.session.shards.test_resharding import reshard
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
+pytestmark = pytest.mark.configurations("past")
+
 DAY = "2024-07-01"
 NEVER = "2038-01-19 03:14:07.999999"
 

@@ -19,6 +19,8 @@ from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("db")
+
 # By type: two values, the larger one first.
 VALUES = {
     "TINYINT": ("7", "-5"), "INT": ("42", "-42"), "BIGINT UNSIGNED": ("18446744073709551615", "5"), "BIT(8)": ("b'101'", "b'1'"),

@@ -17,6 +17,8 @@ from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
 
+pytestmark = pytest.mark.configurations("as_")
+
 As = Callable[[str], Session]
 SETUP = """
 CREATE DATABASE d

@@ -8,6 +8,8 @@ import pytest
 
 from tests.unit.session.security.stories import OWNED, Story
 
+pytestmark = pytest.mark.configurations("story")
+
 
 def changed_rows(story: Story, name: str, table: str) -> list[dict[str, object]]:
     events = [json.loads(event) for _, event in story.rows(name, f"CALL fauna.changes('start', 100, 0, '{table}')") if event]

@@ -2,6 +2,8 @@
 
 import pytest
 
+pytestmark = pytest.mark.configurations("story")
+
 TABLES = """
     CREATE TABLE mem (u VARCHAR(9), k INT)
     INSERT INTO mem VALUES ('ann', 1), ('bob', 2)

@@ -8,6 +8,8 @@ from fauna.access.secrets.hashed_text import Cost
 from fauna.errors import SqlError
 from tests.unit.session.security.stories import Story
 
+pytestmark = pytest.mark.configurations("story")
+
 HASHES = """
 CREATE TABLE u (id INT PRIMARY KEY, pw TEXT HASHED, p2 TEXT HASHED, x TEXT, i INT)
 CREATE TABLE z (id INT PRIMARY KEY, h TEXT HASHED, x TEXT, i INT)
