@@ -15,7 +15,7 @@ from fauna.execute.run import Args, Counts, assignments
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Parameters, Supply
 from fauna.plan.writing import DeletePlan, InsertPlan, KeyedInsert, PointWrite, UniqueUpdate, UpdatePlan
-from fauna.shard.shard import MatchCheck, Statements, Transaction
+from fauna.shard.shard import Statements, Transaction
 from fauna.sqltypes import INTEGERS, Row, Stored
 
 
@@ -58,13 +58,14 @@ def insert(run: RowRun, plan: InsertPlan, args: Args) -> Counts | None:
 
 def update(run: RowRun, plan: UpdatePlan, args: Args) -> Counts | None:
     point, unique, warnings = plan.point, plan.unique, run.context.warnings_count
-    counts = None
+    counts, insert_id = None, run.context.insert_id
     if point is not None:
         counts = _update_by_rowid(run, point, args)
     elif unique is not None:
         counts = _update_by_unique_key(run, plan, unique, args)
     if counts is None:
-        _discard_warnings(run.context, warnings)
+        run.context.discard_warnings(warnings)
+        run.context.insert_id = insert_id  # LAST_INSERT_ID(n) may have read another version of the row
     return counts
 
 
@@ -99,7 +100,7 @@ def _insert_with_keys(run: RowRun, plan: InsertPlan, keyed: KeyedInsert, program
     finally:
         writer.end_insert()
     if counts is None:
-        _discard_warnings(run.context, warnings)
+        run.context.discard_warnings(warnings)
     return counts
 
 
@@ -142,37 +143,41 @@ def _update_by_rowid(run: RowRun, point: PointWrite, args: Args) -> Counts | Non
     found = _row(run, writer, point, rowid, assignments(point.select.params, args, run.supply))
     if found is None or run.context.warnings_count != warnings:
         return None
-    return _updated(run, writer, point, point.table, rowid, found)
+    return _updated(run, writer, point, point.table, rowid, found[0][0], list(found[0][1:])) if found else Counts()
 
 
 def _update_by_unique_key(run: RowRun, plan: UpdatePlan, unique: UniqueUpdate, args: Args) -> Counts | None:
     warnings, writer, table = run.context.warnings_count, run.transaction.writer(SINGLE_SHARD), plan.table.physical
     if not writer.defers_rows():
         return None
-    params = assignments(unique.select.params, args, run.supply)
-    find = unique.find or plan.match
-    rowid = writer.lock_unique_row(MatchCheck(find.sql, find.params.build(args, run.supply), table), inline=run.inline)
-    if rowid is None:
+    row = writer.lock_unique_row(table, unique.select.sql, assignments(unique.select.params, args, run.supply), inline=run.inline)
+    if row is None:
         return None
+    rowid: int = row[-1]
     run.must_be_current()
-    found = writer.read_locked_row(table, rowid, unique.select.sql, params, inline=run.inline)
-    return _updated(run, writer, unique, table, rowid, found) if run.context.warnings_count == warnings else None
+    writer.check_locked_row(table, rowid)
+    return (
+        _updated(run, writer, unique, table, rowid, row[0], list(row[1:-1])) if run.context.warnings_count == warnings else None
+    )
 
 
 def _updated(
-    run: RowRun, writer: Statements, plan: PointWrite | UniqueUpdate, table: str, rowid: int, found: Sequence[Row]
+    run: RowRun,
+    writer: Statements,
+    plan: PointWrite | UniqueUpdate,
+    table: str,
+    rowid: int,
+    changes: Stored,
+    values: list[Stored],
 ) -> Counts | None:
-    changed = 0
-    for changes, *values in found:
-        if changes is None:  # a key changes
-            return None
-        if changes:
-            if lacks_value(values, plan):
-                return None
-            values.append(rowid)
-            writer.write_row("UPDATE", table, rowid, plan.write, values)
-            changed += 1
-    return Counts(len(found) if run.found_rows else changed, len(found), changed)
+    """Defer the UPDATE of a locked row to these values, if that `changes` it."""
+    if not changes:
+        return Counts(1 if run.found_rows else 0, 1, 0)
+    if lacks_value(values, plan):
+        return None
+    values.append(rowid)
+    writer.write_row("UPDATE", table, rowid, plan.write, values)
+    return Counts(1, 1, 1)
 
 
 def _delete(run: RowRun, point: PointWrite, rowid: int, params: Sequence[Stored]) -> Counts | None:
@@ -187,15 +192,15 @@ def _delete_by_unique_key(run: RowRun, plan: DeletePlan, args: Args) -> Counts |
     warnings, writer, table = run.context.warnings_count, run.transaction.writer(SINGLE_SHARD), plan.table.physical
     if not writer.defers_rows():
         return None
-    match = MatchCheck(plan.match.sql, plan.match.params.build(args, run.supply), table)
-    rowid = writer.lock_unique_row(match, inline=run.inline)
-    if rowid is not None:
+    row = writer.lock_unique_row(table, plan.match.sql, plan.match.params.build(args, run.supply), inline=run.inline)
+    if row is not None:
+        rowid: int = row[-1]
         run.must_be_current()
-        found = writer.read_locked_row(table, rowid, match.sql, match.params, inline=run.inline)
-        if found and run.context.warnings_count == warnings:
+        writer.check_locked_row(table, rowid)
+        if run.context.warnings_count == warnings:
             writer.write_row("DELETE", table, rowid, plan.unique, (rowid,))
             return Counts(1)
-    _discard_warnings(run.context, warnings)
+    run.context.discard_warnings(warnings)
     return None
 
 
@@ -207,12 +212,6 @@ def _row(run: RowRun, writer: Statements, point: PointWrite, rowid: int, params:
     found = writer.read_row(point.table, rowid, point.select.sql, params, inline=run.inline)
     run.must_be_current()  # the table's definition cannot change from here on
     return found
-
-
-def _discard_warnings(context: StatementContext, count: int) -> None:
-    """Discard the warnings after the first `count`, because the general path issues them again."""
-    del context.warnings[count:]
-    context.warnings_count = count
 
 
 def lacks_value(values: Sequence[Stored], point: PointWrite | UniqueUpdate | KeyedInsert) -> bool:

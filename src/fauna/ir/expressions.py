@@ -401,7 +401,7 @@ RANDOM_FUNCTIONS: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "
 VARYING_CALL: Final = "VARYING CALL"
 """The name of a stored function's call that may give a new value each time."""
 _RANDOM: Final = RANDOM_FUNCTIONS | {"SYSDATE"}
-_WITH_EFFECT: Final = frozenset({":=", "SETVAL", "SLEEP", "GET_LOCK", "RELEASE_LOCK", "INSERT ID", "SAVE"})
+_WITH_EFFECT: Final = frozenset({":=", "SETVAL", "SLEEP", "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS", "INSERT ID", "SAVE"})
 
 
 def is_random_call(node: object) -> bool:

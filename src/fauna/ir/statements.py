@@ -55,15 +55,15 @@ class NewValues:
 class ChangedRow:
     """A SELECT of whether an UPDATE changes its single row, followed by the new values.  Their warnings are issued twice.
 
-    keys   assigned columns whose new values are left out; the first column is NULL if one of them changes
-    finds  select only the rowid instead, which is NULL if one of the `keys` changes
+    finds  the rowid follows as the last column
+    keys   with `finds`, assigned columns whose new values are left out; the rowid is NULL if one of them changes
     """
 
     source: TableSource
     sets: Sets
     where: Typed
-    keys: tuple[Column, ...] = ()
     finds: bool = False
+    keys: tuple[Column, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -191,6 +191,11 @@ class StatementContext:
         row = err.in_row or max(self.row, 1) * self.storing
         self.add(Warning_(level, err.errno, err.message, sqlstate, row, getattr(err, "items", ())))
 
+    def discard_warnings(self, count: int) -> None:
+        """Discard the warnings after the first `count`, for an attempt whose successor issues them again."""
+        del self.warnings[count:]
+        self.warnings_count = count
+
     def add(self, warning: Warning_) -> None:
         if warning.level != "Note" or self.notes:
             self.warnings_count += 1

@@ -106,7 +106,7 @@ class QueryPlan:
     offset   computes its OFFSET, if it has one
     in_c     it may run in the C extension: see `sql.bind.fastpath_eligibility`
     has_from one of its SELECTs has a row source
-    locks_unique_row  it is FOR UPDATE of one row by a unique key; see `sql.bind.point.finds_unique_row`
+    unique_row    for FOR UPDATE of one row by a unique key, `statement` with the rowid as a further column
     all_locked    its `locks` cover every table that it reads
     may_overflow  it computes in 64 bits what may need more; a run then raises NarrowOverflow or Overflow to get a wider plan
     """
@@ -135,7 +135,7 @@ class QueryPlan:
     may_overflow: bool = False
     all_locked: bool = False
     searched: tuple[LockedRows, ...] = ()
-    locks_unique_row: bool = False
+    unique_row: ShardStatement | None = None
 
     @property
     def opens_tables(self) -> bool:

@@ -246,13 +246,12 @@ class UniqueUpdate:
     """A `PointWrite` for an UPDATE on the first shard that fixes a unique key instead of the rowid.
 
     It may assign key columns, as an ORM does that saves a whole row, but applies only if their values stay the same.
-    `find` then replaces the plan's `match`, and gives no rowid if a key changes: only the general path locks such a row.
+    The last column of `select` is the rowid, or NULL if a key changes: only the general path locks such a row.
     """
 
     select: ShardStatement
     write: str
     required: tuple[int, ...]
-    find: ShardStatement | None = None
 
 
 @dataclass(frozen=True, slots=True)

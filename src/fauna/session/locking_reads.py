@@ -45,23 +45,28 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
         transaction.lock_wait_timeout_s = 0.0
     elif plan.locking.isdigit():
         transaction.lock_wait_timeout_s = float(plan.locking)
-    match = LATEST if plan.locking == INSIDE else _match(session, transaction, plan, args) if plan.match else None
-    if plan.locks_unique_row and match is not None and session.statement.inline:
-        rows = _unique_row(session, transaction.writer(SINGLE_SHARD), plan.statement, match, args)
+    if plan.unique_row is not None and session.statement.inline:
+        rows = _unique_row(session, transaction.writer(SINGLE_SHARD), plan.match[0].table, plan.unique_row, args)
         if rows is not None:
             return rows
+    match = LATEST if plan.locking == INSIDE else _match(session, transaction, plan, args) if plan.match else None
     locking, reads = Locking(match, plan.shared, session.statement.inline), plan.reads(args, session.supply)
     return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, reads, locking)
 
 
-def _unique_row(session: State, writer: Statements, statement: ShardStatement, match: MatchCheck, args: Args) -> Rows | None:
-    """Lock and read one row without the write lock.  Return None if the read needs the general path."""
-    rowid = writer.lock_unique_row(match, inline=True)
-    if rowid is None:
+def _unique_row(session: State, writer: Statements, table: str, statement: ShardStatement, args: Args) -> Rows | None:
+    """Lock and read one row without the write lock.  Return None if the read needs the general path, as any warning does."""
+    if not writer.defers_rows():
+        return None
+    context = session.diagnostics.context
+    warnings = context.warnings_count
+    row = writer.lock_unique_row(table, statement.sql, statement.params.build(args, session.supply), inline=True)
+    if row is None or context.warnings_count != warnings:
+        context.discard_warnings(warnings)
         return None
     session.must_be_current()
-    params = statement.params.build(args, session.supply)
-    return MemoryRows(list(writer.read_locked_row(match.table, rowid, statement.sql, params, inline=True)))
+    writer.check_locked_row(table, row[-1])
+    return MemoryRows([row[:-1]])
 
 
 def _reads_latest(session: State, plan: QueryPlan) -> bool:

@@ -400,15 +400,17 @@ class Statements(Protocol):
         """Tell whether the transaction can lock and change one more row without the write lock."""
         ...
 
-    def lock_unique_row(self, match: MatchCheck, *, inline: bool) -> int | None:
-        """Lock the committed row that `match` finds by a unique key, without the write lock, and return its rowid.
+    def lock_unique_row(self, table: str, sql: str, params: Params, *, inline: bool) -> tuple[Any, ...] | None:
+        """Run `sql`, which finds a row by a unique key and returns its rowid last, and lock that row without the write lock.
 
-        Return None if there is no such row, or if the caller must use `lock`. May raise MustWait.
+        Requires `defers_rows`. Return the query's row, which is that of the latest state, or None if there is none or the caller
+        must use `lock`. The query must have no effects: it may read a version that the statement is not due to see. May raise
+        MustWait.
         """
         ...
 
-    def read_locked_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row]:
-        """Do the rest of `read_row` for the row that `lock_unique_row` has returned."""
+    def check_locked_row(self, table: str, rowid: int) -> None:
+        """Raise error 1213 if others have changed the row of `lock_unique_row` since the snapshot, and that cannot move."""
         ...
 
     def write_row(self, op: str, table: str, rowid: int, sql: str, params: Params) -> None:

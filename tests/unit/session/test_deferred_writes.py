@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import apsw
 import pytest
 
 from fauna.sqltypes import MustWait
@@ -187,3 +188,69 @@ def test_a_refused_change_of_a_key_locks_what_the_general_path_locks(pair):
     script(first, "BEGIN")
     assert answer(first, "UPDATE sale SET code = 'a', n = 1 WHERE shop = 1 AND code = 'old'") == "ERROR 1451"
     assert answer(second, "INSERT INTO sale VALUES (1, 'old', 0)") == "ERROR 1062"
+
+
+def test_a_row_is_found_and_read_by_one_query(pair):
+    first, _ = pair
+    shard, queries = first.storage.shards[0], []
+    shard.writer.handle.connection.trace_v2(apsw.SQLITE_TRACE_STMT, lambda event: queries.append(event["sql"]))
+    script(first, "BEGIN")
+    for sql, expected in [
+        ("SELECT n + 1, code FROM sale WHERE shop = 1 AND code = 'OLD' ORDER BY 2 LIMIT 21 FOR UPDATE", [(1, "old")]),
+        ("UPDATE sale SET n = n + 1 WHERE shop = 1 AND code = 'old'", 1),
+        ("DELETE FROM line WHERE tag = 'old'", 1),
+    ]:
+        queries.clear()
+        assert script(first, sql) == expected and not is_in_engine(first)
+        assert sum(each.startswith("SELECT") for each in queries) == 1
+
+
+@pytest.mark.parametrize("is_own", [True, False])
+@pytest.mark.parametrize(
+    ("sql", "expected"),
+    [
+        ("UPDATE big SET n = n + 1 WHERE tag = 'a'", 1),
+        ("UPDATE big SET n = 10 DIV d WHERE tag = 'a'", 1),
+        ("SELECT n + 1 FROM big WHERE tag = 'a' FOR UPDATE", [(2,)]),
+        ("SELECT 10 DIV d FROM big WHERE tag = 'a' FOR UPDATE", [(10,)]),
+    ],
+)
+def test_a_version_that_is_being_replaced_causes_no_error_or_warning(pair, is_own, sql, expected):
+    first, second = pair
+    script(first, "CREATE TABLE big (tag CHAR(1) PRIMARY KEY, n BIGINT, d INT) SINGLE")
+    script(first, f"INSERT INTO big VALUES ('a', {2**63 - 1}, 0)", "BEGIN", "UPDATE big SET n = 1, d = 1 WHERE tag = 'a'")
+    session = first if is_own else second
+    if not is_own:
+        script(second, "BEGIN")
+        with pytest.raises(MustWait):
+            answer(second, sql)
+        script(first, "COMMIT")
+    assert answer(session, sql) == expected
+    assert script(session, "SHOW WARNINGS") == []
+
+
+def test_a_statement_has_its_effects_only_for_the_locked_version(pair):
+    first, _ = pair
+    read = "SELECT LAST_INSERT_ID(n + 7) FROM sale WHERE shop = 1 AND code = 'old' AND n = 0 FOR UPDATE"
+    script(first, "BEGIN", "UPDATE sale SET n = 5 WHERE shop = 1 AND code = 'old'")
+    before = script(first, "SELECT LAST_INSERT_ID()")
+    assert script(first, read) == []
+    assert script(first, "SELECT LAST_INSERT_ID()") == before
+    assert script(first, "UPDATE sale SET n = LAST_INSERT_ID(n + 7) WHERE shop = 1 AND code = 'old' AND n = 0") == 0
+    assert script(first, "SELECT LAST_INSERT_ID()") == before
+    script(first, "SET @n = 0")
+    assert script(first, "SELECT @n := @n + 1 FROM sale WHERE shop = 1 AND code = 'old' FOR UPDATE") == [(1,)]
+
+
+@pytest.mark.parametrize(
+    ("read", "expected"),
+    [
+        ("COUNT(*) FROM sale WHERE shop = 1 AND code = 'old'", [(1,)]),
+        ("COUNT(*) FROM sale WHERE shop = 1 AND code = 'none'", [(0,)]),
+        ("n FROM sale WHERE shop = 1 AND code = 'old' LIMIT 1, 1", []),
+        ("n FROM sale WHERE shop = 1 AND code = 'old' HAVING n = 1", []),
+        ("n, COUNT(*) OVER () FROM sale WHERE shop = 1 AND code = 'old'", [(0, 1)]),
+    ],
+)
+def test_a_locking_read_by_key_keeps_its_other_clauses(pair, read, expected):
+    assert script(pair[0], "BEGIN", f"SELECT {read} FOR UPDATE") == expected

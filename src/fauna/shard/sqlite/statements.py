@@ -14,13 +14,13 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from fauna.errors import STOPPED, SqlError
+from fauna.errors import STOPPED, FaunaError, SqlError
 from fauna.ir.operations import Free
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 from fauna.shard.conflict import is_changed
-from fauna.shard.engine_errors import EngineError, RaisedByTrigger, UniqueViolation
+from fauna.shard.engine_errors import EngineError, NoSuchObject, RaisedByTrigger, UniqueViolation
 from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
@@ -326,26 +326,26 @@ class SqliteStatements:
 
     # -- one row, by its rowid or a unique key
 
-    def lock_unique_row(self, match: MatchCheck, *, inline: bool) -> int | None:
+    def lock_unique_row(self, table: str, sql: str, params: Params, *, inline: bool) -> tuple[Any, ...] | None:
         branch, commits = self.branch, self._shard.recent_commits
         # An overwriting transaction must record which rows of its snapshot it replaces, which `write` does.
-        if not self.defers_rows() or branch.snapshot.reader is not None and branch.snapshot.overwrites:
+        if branch.snapshot.reader is not None and branch.snapshot.overwrites:
             return None
         position = commits.position
         try:
-            found = self._shard.read_latest(match.sql, match.params, inline=inline, watch=branch.terms.watch)
-        except SqlError as problem:
-            if problem.errno in STOPPED:
+            found = self._shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
+        except FaunaError as problem:
+            if isinstance(problem, NoSuchObject) or isinstance(problem, SqlError) and problem.errno in STOPPED:
                 raise
-            return None  # the condition may not fail on the version of the row that the statement is due to see
-        rowid = found[0][0] if len(found) == 1 else None
+            return None  # the query may not fail on the version of the row that the statement is due to see
+        rowid = found[0][-1] if len(found) == 1 else None
         if not isinstance(rowid, int):
             return None
-        key = (match.table, rowid)
+        key = (table, rowid)
         if branch.work.done_to(key) or not self._lock_row(key):
             return None
-        # A commit between the search and the lock may have given the key to another row.
-        return rowid if not commits.committing and commits.position == position else None
+        # A commit between the search and the lock may have changed the row, or given its key to another.
+        return found[0] if not commits.committing and commits.position == position else None
 
     def defers_rows(self) -> bool:
         branch = self.branch
@@ -375,15 +375,17 @@ class SqliteStatements:
         done = work.done_to(key) if work.changes else ""
         if done:
             return () if done == "DELETE" else None
-        return self.read_locked_row(table, rowid, sql, params, inline=inline)
+        self.check_locked_row(table, rowid)
+        return self._shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
 
-    def read_locked_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row]:
+    def check_locked_row(self, table: str, rowid: int) -> None:
         snapshot = self.branch.snapshot
+        if snapshot.reader is None:
+            return
         if snapshot.checks_writes and is_changed(table, rowid, snapshot.changed_by_others()):
             snapshot.must_move((table,))
         if snapshot.overwrites_across_shards:
             snapshot.check_arrived(table, rowid)
-        return self._shard.read_latest(sql, params, inline=inline, watch=self.branch.terms.watch)
 
     def _wait_for_row(self, key: Key) -> None:
         """Wait for a row without the write lock. Return at once if the holder of the write lock has barred its table."""

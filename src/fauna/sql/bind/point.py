@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 
 from fauna.catalog.expressions import names_in
 from fauna.catalog.foreign_keys import parent_of, search_value
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
-from fauna.ir.expressions import BoundSelect, Const, ParamSource, SessionValue, Slot, TableSource, Typed
+from fauna.ir.expressions import BoundSelect, Const, Op, ParamSource, SessionValue, Slot, TableSource, Typed
 from fauna.ir.row_statements import DeleteRow, SetValues, is_on_update
 from fauna.ir.statements import ChangedRow, Named, Sets
 from fauna.parser import parse_expression
@@ -15,7 +16,9 @@ from fauna.plan.parameters import ShardStatement, value_of
 from fauna.plan.writing import KeyedInsert, PointWrite, UniqueUpdate
 from fauna.shard.shard import NewRow, ParentKey
 from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.locked_rows import row_numbers
 from fauna.sql.bind.subqueries import is_unique_lookup
 from fauna.sql.bind.volatile import any_volatile
 from fauna.sql.distribute.place import is_spread, placed_by, row_place
@@ -91,8 +94,8 @@ def unique_update(context: BindContext, source: TableSource, sets: Sets, where: 
     if not columns or any(column in keys and is_on_update(value) for column, value in sets):
         return None
     write = context.compiler.row_statement(SetValues(table, columns))
-    find = context.compiler.statement(ChangedRow(source, sets, where, keys, finds=True)) if keys else None
-    return UniqueUpdate(context.compiler.statement(ChangedRow(source, sets, where, keys)), write, _required(columns), find)
+    select = context.compiler.statement(ChangedRow(source, sets, where, finds=True, keys=keys))
+    return UniqueUpdate(select, write, _required(columns))
 
 
 def unique_delete(context: BindContext, source: TableSource, where: Typed | None) -> str:
@@ -101,6 +104,19 @@ def unique_delete(context: BindContext, source: TableSource, where: Typed | None
     if not _has_no_rules(table, ()) or context.catalog.children_of(table):
         return ""
     return context.compiler.row_statement(DeleteRow(table)) if finds_unique_row(context, BoundSelect((), source, where)) else ""
+
+
+def unique_read(context: BindContext, select: BoundSelect) -> ShardStatement | None:
+    """Plan FOR UPDATE of one row by a unique key as a query that also returns the rowid; None if it does not qualify.
+
+    That query runs before the row is locked, and its result may be discarded, so its values must have no effects.
+    """
+    source = select.source
+    if not isinstance(source, TableSource) or select.aggregate or select.distinct or not finds_unique_row(context, select):
+        return None
+    if any(isinstance(node, Op) and not node.deterministic for node in everything(replace(select, where=None))):
+        return None
+    return context.compiler.statement(replace(select, outputs=(*select.outputs, *row_numbers(select, [source]).outputs)))
 
 
 def finds_unique_row(context: BindContext, select: BoundSelect) -> bool:

@@ -34,7 +34,7 @@ from fauna.sql.bind.locked_rows import check_names, locked_rows, without_locked_
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.merge import precision_of
 from fauna.sql.bind.metadata import result_columns
-from fauna.sql.bind.point import finds_unique_row
+from fauna.sql.bind.point import unique_read
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.repeatable_search import repeatable_search
 from fauna.sql.bind.search_conditions import conditions_of_read
@@ -81,7 +81,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     locks, locking = inner_locks(context), _own_locking(context, bound)
     match: tuple[LockedRows, ...] = ()
     searched: tuple[LockedRows, ...] = ()
-    match_distribution, locks_unique_row = None, False
+    match_distribution, unique_row = None, None
     if locking is not None and isinstance(bound, BoundSelect):
         bound = without_locked_rows(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
         is_counted = counts_found_rows(query) and locking.wait != SKIP_LOCKED  # then the rows beyond LIMIT are locked too
@@ -90,7 +90,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
             match, match_distribution = locked_rows(context, search, locking.of)
             searched = conditions_of_read(context, search, locking, match_distribution)
             is_exclusive = locking.mode == "UPDATE" and locking.wait != SKIP_LOCKED and not locks
-            locks_unique_row = is_exclusive and len(match) == 1 and finds_unique_row(context, bound)
+            unique_row = unique_read(context, bound) if is_exclusive and len(match) == 1 else None
     statement = context.compiler.statement(bound)
     rules = access_rules(bound)
     tables = tuple(sorted({rule.table for rule in rules}))
@@ -123,7 +123,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         locks=locks,
         all_locked=bool(locks) and are_all_locked(context, bound),
         searched=searched,
-        locks_unique_row=locks_unique_row,
+        unique_row=unique_row,
         offset=value_of(limited.offset) if isinstance(limited.offset, (Const, Slot, SessionValue)) else None,
         has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
         may_overflow=not context.again.wide and may_overflow(bound),

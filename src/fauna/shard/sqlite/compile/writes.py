@@ -64,15 +64,13 @@ def new_values(emitter: Emitter, statement: s.NewValues) -> str:
 
 def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
     source, sets, keys = statement.source, statement.sets, statement.keys
+    selected = [_changes(emitter, source.table, source.alias, sets)]
+    selected += [emitter.value(value) for column, value in sets if column not in keys]
     if statement.finds:
-        selected = f"CASE WHEN {_keeps_keys(emitter, statement)} THEN {source.alias}._rowid_ END"
-    else:
-        changes = _changes(emitter, source.table, source.alias, sets)
-        if keys:
-            changes = f"CASE WHEN NOT ({changes}) THEN 0 WHEN {_keeps_keys(emitter, statement)} THEN 1 END"
-        selected = ", ".join([changes, *[emitter.value(value) for column, value in sets if column not in keys]])
+        rowid = f"{source.alias}._rowid_"
+        selected.append(f"CASE WHEN {_keeps_keys(emitter, statement)} THEN {rowid} END" if keys else rowid)
     condition = emitter.condition(statement.where) + if_long(source.table, source.alias)
-    return f"SELECT {selected} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
+    return f"SELECT {', '.join(selected)} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
 
 
 def _keeps_keys(emitter: Emitter, statement: s.ChangedRow) -> str:
