@@ -88,10 +88,10 @@ def run(args: argparse.Namespace) -> int:
     if args.cluster or args.certificates:
         return _query_node(args, settings)
     must_be_free(settings.data)
-    from fauna.execute.engine import disable_memory_statistics
+    from fauna.execute.engine import configure_library
     from fauna.server.standalone import serve
 
-    disable_memory_statistics()
+    configure_library()
     if args.promote:
         from fauna.follow.ledger_mark import is_ledger
 
@@ -132,10 +132,10 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import client_context
     from fauna.coordinator.addresses import reach_coordinator
-    from fauna.execute.engine import disable_memory_statistics
+    from fauna.execute.engine import configure_library
     from fauna.server.query_node import serve
 
-    disable_memory_statistics()
+    configure_library()
     name, tls = node_in(args.certificates), client_context(args.certificates)
     if args.data is not None:
         must_be_writable(settings.data)

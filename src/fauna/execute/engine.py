@@ -55,15 +55,20 @@ from fauna.sqltypes import Stored
 
 COMPILER: Final = Compiler(SqliteDialect())
 """The compiler shared by all shards."""
+# A journal that outgrows this goes to its file in one write, and SQLite reports a full disk for a write of 128 KiB or more.
+_JOURNAL_IN_MEMORY_BYTES: Final = 124 * 1024
 
 
-def disable_memory_statistics() -> None:
-    """Turn off SQLite's memory statistics, which take a lock on every allocation.  Call it only in a process that FaunaDB
-    owns, before anything is opened.
+def configure_library() -> None:
+    """Set SQLite's process-wide options.  Call it only in a process that FaunaDB owns, before anything is opened.
+
+    Memory statistics are off, because they take a lock on every allocation.  A statement journal stays in memory for longer: by
+    default, each write of more than 16 pages creates, fills and deletes a temporary file.
     """
     if not apsw.connections():
         apsw.shutdown()
         apsw.config(apsw.SQLITE_CONFIG_MEMSTATUS, False)
+        apsw.config(apsw.SQLITE_CONFIG_STMTJRNL_SPILL, _JOURNAL_IN_MEMORY_BYTES)
         apsw.initialize()
 
 

@@ -15,7 +15,8 @@ CALLS_MAX: Final = 10_000
 STACK_BYTES: Final = 64 * 1024 * 1024
 """The stack size of each thread. It is address space; only the part in use takes memory."""
 
-_M_MMAP_THRESHOLD: Final = -3  # from glibc's malloc.h
+_M_TRIM_THRESHOLD: Final = -1  # from glibc's malloc.h
+_M_MMAP_THRESHOLD: Final = -3
 
 
 def pin_mmap_threshold() -> None:
@@ -23,9 +24,14 @@ def pin_mmap_threshold() -> None:
 
     glibc does so at first, but raises its threshold with every such block that is freed, up to 32 MB. The memory of large
     values would then stay with the process as fragments that later values do not fit.
+
+    This also stops glibc from keeping the trim threshold at twice that size. At the initial 128 KB, a statement journal or a
+    compressor could make the heap grow and shrink for every statement.
     """
     with contextlib.suppress(OSError, AttributeError):  # another C library
-        ctypes.CDLL(None).mallopt(_M_MMAP_THRESHOLD, LARGE_BYTES)
+        mallopt = ctypes.CDLL(None).mallopt
+        mallopt(_M_MMAP_THRESHOLD, LARGE_BYTES)
+        mallopt(_M_TRIM_THRESHOLD, 2 * LARGE_BYTES)
 
 
 def allow_deep_calls() -> None:
