@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import random
 import socket
@@ -138,13 +139,33 @@ def test_what_a_full_socket_has_not_taken_follows_without_another_write(loop):
     run(story, loop)
 
 
+@pytest.mark.parametrize("loop", LOOPS)
+def test_nothing_is_sent_on_the_descriptor_of_a_transport_that_has_failed(loop):
+    async def story(socket_writers):
+        failed = await line(socket_writers)
+        failed.transport.abort()  # `connection_lost` follows in the loop's next iteration
+        pair = socket.socketpair()  # under uvloop, one of them gets the descriptor
+        with contextlib.suppress(RuntimeError):
+            failed.write(b"late")
+        for each in pair:
+            with pytest.raises(BlockingIOError):
+                each.recv(4, socket.MSG_DONTWAIT)
+        for each in pair:
+            each.close()
+        assert await failed.all_read() == b""
+
+    run(story, loop)
+
+
 @pytest.mark.parametrize(("count", "is_sent_for_it"), [(1, False), (3, False), (8, True)])
 def test_the_loop_sends_for_few_clients_itself(count, is_sent_for_it):
     async def story(socket_writers):
         lines = [await line(socket_writers) for _ in range(count)]
+        threads = set(os.listdir("/proc/self/task"))
         for each in lines * 50:
             each.write(b"reply")
-        assert (sum(each.transport.writes for each in lines) < count * 50) is is_sent_for_it
+        assert bool(set(os.listdir("/proc/self/task")) - threads) is is_sent_for_it
+        assert is_sent_for_it or not any(each.transport.writes for each in lines)
         socket_writers.close()  # with bytes on their way
         for each in lines:
             each.write(b"last")

@@ -5,7 +5,9 @@
    thread is late the loop sends the bytes itself: it never sleeps while queued bytes are not being sent.
 
    A socket's bytes stay in order: its transport is written only when its queue is empty, and nothing is queued while the
-   transport has buffered bytes. Bytes that a socket does not accept at once go to its transport, which can wait. */
+   transport has buffered bytes. Bytes that a socket does not accept at once go to its transport, which can wait.
+
+   A loop that is not busy also sends here, which spares it the bookkeeping of the transport's `write`. */
 #include "threads.h"
 
 #include <errno.h>
@@ -50,7 +52,7 @@ typedef struct {
 struct SocketWriter {
   PyObject_HEAD
   Sender *sender;
-  PyObject *write, *buffered; /* the transport's `write` and `get_write_buffer_size` */
+  PyObject *write, *buffered, *is_closing; /* the transport's `write`, `get_write_buffer_size` and `is_closing` */
   int descriptor;             /* -1: all goes to the transport */
   Buffer queued;
   int64_t queued_us; /* when the first of them was queued */
@@ -241,6 +243,30 @@ static int note(SocketWriter *self, const char *bytes, size_t size) {
   return 1;
 }
 
+/* Return whether the descriptor is still this socket's: a transport that fails may close it before it tells its protocol. */
+static int is_open(SocketWriter *self) {
+  PyObject *closing = self->descriptor < 0 ? NULL : PyObject_CallNoArgs(self->is_closing);
+  int open = closing == Py_False;
+  if (closing == NULL) PyErr_Clear(); /* its `write` raises the same error */
+  Py_XDECREF(closing);
+  return open;
+}
+
+/* Send bytes from the loop, with an empty queue. The transport gets what the socket refuses, and so sees any error. */
+static int send_now(SocketWriter *self, PyObject *data) {
+  if (!PyBytes_Check(data) || !is_open(self) || !transport_is_empty(self)) return to_transport(self, data);
+  const char *bytes = PyBytes_AsString(data);
+  Py_ssize_t size = PyBytes_Size(data);
+  if (size > QUEUED_BYTES_MAX) return to_transport(self, data); /* it keeps a rest without copying it */
+  ssize_t sent = send(self->descriptor, bytes, (size_t)size, MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (sent == size) return 0;
+  if (sent <= 0) return to_transport(self, data);
+  PyObject *left = PyBytes_FromStringAndSize(bytes + sent, size - sent);
+  int done = to_transport(self, left);
+  Py_XDECREF(left);
+  return done;
+}
+
 static PyObject *SocketWriter_write(PyObject *object, PyObject *data) {
   SocketWriter *self = (SocketWriter *)object;
   Sender *sender = self->sender;
@@ -248,7 +274,7 @@ static PyObject *SocketWriter_write(PyObject *object, PyObject *data) {
   if (may_note && note(self, PyBytes_AsString(data), (size_t)PyBytes_Size(data))) {
     return ask_for_turn(sender) < 0 ? NULL : Py_NewRef(Py_None);
   }
-  return settle(self) < 0 || to_transport(self, data) < 0 ? NULL : Py_NewRef(Py_None);
+  return settle(self) < 0 || send_now(self, data) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 static PyObject *SocketWriter_flush(PyObject *object, PyObject *nothing) {
@@ -269,6 +295,7 @@ static void SocketWriter_dealloc(PyObject *object) {
   Py_XDECREF((PyObject *)self->sender);
   Py_XDECREF(self->write);
   Py_XDECREF(self->buffered);
+  Py_XDECREF(self->is_closing);
   PyObject_Free(object);
   Py_DECREF(type);
 }
@@ -296,7 +323,8 @@ static PyObject *Sender_socket_writer(PyObject *object, PyObject *arguments) {
   socket_writer->may_buffer = 1;
   socket_writer->write = PyObject_GetAttrString(transport, "write");
   if (socket_writer->write != NULL) socket_writer->buffered = PyObject_GetAttrString(transport, "get_write_buffer_size");
-  if (socket_writer->buffered == NULL) Py_CLEAR(socket_writer);
+  if (socket_writer->buffered != NULL) socket_writer->is_closing = PyObject_GetAttrString(transport, "is_closing");
+  if (socket_writer->is_closing == NULL) Py_CLEAR(socket_writer);
   return (PyObject *)socket_writer;
 }
 
