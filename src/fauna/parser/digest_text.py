@@ -19,7 +19,9 @@ _VALUE: Final = r"(?:-?\?|NULL|DEFAULT)"
 _LIST: Final = re.compile(rf"\b(IN|VALUES?) ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?(?:\)|[-, ]*\w*$)", re.I)
 _MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\)|(?!))*+(?: ?,[-(?, \w]*$)?", re.I)
 # ORMs give each savepoint a new name, and those digests would evict all others.
-_SAVEPOINT: Final = re.compile(r"^((?:RELEASE )?SAVEPOINT|ROLLBACK(?: WORK)? TO(?: SAVEPOINT)?) .+", re.I | re.S)
+_BEFORE_SAVEPOINT: Final = "((?:RELEASE )?SAVEPOINT|ROLLBACK(?: WORK)? TO(?: SAVEPOINT)?)"
+_SAVEPOINT: Final = re.compile(rf"^{_BEFORE_SAVEPOINT} .+", re.I | re.S)
+_PLAIN_SAVEPOINT: Final = re.compile(rf"{_BEFORE_SAVEPOINT} (?:\w+|`\w+`)", re.I | re.A)
 
 
 def digest_text(text: str, flags: int) -> str:
@@ -39,6 +41,12 @@ def digest_text(text: str, flags: int) -> str:
     shown = _MORE_ROWS.sub("", _LIST.sub(r"\1 (...)", "".join(parts).strip(" ;")))
     shown = _SAVEPOINT.sub(r"\1 ?", shown)
     return shown[:CHARACTERS_MAX].encode("utf-8", "replace").decode() or UNREADABLE
+
+
+def savepoint_digest_text(text: str) -> str | None:
+    """Return the digest text of a savepoint statement in its usual spelling, without the lexer; None for any other text."""
+    found = _PLAIN_SAVEPOINT.fullmatch(text)
+    return f"{found[1]} ?" if found is not None else None
 
 
 def common_digest_text(text: str, possible_flags: Iterable[int]) -> str:

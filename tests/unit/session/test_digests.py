@@ -7,7 +7,7 @@ import random
 import pytest
 
 from fauna.metrics.latency import BUCKETS, Latencies, bucket_of, start_of
-from fauna.parser.digest_text import digest_text
+from fauna.parser.digest_text import digest_text, savepoint_digest_text
 from fauna.session.status.digests import DIGESTS_MAX, Digests
 
 
@@ -27,6 +27,14 @@ from fauna.session.status.digests import DIGESTS_MAX, Digests
 )  # fmt: skip
 def test_digest_text(text: str, shown: str) -> None:
     assert digest_text(text, 0) == shown
+
+
+@pytest.mark.parametrize("words", ["SAVEPOINT", "release savepoint", "ROLLBACK TO", "ROLLBACK WORK TO SAVEPOINT"])
+@pytest.mark.parametrize("name", ["s1", "`s140_x7`", "savepoint"])
+def test_a_savepoint_name_needs_no_lexer(words: str, name: str) -> None:
+    text = f"{words} {name}"
+    assert savepoint_digest_text(text) == digest_text(text, 0) == Digests().find(None, text, text, 0, 0.0).text
+    assert savepoint_digest_text(f"{words} /**/ {name}") is None
 
 
 def test_a_long_list_has_one_digest_wherever_it_is_cut() -> None:

@@ -10,7 +10,7 @@ from typing import Final
 from fauna.bounded_cache import BoundedCache
 from fauna.clock import shown
 from fauna.metrics.latency import Latencies, bucket_of
-from fauna.parser.digest_text import READ_MAX, common_digest_text
+from fauna.parser.digest_text import READ_MAX, common_digest_text, savepoint_digest_text
 from fauna.parser.normalize import normalize
 from fauna.sqltypes import Row
 
@@ -78,6 +78,9 @@ class Digests:
         found = self._by_key.get((database, key))
         if found is not None:
             return self._latest.put(key, found)
+        shown = savepoint_digest_text(key)
+        if shown is not None:  # not cached, because a name that is used once would only evict other keys
+            return self.named(database, shown, now_s)
         if not is_known and "?" not in key:  # its literals differ each time, unlike those of a prepared statement
             normalized = normalize(key, flags)
             if normalized is not None and normalized.digest and normalized.digest != key:
