@@ -275,7 +275,9 @@ class SessionSequences:
             self._shared.reserve(number, wanted)
 
     def transaction_ended(self) -> None:
-        for number, private in self._private.items():
-            self._shared.give_back(number, private)
-        self._private.clear()
-        self._claimed.clear()
+        if self._private:
+            for number, private in self._private.items():
+                self._shared.give_back(number, private)
+            self._private.clear()
+        if self._claimed:
+            self._claimed.clear()

@@ -357,7 +357,8 @@ class Transactions:
                 self.explicit = True
                 self.read_only = self.next.take_read_only()
             self.current = self._open(self.next.take_isolation())
-        self.current.lock_wait_timeout_s = self._lock_wait_timeout_s()
+        else:
+            self.current.lock_wait_timeout_s = self._lock_wait_timeout_s()
         return self.current
 
     def _lock_wait_timeout_s(self) -> float:
@@ -433,7 +434,7 @@ class Transactions:
             ticket = self.attachments.commit(transaction)
             self.last_commit.note(ticket)
         self._ended(committed=True)
-        self._forget()
+        self._reset()
         return ticket
 
     def rollback(self) -> None:
@@ -466,6 +467,11 @@ class Transactions:
         return self
 
     def _forget(self) -> None:
+        """Drop a transaction that has ended without a commit."""
+        self._reset()
+        self._ended(committed=False)
+
+    def _reset(self) -> None:
         if self.explicit:
             self.next.isolation = None
         self.current = None
@@ -474,7 +480,6 @@ class Transactions:
         self.heavy = self.part = False
         self._gathered = 0
         self.savepoints = []
-        self._ended(committed=False)
 
     # ── savepoints ──
 

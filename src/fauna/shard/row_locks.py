@@ -108,11 +108,12 @@ class _Lock:
 class _Owned:
     """An owner's keys by table. `lock` is shared by all keys that were free when taken, until a waiter queues for one."""
 
-    __slots__ = ("lock", "tables")
+    __slots__ = ("count", "lock", "tables")
 
     def __init__(self, owner: Owner) -> None:
         self.lock = _Lock(frozenset((owner,)), exclusive=True)
         self.tables: dict[Hashable, dict[Key, None]] = {}
+        self.count = 0  # of the keys in `tables`
 
 
 class RowLocks:
@@ -162,7 +163,7 @@ class RowLocks:
                     lock.exclusive = lock.exclusive or not shared
                 else:
                     return key
-                self._keys_in(owner, owned, key[0])[key] = None
+                self._add_key(owner, owned, key)
                 if len(key) == 1:
                     tables[key[0]] = owner
         return None
@@ -186,7 +187,7 @@ class RowLocks:
                 return False
             owned = self._of(owner)
             locks[key] = owned.lock
-            self._keys_in(owner, owned, key[0])[key] = None
+            self._add_key(owner, owned, key)
         finally:
             mutex.release()
         return True
@@ -197,21 +198,21 @@ class RowLocks:
             owned = self._owned[owner] = _Owned(owner)
         return owned
 
-    def _keys_in(self, owner: Owner, owned: _Owned, table: Hashable) -> dict[Key, None]:
-        """Return the owner's mutable set of keys in a table."""
+    def _add_key(self, owner: Owner, owned: _Owned, key: Key) -> None:
+        """Record that the owner holds a key, which it may have held in shared mode before."""
+        table = key[0]
         keys = owned.tables.get(table)
         if keys is None:
             self._holders.setdefault(table, {})[owner] = None
             keys = owned.tables[table] = {}
-        return keys
+        before = len(keys)
+        keys[key] = None
+        owned.count += len(keys) - before
 
     def count(self, owner: Owner) -> int:
         """Return the number of keys that `owner` holds."""
-        owned, count = self._owned.get(owner), 0
-        if owned is not None:
-            for keys in owned.tables.values():
-                count += len(keys)
-        return count
+        owned = self._owned.get(owner)
+        return owned.count if owned is not None else 0
 
     def keys_of(self, owner: Owner) -> list[Key]:
         """Return the keys that `owner` holds."""
@@ -402,7 +403,7 @@ class RowLocks:
         else:
             lock.exclusive = not ticket.shared or lock.exclusive and bool(lock.owners)
             lock.owners |= {ticket.owner}
-        self._keys_in(ticket.owner, self._of(ticket.owner), ticket.key[0])[ticket.key] = None
+        self._add_key(ticket.owner, self._of(ticket.owner), ticket.key)
 
     def _refuse(self, ticket: RowTicket) -> None:
         self._end(ticket, error("LOCK_WAIT_TIMEOUT"))

@@ -17,7 +17,7 @@ from fauna.shard.shard import NewRow, ParentKey
 from fauna.shard.sqlite.mvcc.write_set import Change, TableMetadata, TableMetadataCache
 from fauna.sqltypes import Stored
 
-_CHECKS_MAX: Final = 1024
+_BY_ENGINE: Final = object()  # cached for a row that has no `InsertCheck`
 
 
 class Parent:
@@ -84,13 +84,10 @@ class InsertCheck:
 
 def insert_check(new: NewRow, shapes: TableMetadataCache) -> InsertCheck | None:
     """Return the checks for such a row, or None if only the engine can check it. Requires the write lock."""
-    checks = shapes.insert_checks
-    if new not in checks:
-        if len(checks) >= _CHECKS_MAX:
-            checks.clear()
-        checks[new] = _compiled(new, shapes)
-    check: InsertCheck | None = checks[new]
-    return check
+    found = shapes.insert_checks.get(new)
+    if found is None:
+        found = shapes.insert_checks.put(new, _compiled(new, shapes) or _BY_ENGINE)
+    return found if isinstance(found, InsertCheck) else None
 
 
 def _compiled(new: NewRow, shapes: TableMetadataCache) -> InsertCheck | None:

@@ -18,7 +18,7 @@ from fauna.shard.row_locks import Key
 from fauna.shard.shard import TableAccess
 from fauna.shard.sqlite.mvcc.private_views import PrivateView, PrivateViews
 from fauna.shard.sqlite.mvcc.savepoints import Savepoints
-from fauna.shard.sqlite.mvcc.write_set import Change, size_of
+from fauna.shard.sqlite.mvcc.write_set import Change, size_of, size_of_values
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.writer import Writer
 from fauna.shard.write_lock import WriteQueue
@@ -314,7 +314,7 @@ class PendingWrites:
     def add(self, change: Change) -> None:
         """Append a frozen change, which the engine applies with the next statement or the commit."""
         self.changes.append(change)
-        self._bytes += size_of(self.changes[-1:])
+        self._bytes += size_of_values(change[5])
         self.savepoints.kept = self._counted = self.base = len(self.changes)
 
     def take_back_latest(self) -> None:

@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple
 
 from apsw import no_change
 
+from fauna.bounded_cache import BoundedCache
 from fauna.shard.row_locks import key_prefix
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.connection import Handle
@@ -31,6 +32,7 @@ Change = tuple[str, str, int, int, Any, Any]
 # operation, and the statement is replayed verbatim. The rowid is that of the only row that it updates, or 0 if that is unknown.
 STATEMENT: Final = ""
 
+_INSERT_CHECKS_MAX: Final = 1024
 _EXPRESSION: Final = -2  # the column number that SQLite reports for an index part that is an expression
 _PREFIX: Final = re.compile(r"substr\((\w+), 1, (\d+)\)", re.ASCII)
 
@@ -118,7 +120,7 @@ class TableMetadataCache:
         self._equal_key = equal_key
         self._shapes: dict[str, TableMetadata] = {}
         self._inserts: dict[str, str] = {}
-        self.insert_checks: dict[object, Any] = {}  # of `deferred_inserts`, which are derived from the metadata
+        self.insert_checks: BoundedCache[object, Any] = BoundedCache(_INSERT_CHECKS_MAX)  # derived by `deferred_inserts`
 
     def forget(self) -> None:
         """Clear the cache, because the schema is changing."""
@@ -289,15 +291,18 @@ class TableMetadataCache:
 
 
 def as_row_changes(changes: list[Change]) -> list[Change] | None:
-    """Return frozen changes with each STATEMENT as an UPDATE of its row, or None if the rows of one are unknown."""
-    rows: list[Change] = []
-    for change in changes:
-        if change[0] != STATEMENT:
-            rows.append(change)
-        elif change[2]:
-            rows.append((change[1], "UPDATE", change[2], change[3], change[4], change[5]))
-        else:
-            return None
+    """Return frozen changes with each STATEMENT as an UPDATE of its row, or None if the rows of one are unknown.
+
+    Without a STATEMENT, the result is the given list itself.
+    """
+    rows = changes
+    for at, change in enumerate(changes):
+        if change[0] == STATEMENT:
+            if not change[2]:
+                return None
+            if rows is changes:
+                rows = changes.copy()
+            rows[at] = (change[1], "UPDATE", change[2], change[3], change[4], change[5])
     return rows
 
 
@@ -307,8 +312,13 @@ def size_of(changes: Iterable[Change]) -> int:
     for change in changes:
         row = change[5] if change[5] is not None else change[4]
         if row is not None:
-            for value in row:
-                kind = type(value)
-                if kind is str or kind is bytes:
-                    size += len(value)
+            size += size_of_values(row)
+    return size
+
+
+def size_of_values(values: Iterable[object]) -> int:
+    size = 0
+    for value in values:
+        if type(value) is str or type(value) is bytes:
+            size += len(value)
     return size
