@@ -243,7 +243,7 @@ static int note(SocketWriter *self, const char *bytes, size_t size) {
   return 1;
 }
 
-/* Return whether the descriptor is still this socket's: a transport that fails may close it before it tells its protocol. */
+/* Return whether the transport still accepts writes. It keeps the descriptor until `connection_lost`, which calls `release`. */
 static int is_open(SocketWriter *self) {
   PyObject *closing = self->descriptor < 0 ? NULL : PyObject_CallNoArgs(self->is_closing);
   int open = closing == Py_False;
