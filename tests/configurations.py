@@ -11,9 +11,13 @@ from collections import defaultdict
 
 import pytest
 
+from tests.extent import FULL
+
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` selects
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    if FULL:  # long tests repeat the short ones under sanitizers and without C, and need every configuration
+        return
     tests = defaultdict(lambda: defaultdict(list))
     for item in items:
         names = {name for marker in item.iter_markers("configurations") for name in marker.args}

@@ -27,7 +27,8 @@ def collected(directory, *options):
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-p", "tests.configurations", "--collect-only", "-q", *options],
         cwd=directory,
-        env=os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""},
+        env=os.environ
+        | {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": "", "FAUNA_TEST_FULL": "0"},
         capture_output=True,
         text=True,
         check=True,
