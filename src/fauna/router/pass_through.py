@@ -92,6 +92,8 @@ class PassThrough:
                 return False
             if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
                 return False
+            if session.table_locks.active and not session.table_locks.reserved.isdisjoint(verdict.below):
+                return False
         if route.reads_defaults and not _have_same_defaults(self._tables(session, route)):
             return False
         changed = [name for name in FIXED_AT_OPEN if session.variables.values[name] != VARIABLES[name].default]

@@ -158,8 +158,9 @@ def _add_children(session: State, wanted: dict[TableKey, bool], written: list[Ta
 
 
 def request(
-    session: State, wanted: Accesses, *, timeout_s: float | None = None, locking: bool = False, is_ddl: bool = False
-) -> None:
+    session: State, wanted: Accesses, *, timeout_s: float | None = None, locking: bool = False, reserving: bool = False,
+    is_ddl: bool = False,
+) -> None:  # fmt: skip
     """Return if no other session's lock excludes the access; else undo the statement and raise MustWait."""
     watch, transactions = session.watch, session.transactions
     if timeout_s is None:
@@ -168,7 +169,7 @@ def request(
     current = None if locking else transactions.current
     wait = session.table_locks.request(
         session.client.connection_id, wanted, timeout_s, in_transaction=current is not None, locking=locking, is_ddl=is_ddl,
-        overtakes=current is not None and current.holds_lock,
+        reserving=reserving, overtakes=current is not None and current.holds_lock,
     )  # fmt: skip
     if wait is not None:
         _wait(session, wait)

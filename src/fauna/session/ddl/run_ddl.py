@@ -66,6 +66,25 @@ def run(session: State, statement: ast.Statement) -> Result:
     ends_transaction = commits_first(session, statement)
     if ends_transaction:
         _commit_open_transaction(session, statement, temporary=temporary)
+    if not isinstance(statement, ast.CreateTable) or statement.query is None:
+        return _run(session, statement, temporary=temporary, ends_transaction=ends_transaction)
+    if session.table_locks.active and not (temporary and _changes_nothing(session, statement)):
+        table_access.check_plan(session, bind(session, ast.QueryStatement(statement.query)).requirements)
+    if temporary or session.instance.cluster is None and len(session.storage.shards) == 1:
+        return _run(session, statement, temporary=temporary, ends_transaction=ends_transaction)
+    # The table is committed before its rows. The reservation is pending at first: a table that it replaces may be in use.
+    table_access.request(session, {_key(session, statement.table): True}, reserving=True)
+    try:
+        return _run(session, statement, temporary=False, ends_transaction=ends_transaction)
+    finally:
+        session.table_locks.end_reservation(session.client.connection_id)
+
+
+def _key(session: State, name: ast.TableName) -> tuple[str, str]:
+    return name.schema or session.database or "", name.name
+
+
+def _run(session: State, statement: ast.Statement, *, temporary: bool, ends_transaction: bool) -> Result:
     if not temporary and session.instance.cluster is not None:
         on_cluster = session.instance.cluster.define(session, statement, partial(_plan_without_rows, session))
         if on_cluster.commits:
@@ -75,8 +94,6 @@ def run(session: State, statement: ast.Statement) -> Result:
             raise error("READ_ONLY_TRANSACTION")
         _plan_without_rows(session, statement, session.storage.catalog)
         return session.done()
-    if isinstance(statement, ast.CreateTable) and statement.query is not None and session.table_locks.active:
-        table_access.check_plan(session, bind(session, ast.QueryStatement(statement.query)).requirements)
     if temporary:
         session.transactions.must_repeat()
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
@@ -345,6 +362,7 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     The table is dropped before any exception leaves, MustWait included, because a retried statement starts with CREATE again.
     A crash between the two transactions leaves the table empty."""
     assert isinstance(statement, ast.CreateTable)
+    session.table_locks.grant_reservation(session.client.connection_id)
     session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     session.database = plan.database
     session.scope_changed()
@@ -353,8 +371,10 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except BaseException:
         session.transactions.rollback()
-        _drop_unfilled(session, statement.table)
+        _drop_unfilled(session, statement.table, plan)
         raise
+    if durable is not None:
+        durable.wait()  # the reservation lasts until the rows are visible
     info = f"Records: {affected}  Duplicates: 0  Warnings: {session.diagnostics.context.warnings_count}"
     result = session.done(affected=affected, insert_id=insert_id, info=info)
     result.durable = durable
@@ -380,8 +400,15 @@ def _locked_for_filling(session: State) -> Transaction:
     return transaction
 
 
-def _drop_unfilled(session: State, name: ast.TableName) -> None:
-    """Drop the base table, not a temporary one that hides it, and wait until that is visible."""
+def _drop_unfilled(session: State, name: ast.TableName, plan: DdlPlan) -> None:
+    """Drop the base table, not a temporary one that hides it, and wait until that is visible.
+
+    A reservation does not bind other query nodes, so the name may belong to another table by now."""
+    if session.instance.cluster is not None:
+        session.instance.cluster.refresh()
+    made, found = (catalog.relation(*_key(session, name)) for catalog in (plan.catalog, session.storage.catalog))
+    if not (isinstance(made, Table) and isinstance(found, Table) and found.id == made.id):
+        return
     session.watch.clear()  # the interruption of the statement must not stop its cleanup
     temporaries, session.temporaries.by_name = session.temporaries.by_name, {}
     session.scope_changed()
@@ -414,7 +441,7 @@ def _changes_nothing(session: State, statement: ast.Statement) -> bool:
 
 
 def _is_temporary(session: State, name: ast.TableName) -> bool:
-    return ((name.schema or session.database or ""), name.name) in session.temporaries.by_name
+    return _key(session, name) in session.temporaries.by_name
 
 
 def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: OnlineDdl[Any] | None = None) -> tuple[int, int]:

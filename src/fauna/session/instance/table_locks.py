@@ -51,16 +51,22 @@ class TableLocks:
     A DDL statement that has waited for a lock gets the *turn* when that lock is released: other statements on its tables
     wait until it has run.  Tools rely on that order to swap a table under LOCK TABLES without losing the writes that queued.
 
-    active  a lock or a turn exists, so statements must be checked against it
+    A *reservation* keeps other sessions off a table that a statement has created and is still filling. Unlike a lock, it does
+    not restrict its own session.
+
+    active    a lock, a turn or a reservation exists, so statements must be checked against it
+    reserved  the reserved tables
     """
 
     def __init__(self, clock: Clock) -> None:
         self.active = False
+        self.reserved: frozenset[TableKey] = frozenset()
         self._mutex = threading.Lock()
         self._locks: dict[int, Lock] = {}
         self._waits: dict[int, TimedWait] = {}
         self._queued_ddl: dict[int, Accesses] = {}
         self._turns: dict[int, Lock] = {}
+        self._reservations: dict[int, Lock] = {}
         self._deadlines: Deadlines[TimedWait] = Deadlines(_time_out, clock)
 
     def held_by(self, session: int) -> Accesses | None:
@@ -74,27 +80,28 @@ class TableLocks:
 
     def request(
         self, session: int, wanted: Accesses, timeout_s: float, *, in_transaction: bool = False, locking: bool = False,
-        is_ddl: bool = False, overtakes: bool = False,
+        reserving: bool = False, is_ddl: bool = False, overtakes: bool = False,
     ) -> TimedWait | None:  # fmt: skip
         """Return None if no other session's lock excludes this access, else what to wait for before asking again.
 
         Raises the error that ended the session's previous wait.
 
         locking    the access becomes the session's pending lock
+        reserving  the access becomes the session's pending reservation
         is_ddl     the statement gets a turn if it has to wait; the caller must `end_turn`
         overtakes  the statement ignores turns, because DDL would wait for its transaction"""
         with self._mutex:
             previous = self._waits.pop(session, None)
             if previous is not None:
                 previous.check()
-            others = [lock for owner, lock in self._locks.items() if owner != session]
+            others = [lock for owner, lock in [*self._locks.items(), *self._reservations.items()] if owner != session]
             others = [lock for lock in others if not (lock.pending and in_transaction)]
             if not overtakes:
                 others += [turn for owner, turn in self._turns.items() if owner != session]
             if not any(lock.excludes(wanted) for lock in others):
-                if locking:
-                    self._locks[session] = Lock(wanted)
-                    self.active = True
+                if locking or reserving:
+                    (self._locks if locking else self._reservations)[session] = Lock(wanted)
+                    self._summarize()
                 return None
             if is_ddl:
                 self._queued_ddl[session] = wanted
@@ -111,6 +118,16 @@ class TableLocks:
         """Drop the session's lock, and wake all waiting statements."""
         self._drop(self._locks, session)
 
+    def grant_reservation(self, session: int) -> None:
+        """Make the session's pending reservation, if any, final."""
+        with self._mutex:
+            if session in self._reservations:
+                self._reservations[session] = replace(self._reservations[session], pending=False)
+
+    def end_reservation(self, session: int) -> None:
+        """Drop the session's reservation, and wake all waiting statements."""
+        self._drop(self._reservations, session)
+
     def end_turn(self, session: int) -> None:
         """Take the session's DDL statement out of the queue, and wake the statements that wait for its turn."""
         with self._mutex:
@@ -122,15 +139,20 @@ class TableLocks:
             if held.pop(session, None) is None:
                 return
             for owner, wanted in list(self._queued_ddl.items()):
-                others = [lock for each, lock in [*self._locks.items(), *self._turns.items()] if each != owner]
+                every = [*self._locks.items(), *self._turns.items(), *self._reservations.items()]
+                others = [lock for each, lock in every if each != owner]
                 if not any(lock.excludes(wanted) for lock in others):
                     self._turns[owner] = Lock(self._queued_ddl.pop(owner))
             waits = list(self._waits.values())
-            self.active = bool(self._locks or self._turns)
+            self._summarize()
             if not self.active:
                 self._waits.clear()
         for wait in waits:
             wait.complete()
+
+    def _summarize(self) -> None:
+        self.reserved = frozenset([key for each in self._reservations.values() for key in each.tables])
+        self.active = bool(self._locks or self._turns or self._reservations)
 
     def forget(self, session: int) -> None:
         """Drop the lock, the turn and the wait of a session that ends."""
