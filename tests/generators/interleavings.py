@@ -35,6 +35,7 @@ from tests.unit.session.running import run_on
 KEYS, CLIENTS, DEADLOCK = 40, 4, 1213
 EXPECTED_ERRORS = {1062, DEADLOCK, 1305, 1451, 1452}
 LEVELS = ("READ UNCOMMITTED", "READ COMMITTED", "READ COMMITTED", *["REPEATABLE READ"] * 5, "SERIALIZABLE")
+STALLED_S = 10
 # Small limits, so that views spill, import rows and are outgrown.
 LIMITS = {"view_rows_min": 1, "import_rows_min": 1, "images_max": 250, "reader_cache_kib": 16, "write_set_rows_max": 8}
 SCHEMA = (
@@ -203,8 +204,10 @@ def answer(session: Session, sql: str, *, inline: bool = True) -> Any:
         try:
             result = session.execute(sql, inline=inline)
             found = sorted(result.rows, key=repr) if result.columns else result.affected_rows
-            if result.durable is not None:
-                result.durable.wait()
+            # A commit across shards may need a write lock that another session was granted. That session is not running now.
+            while result.durable is not None and not result.durable.wait(STALLED_S):
+                for other in session.instance.sessions.listed():
+                    other.transactions.yield_write_lock()
             return found
         except MustMove:
             inline = False
