@@ -3,6 +3,10 @@
 MariaDB replicates ALTER TABLE as a statement, so each replica would compute its own values for a column that is added with a
 default such as UUID().  Such a column is first added under another name and filled by UPDATE, which is replicated as rows.
 The main statement then rebuilds the table, so that a snapshot from before the UPDATE gets error 1412 instead of reading NULL.
+
+Recovery compares SHOW CREATE TABLE, which may be the same after columns have swapped names or one was dropped and added again.
+Such a statement also gives AVG_ROW_LENGTH, which InnoDB ignores, a new value.  The marker stays, because removing it would need
+the table's metadata lock a second time.
 """
 
 from __future__ import annotations
@@ -29,6 +33,7 @@ from fauna.parser.trees import rebuilt
 from fauna.sqltypes import Kind
 
 _FILLED_AT_ONCE: Final = 10_000
+_MARKER_MAX: Final = (1 << 31) - 1
 _STRICT: Final = "sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"  # a fill could not report its warnings
 _IGNORED: Final = " IGNORED"
 # The binary log has the statement's time, so replicas compute the same values for these.
@@ -38,19 +43,31 @@ _OF_THE_CLOCK: Final = frozenset({
 })  # fmt: skip
 
 
-def alter_table(statement: ast.AlterTable, old: Table, new: Table, zone: str, fills: Mapping[int, Fill]) -> Script:
-    """Return the script that turns `old` into `new`.  `zone` is the session's time zone, and `fills` its `session_fills`."""
+def alter_table(
+    statement: ast.AlterTable, old: Table, new: Table, zone: str, fills: Mapping[int, Fill], version: int | None = None
+) -> Script:
+    """Return the script that turns `old` into `new`.  `zone` is the session's time zone, and `fills` its `session_fills`.
+
+    version  the stored catalog's, for the marker; None for a copy, which recovery discards"""
     zone = zone if _depends_on_zone(old, new) else "+00:00"
     change = _Change(old, new, zone, fills)
     clauses = [*change.foreign_keys(), *change.keys(), *change.checks(), *change.columns(), *change.options(statement)]
     if (old.schema, old.name) != (new.schema, new.name):
         clauses.append(f"RENAME TO {name_of(new)}")
+    elif version is not None and _reuses_names(old, new):
+        clauses.append(f"AVG_ROW_LENGTH={version % _MARKER_MAX + 1}")
     text = ", ".join(clauses) + change.partitioning()
     if not text:
         return Script()
     main = Step(f"ALTER {'IGNORE ' * statement.ignore}TABLE {name_of(old)} {text}")
     check = replicated_check() if zone == "SYSTEM" else []
     return Script(main, (*check, *change.prepare), watched=((old.schema, old.name),), time_zone=zone)
+
+
+def _reuses_names(old: Table, new: Table) -> bool:
+    """Tell whether the table keeps all its column names, but one of them passes to another column."""
+    before, after = [{column.name.lower(): column.number for column in table.columns} for table in (old, new)]
+    return before.keys() == after.keys() and before != after
 
 
 def _depends_on_zone(old: Table, new: Table) -> bool:

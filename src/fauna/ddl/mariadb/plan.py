@@ -158,7 +158,8 @@ def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
     if row_key != new.row_key and not new.native:
         new = replace(new, row_key=row_key)
         change.after = change.after.with_relation(new)
-    return alter_table(statement, change.on_server(old), change.on_server(new), change.time_zone, change.fills)
+    old, new = change.on_server(old), change.on_server(new)
+    return alter_table(statement, old, new, change.time_zone, change.fills, change.before.version)
 
 
 def _truncate_table(statement: ast.TruncateTable, change: Change) -> Script:

@@ -46,6 +46,7 @@ DEFAULTS: Final = {
 }  # fmt: skip
 """The session variables that a step depends on, with their values for undoing and finishing."""
 _COUNTER: Final = re.compile(r"(?<=\n\) ENGINE=InnoDB) AUTO_INCREMENT=\d+")
+_TRACELESS: Final = re.compile(r"^TRUNCATE |` (?:TRUNCATE|EXCHANGE) PARTITION | AUTO_INCREMENT=| RESTART WITH ")
 # Warnings about the values that ALTER TABLE converts.  The planner has already given those about the definition.
 _OF_ROWS: Final = frozenset({1048, 1263, 1264, 1265, 1292, 1299, 1365, 1366, 1367, 1406, 1411, 1916, 1918, 4025})
 Ask = Callable[[str], Sequence[Row]]
@@ -147,7 +148,10 @@ class Intents:
             intent = Intent.from_json(found[1])
             done = self._settle(runner, found[0], intent, failed=False)
             names = ", ".join([quote_name(*filter(None, name)) for name in intent.script.watched]) or "a routine or trigger"
-            log.warning("An interrupted DDL statement on %s was %s.", names, "completed" if done else "undone")
+            outcome = "completed" if done else "undone"
+            if not done and _may_have_run_unseen(intent):
+                outcome = "abandoned. The definitions are unchanged, but MariaDB may have executed it; check the rows"
+            log.warning("An interrupted DDL statement on %s was %s.", names, outcome)
             self._cache.refresh()
 
     def has_taken_effect(self) -> bool:
@@ -190,6 +194,12 @@ class Intents:
 
     def _digest(self, names: Sequence[Name]) -> str:
         return digest(self._ask, names)
+
+
+def _may_have_run_unseen(intent: Intent) -> bool:
+    """Tell whether the main step may have started, and is one that changes rows or counters but need not change a definition."""
+    main = intent.script.main
+    return intent.shown is not None and main is not None and _TRACELESS.search(main.text) is not None
 
 
 def digest(ask: Ask, names: Sequence[Name]) -> str:
