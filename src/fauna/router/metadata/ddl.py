@@ -203,7 +203,14 @@ class ClusterDdl:
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
         settings = _settings(session, intent.script.time_zone)
-        with self._intents.publisher.defining(session):
+        has_locks = session.remote is not None and session.remote.holds_table_locks
+        exclusion: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+        if has_locks:
+            self._intents.must_hold_tables(runner, work.seen, intent)
+        elif work.seen.catalog.slots.shards == 1:  # with several shards, `apply` closes the tables
+            wait_s = int(settings["lock_wait_timeout"])
+            exclusion = self._intents.excluding_users(runner, work.seen, intent, wait_s, session.watch.stop_reason)
+        with exclusion, self._intents.publisher.defining(session):
             try:
                 applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
             except SqlError as problem:
@@ -212,7 +219,7 @@ class ClusterDdl:
                 raise
             finally:
                 self._cache.refresh()
-        if session.remote is not None and session.remote.holds_table_locks:
+        if has_locks:
             before = work.seen.catalog
             evict_waiting(self._ask, before, [each.name for each in difference.lost(before, self._cache.loaded.catalog)])
         main = intent.script.main.text if intent.script.main is not None else ""

@@ -12,10 +12,11 @@ import json
 import logging
 import re
 import secrets
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Final, NamedTuple
 
+from fauna.catalog import difference
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store
@@ -131,6 +132,29 @@ class Intents:
             raise refused
         return applied
 
+    @contextlib.contextmanager
+    def excluding_users(self, runner: Runner, seen: Loaded, intent: Intent, wait_s: int, stop: Stop) -> Iterator[None]:
+        """Lock the tables whose triggers change, if MariaDB has no step that would wait for the sessions that use them.
+
+        Statements that queue behind the lock were planned with the old triggers, so they start again."""
+        names = _unlocked_tables(seen.catalog, intent)
+        if not names:
+            yield
+            return
+        tables = ", ".join([f"{quote_name(*name)} WRITE" for name in names])
+        try:
+            run_step(runner, Step(f"LOCK TABLES {tables}"), {"lock_wait_timeout": str(wait_s)}, stop)
+            yield
+            evict_waiting(self._ask, seen.catalog, [name for _, name in names])
+        finally:
+            runner.run("UNLOCK TABLES")
+
+    def must_hold_tables(self, runner: Runner, seen: Loaded, intent: Intent) -> None:
+        """Raise error 1099 or 1100 unless the LOCK TABLES of a client's `runner` already does the work of `excluding_users`."""
+        for name in _unlocked_tables(seen.catalog, intent):
+            runner.run(f"EXPLAIN DELETE FROM {quote_name(*name)} LIMIT 0")
+            runner.run("COMMIT AND NO CHAIN NO RELEASE")  # without autocommit, that has begun a transaction
+
     def _await_xa(self, before: Catalog, intent: Intent, settings: dict[str, str], stop: Stop) -> None:
         """Wait for the prepared XA transactions on the tables that the announced statement changes."""
 
@@ -194,6 +218,17 @@ class Intents:
 
     def _digest(self, names: Sequence[Name]) -> str:
         return digest(self._ask, names)
+
+
+def with_changed_triggers(before: Catalog, after: Catalog) -> list[Name]:
+    """Return the tables that gain or lose a trigger."""
+    pairs = [(table, after.relation(table.schema, table.name)) for table in difference.lost_tables(before, after)]
+    return [(old.schema, old.name) for old, new in pairs if isinstance(new, Table) and new.triggers != old.triggers]
+
+
+def _unlocked_tables(before: Catalog, intent: Intent) -> list[Name]:
+    """Return the tables whose triggers change without a step on MariaDB, which would lock them."""
+    return with_changed_triggers(before, store.with_entries(before, intent.entries)) if intent.script.is_empty else []
 
 
 def _may_have_run_unseen(intent: Intent) -> bool:

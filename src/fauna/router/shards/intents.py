@@ -35,7 +35,19 @@ from fauna.resharding.goal import Goal
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import VERSION, CatalogStore
 from fauna.router.metadata.ddl_connection import Runner, Stop
-from fauna.router.metadata.intents import TRANSIENT, Adopt, Applied, Ask, Intent, Intents, digest, run_main, run_step, try_step
+from fauna.router.metadata.intents import (
+    TRANSIENT,
+    Adopt,
+    Applied,
+    Ask,
+    Intent,
+    Intents,
+    digest,
+    run_main,
+    run_step,
+    try_step,
+    with_changed_triggers,
+)
 from fauna.router.row_link import naming_shard
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.rebuild import COPYING, Rebuild
@@ -312,7 +324,7 @@ def _closed_tables(before: Catalog, after: Catalog, intent: Intent, alteration: 
         if constraints_of(alteration.old, before) == constraints_of(alteration.new, after) and not _sets_counter(intent):
             return []
     elif intent.script.is_empty and alteration is None:
-        return []
+        return with_changed_triggers(before, after)
     names += intent.script.watched
     names += [(key.ref_schema, key.ref_table) for key, _ in alteration.references] if alteration is not None else []
     return [name for name in dict.fromkeys(names) if isinstance(before.relation(*name), Table)]
