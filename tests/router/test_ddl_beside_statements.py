@@ -69,3 +69,38 @@ def test_trigger_ddl_times_out_and_restarts_the_writes_behind_it(group, client):
             run(client, "COMMIT")
         assert not (creating.result() or writing.result())
     assert run(client, "SELECT v FROM log") == [(2,)]
+
+
+PAUSE = "SLEEP(IF(id = 2, 0.4, 0))"
+FUNCTION = "CREATE OR REPLACE FUNCTION f() RETURNS INT RETURN {}"
+VIEW = "CREATE OR REPLACE VIEW w AS SELECT {} AS a"
+PROCEDURE = "CREATE OR REPLACE PROCEDURE p(OUT a INT) SET a = {}"
+TRIGGER = "CREATE OR REPLACE TRIGGER g BEFORE INSERT ON log FOR EACH ROW SET @a = {}"
+OUTER = "CREATE FUNCTION o() RETURNS INT BEGIN DECLARE n INT; {}; RETURN n; END"
+ON_UPDATE = "CREATE TRIGGER h BEFORE UPDATE ON t FOR EACH ROW BEGIN DO SLEEP(IF(NEW.id = 2, 0.4, 0)); {}; END"
+
+
+@pytest.mark.parametrize(
+    ("definition", "caller", "statement"),
+    [
+        (FUNCTION, "DO 0", f"UPDATE t SET v = f() + {PAUSE}"),
+        (FUNCTION, OUTER.format("SET n = f()"), f"SELECT o() + {PAUSE} FROM t"),
+        (VIEW, OUTER.format("SELECT a INTO n FROM w"), f"SELECT o() + {PAUSE} FROM t"),
+        (PROCEDURE, OUTER.format("CALL p(n)"), f"SELECT o() + {PAUSE} FROM t"),
+        (PROCEDURE, ON_UPDATE.format("CALL p(NEW.v)"), "UPDATE t SET v = 0"),
+        (TRIGGER, ON_UPDATE.format("INSERT INTO log VALUES (0); SET NEW.v = @a"), "UPDATE t SET v = 0"),
+    ],
+    ids=["function", "inner function", "view", "procedure", "procedure of a trigger", "trigger of a trigger"],
+)
+def test_a_statement_uses_one_version(server, definition, caller, statement):
+    def values():
+        return run(a, statement) or run(a, "SELECT v FROM t")
+
+    with server.connect(database="relay") as a, server.connect(database="relay") as b, ThreadPoolExecutor() as pool:
+        run(a, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t (id) VALUES (1), (2), (3)")
+        run(a, "CREATE TABLE log (v INT)", definition.format(1), caller)
+        running = pool.submit(values)
+        wait([running], 0.2)
+        run(b, definition.format(2))
+        assert running.result() in ([(1,)] * 3, [(2,)] * 3)  # the latter if the statement starts late, or again
+        assert run(a, "DELETE FROM t WHERE id = 2") or values() == [(2,)] * 2

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog.schema import Catalog
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -27,9 +28,19 @@ def begin_calls(session: State, plan: Plan) -> None:
     if session.statement.inline:
         raise MustMove
     session.statement.calls, session.diagnostics.reusable = True, None
+    session.statement.definitions = session.storage.catalog
     session.statement.writes |= not isinstance(plan, QueryPlan)
     session.statement.assigns |= plan.requirements.assigns
     session.statement.used |= frozenset([(requirement.database, requirement.table) for requirement in _of_tables(plan)])
+
+
+def pinned_catalog(session: State) -> Catalog:
+    """Return the catalog from which the outermost running statement takes its routines and views."""
+    if session.bodies.pinned is not None:
+        return session.bodies.pinned
+    if session.statement.definitions is None:
+        session.statement.definitions = session.storage.catalog
+    return session.statement.definitions
 
 
 def end_calls(session: State) -> None:

@@ -189,6 +189,9 @@ class State:
 
     def seen(self, catalog: Catalog) -> Catalog:
         """Return the instance's catalog as this session sees it."""
+        pinned = self.bodies.pinned
+        if pinned is not None:
+            catalog = self.bodies.merged(pinned, catalog)
         if self.scope.old_slots:
             catalog = replace(catalog, slots=self.scope.slots)
         own = self.temporaries.by_name
@@ -241,9 +244,12 @@ class State:
         self.diagnostics.reusable = None
         flags = parse_flags_of(str(values["sql_mode"])) | AS_SENT
         self.used_flags.add(flags)
+        pinned = self.bodies.pinned
+        programs = catalog if pinned is None or self.bodies.merged(pinned, catalog) is catalog else pinned
+        versions = (catalog.version, programs.version, slots.version, own, self.instance.functions.version)
         self.scope = PlanScope(
             settings,
-            self.instance.plans.scope_key((settings, catalog.version, slots.version, own, self.instance.functions.version)),
+            self.instance.plans.scope_key((settings, versions)),
             catalog,
             slots,
             slots is not catalog.slots,

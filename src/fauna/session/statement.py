@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from fauna.catalog.schema import Catalog
 from fauna.errors import SqlError
 from fauna.execute.scatter_gather import Fetched
 from fauna.sqltypes import SqlType, Stored
@@ -43,6 +44,7 @@ class Statement:
     has_context       it has its own warning list
     wide              it is planned with wide DECIMALs, because narrow ones overflowed 64 bits
     calls             it calls stored functions
+    definitions       the catalog whose routines and views its functions and triggers use, whatever DDL commits meanwhile
     constants_by_row  it is planned so that an invalid constant fails only when a row needs it
     times             the points in time that it names
     past_states       the tables that it reads, each with its AS OF time
@@ -68,7 +70,7 @@ class Statement:
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "fetch_stats", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
-        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects",
+        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects", "definitions",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -86,6 +88,7 @@ class Statement:
         self.used = _NO_TABLES
         self.writes = self.selects = self.assigns = self.takes = self.hides_values = False
         self.outermost: Statement | None = None
+        self.definitions: Catalog | None = None
         self.mask: SqlError | None = None
         self.taken_hashes: set[Stored] | None = None
         self.received_s = started_s

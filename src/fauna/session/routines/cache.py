@@ -6,6 +6,8 @@ from collections.abc import Callable
 from typing import Any, Final, TypeVar
 
 from fauna.bounded_cache import BoundedCache
+from fauna.catalog.pinning import with_programs_of
+from fauna.catalog.schema import Catalog
 from fauna.sqltypes import Stored
 
 _HOPS_MAX: Final = 64
@@ -21,9 +23,10 @@ class RoutineCache:
     nested   the nesting depth of interpreters
     overwritten  the earlier values of the system variables that the running function or trigger has set
     hops     the cached scope switches of `execution_context.exchange`
+    pinned   inside a function or trigger, the `Statement.definitions` of the enclosing statement
     """
 
-    __slots__ = ("_kept", "frame", "hops", "nested", "overwritten", "running")
+    __slots__ = ("_kept", "_merged", "frame", "hops", "nested", "overwritten", "pinned", "running")
 
     def __init__(self) -> None:
         self.running: list[Any] = []  # of Linked, untyped like `frame`
@@ -32,6 +35,17 @@ class RoutineCache:
         self.overwritten: dict[str, Any] = {}
         self.hops: BoundedCache[object, object] = BoundedCache(_HOPS_MAX)
         self._kept: BoundedCache[int, tuple[object, Any]] = BoundedCache(KEPT_MAX)
+        self.pinned: Catalog | None = None
+        self._merged: tuple[Catalog, Catalog, Catalog] | None = None
+
+    def merged(self, pinned: Catalog, latest: Catalog) -> Catalog:
+        """Return `with_programs_of` these catalogs, which is computed once for all rows of a statement."""
+        if pinned is latest:
+            return latest
+        last = self._merged
+        if last is None or last[0] is not pinned or last[1] is not latest:
+            last = self._merged = pinned, latest, with_programs_of(pinned, latest)
+        return last[2]
 
     def variable(self, slot: int) -> Stored:
         value: Stored = self.frame.values[slot][1]

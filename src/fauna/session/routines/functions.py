@@ -12,6 +12,7 @@ from fauna.catalog.schema import Procedure
 from fauna.errors import SqlError, error
 from fauna.parser.ast import call_name
 from fauna.plan.context import current
+from fauna.session.function_calls import pinned_catalog
 from fauna.session.privileges.definers import must_exist
 from fauna.session.routines import python_functions
 from fauna.session.routines.frame import Frame, Value
@@ -89,7 +90,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
 
 def _stored_value(session: State, schema: str, name: str, label: str, call: _Signature, values: tuple[Any, ...]) -> Stored:
     types, targets, invoker = call.types, call.targets, call.view[2] if call.view is not None else ""
-    function = session.catalog.routine("FUNCTION", schema, name)
+    function = session.bodies.merged(pinned_catalog(session), session.storage.catalog).routine("FUNCTION", schema, name)
     if function is None:
         raise error("SP_DOES_NOT_EXIST", "FUNCTION", f"{schema}.{name}")
     found = linked(session, function)

@@ -10,12 +10,13 @@ from typing import Literal as OneOf
 
 from fauna.errors import SqlError, error, unsupported
 from fauna.plan.context import StatementContext, current, this_thread
+from fauna.session.function_calls import pinned_catalog
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.interpreter import Running
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
-    from fauna.catalog.schema import Table
+    from fauna.catalog.schema import Catalog, Table
     from fauna.session.state import State
 
 WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thread's stack
@@ -70,6 +71,7 @@ def _part_of_statement(session: State, *, passes_warnings: bool) -> Iterator[Non
     session.new_context(storing=False)
     if not transactions.within:
         session.security.of_statement = session.security.granted_privileges
+        _pin(session, pinned_catalog(session))
     transactions.within += 1
     transaction, undo_log = transactions.current, session.variables.undo_log
     start, is_abandoned = undo_log.end, False
@@ -93,10 +95,19 @@ def _part_of_statement(session: State, *, passes_warnings: bool) -> Iterator[Non
             undo_log.add(partial(_restore_temporaries, session, names, temporaries))
         if is_abandoned:
             undo_log.undo_since(start)
+        if transactions.within == 1:
+            _pin(session, None)
         transactions.leave_body()
         diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = saved
         diagnostics.reusable = None
         this_thread.context = context
+
+
+def _pin(session: State, catalog: Catalog | None) -> None:
+    """Start or stop using a statement's routines and views.  After DDL, plans inside and outside its bodies differ."""
+    pinned, session.bodies.pinned = catalog or session.bodies.pinned, catalog
+    if pinned is not session.storage.catalog:
+        session.scope_changed()
 
 
 def _restore_temporaries(session: State, names: Set[tuple[str, str]], tables: dict[tuple[str, str], Table]) -> None:
