@@ -104,3 +104,16 @@ def test_a_statement_uses_one_version(server, definition, caller, statement):
         run(b, definition.format(2))
         assert running.result() in ([(1,)] * 3, [(2,)] * 3)  # the latter if the statement starts late, or again
         assert run(a, "DELETE FROM t WHERE id = 2") or values() == [(2,)] * 2
+
+
+def test_a_query_waits_behind_a_rename_that_holds_another_table(group, client):
+    run(client, "CREATE TABLE t (v INT)", "CREATE TABLE n LIKE t", "INSERT INTO n VALUES (7)", "BEGIN", "SELECT v FROM t")
+    with group.node.connect(database="relay") as b, group.node.connect(database="relay") as c, ThreadPoolExecutor() as pool:
+        try:
+            renaming = pool.submit(run, b, "RENAME TABLE t TO x, n TO t")
+            until(lambda: group.server.query(WAITING))
+            reading = pool.submit(run, c, "SELECT v FROM t")
+            until(lambda: reading.done() or group.server.query(f"{WAITING} AND INFO LIKE '%SELECT 1 FROM%'"))
+        finally:
+            run(client, "COMMIT")
+        assert not renaming.result() and reading.result() == [(7,)]

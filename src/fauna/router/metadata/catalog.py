@@ -36,6 +36,7 @@ from fauna.router.metadata.table_statistics import TableFacts
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.intents import ShardedIntents, SlotChanges
 from fauna.router.shards.table_statistics import ShardedFacts
+from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
@@ -92,12 +93,21 @@ class GroupCatalog:
 
     def await_definition(self, name: tuple[str, str], wait_s: float, stop: Callable[[], SqlError | None]) -> None:
         deadline_s = time.monotonic() + wait_s
-        while name in self.changing and self._intents.has_taken_effect():
+        while name in self.changing and self._has_taken_effect():
             if not self.cache.refresh():
                 reason = stop() or (error("TABLE_DEF_CHANGED") if time.monotonic() > deadline_s else None)
                 if reason is not None:
                     raise reason
                 time.sleep(_AWAIT_S)
+
+    def _has_taken_effect(self) -> bool:
+        """Tell whether MariaDB has run the main step.  One that holds some of its tables and waits for another has not."""
+        try:
+            return self._intents.has_taken_effect()
+        except SqlError as problem:
+            if problem.errno != LOCK_WAIT_TIMEOUT or self._shards.count > 1:
+                raise
+            return False
 
     def define(self, session: State, statement: ast.Statement, plan: Planner) -> DdlPlan:
         return self._ddl.define(session, statement, plan)
