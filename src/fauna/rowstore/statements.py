@@ -46,6 +46,7 @@ from fauna.shard.sqlite.errors import translate
 from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored
 
 EXCLUSIVE: Final = " FOR UPDATE"
+EXCLUSIVE_IF_FREE: Final = f"{EXCLUSIVE} SKIP LOCKED"
 SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 _READY_ROWS: Final = 256
 _PEEKED_MAX: Final = 100_000
@@ -189,6 +190,14 @@ class Transaction(RemoteTransaction):
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page of a scan."""
         return self.run_on(layout, [query], Effect.READS, self.prefix(layout))[0].rows
+
+    def fetch_locking_copies(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        """Return a page of an exclusive scan of a BROADCAST table, and lock its rows on every shard."""
+        return self.fetch(layout, query)
+
+    def lock_free_copies(self, layout: Layout, key: Key) -> bool:
+        """Lock the other shards' copies of a BROADCAST row without waiting, and tell whether all were free."""
+        return True
 
     def peek(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page of a scan with SKIP LOCKED, without keeping its locks."""
@@ -357,7 +366,14 @@ class _Execution:
         if not lock and (ignored := self._transaction.new_indexes(layout)):
             scan = scan._replace(ignored=", ".join(map(quote_name, ignored)))
         rows = self._fetcher.rows(layout, scan, arguments, lock)
+        if lock == EXCLUSIVE_IF_FREE and self._locks_copies(layout) and layout.key:
+            places = [scan.fetched.index(at) for at in layout.key]
+            return (row for row in rows if self._transaction.lock_free_copies(layout, tuple([row[at] for at in places])))
         return self._recording_rowids(layout, scan, rows) if self._locks.peeks else rows
+
+    def _locks_copies(self, layout: Layout) -> bool:
+        """Tell whether an exclusive lock must be taken on every shard. A write runs on each copy anyway."""
+        return self._locks.of_query and not self._locks.peeks and layout.table.placement == "BROADCAST"
 
     def _recording_rowids(self, layout: Layout, scan: Scan, rows: Iterator[FetchedRow]) -> Iterator[FetchedRow]:
         """Remember which rows this shard has, because locking another shard's key here would lock a gap."""
@@ -371,7 +387,10 @@ class _Execution:
     def _ask(self, layout: Layout, query: str) -> Sequence[RawRow]:
         if self._locks.peeks:
             return self._transaction.peek(layout, query)
-        return self._transaction.host.continuing(self._transaction).fetch(layout, query)
+        transaction = self._transaction.host.continuing(self._transaction)
+        if query.endswith(EXCLUSIVE) and self._locks_copies(layout):
+            return transaction.fetch_locking_copies(layout, query)
+        return transaction.fetch(layout, query)
 
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
         if any(column.is_encrypted for column in layout.table.columns):
@@ -385,10 +404,20 @@ class _Locks:
 
     match  as for `shard.Statements.lock_query`
     takes  False for a consistent read
+    of_query  the statement is a query, not a write
     peeks, chosen  the two passes of `session.remote.job_queues` over a query's only table
     """
 
-    def __init__(self, transaction: Transaction, match: MatchCheck | None, *, shared: bool = False, takes: bool = True) -> None:
+    def __init__(
+        self,
+        transaction: Transaction,
+        match: MatchCheck | None,
+        *,
+        shared: bool = False,
+        takes: bool = True,
+        of_query: bool = False,
+    ) -> None:
+        self.of_query = of_query
         self.takes = takes
         self.peeks = match is not None and match.looks and match.skips_locked
         self.chosen = match.chosen if match is not None else None
@@ -427,7 +456,7 @@ class RemoteStatements:
         self._latest = latest
 
     def query(self, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> Rows:
-        return self._read(sql, params, _Locks(self.branch, LATEST, takes=self._latest), inline)
+        return self._read(sql, params, _Locks(self.branch, LATEST, takes=self._latest, of_query=True), inline)
 
     def groups(self, grouping: Grouping, params: Params) -> Rows | None:
         """Have MariaDB compute a grouping query from the snapshot. Return None if `query` must run it instead."""
@@ -477,7 +506,7 @@ class RemoteStatements:
         self, sql: str, params: Params, reads: Sequence[TableAccess], *, match: MatchCheck | None = None, inline: bool,
         shared: bool = False,
     ) -> Rows:  # fmt: skip
-        return self._read(sql, params, _Locks(self.branch, match, shared=shared), inline)
+        return self._read(sql, params, _Locks(self.branch, match, shared=shared, of_query=True), inline)
 
     def _read(self, sql: str, params: Params, locks: _Locks, inline: bool) -> Rows:
         """Read all rows at once, so that no scan is open while the session runs its next statement."""

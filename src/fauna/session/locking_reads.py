@@ -18,6 +18,7 @@ from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import INSIDE, SKIP_LOCKED, TAKEN, InnerLock, QueryPlan
 from fauna.session import reading
+from fauna.session.broadcast_locks import broadcast_tables, lock_copies
 from fauna.session.missed_conflicts import check_found_rows
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow
 from fauna.shard.memory_rows import MemoryRows
@@ -45,11 +46,19 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
         transaction.lock_wait_timeout_s = 0.0
     elif plan.locking.isdigit():
         transaction.lock_wait_timeout_s = float(plan.locking)
+    copied = broadcast_tables(session, plan) if plan.locking != INSIDE else ()
+    if copied:
+        if session.statement.inline:
+            raise MustMove
+        transaction.lock()  # all shards, in order, so that the rows stay as they are found
+        session.must_be_current()
     if plan.unique_row is not None and session.statement.inline:
         rows = _unique_row(session, transaction.writer(SINGLE_SHARD), plan.match[0].table, plan.unique_row, args)
         if rows is not None:
             return rows
     match = LATEST if plan.locking == INSIDE else _match(session, transaction, plan, args) if plan.match else None
+    if copied:
+        lock_copies(session, transaction, copied, match, shared=plan.shared)
     locking, reads = Locking(match, plan.shared, session.statement.inline), plan.reads(args, session.supply)
     return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, reads, locking)
 

@@ -26,7 +26,7 @@ from fauna.rowstore.shards.logged import LoggedTransaction
 from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_bytes
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
-from fauna.rowstore.statements import EXCLUSIVE, SHARED_LOCK, RemoteStatements, Transaction
+from fauna.rowstore.statements import EXCLUSIVE, EXCLUSIVE_IF_FREE, SHARED_LOCK, RemoteStatements, Transaction
 from fauna.rowstore.steps import Steps
 from fauna.shard.shard import Isolation, MatchCheck, Params
 
@@ -54,6 +54,7 @@ class Whole(Protocol):
 
     @property
     def has_snapshot(self) -> bool: ...
+    def all_branches(self) -> Sequence[Branch]: ...
     def before_consistent_read(self, shard: int) -> None: ...
     def indexes_before_snapshot(self, table: Table) -> Collection[str] | None: ...
     def use(self, shard: int) -> None: ...
@@ -184,6 +185,24 @@ class Branch(LoggedTransaction):
             return page if page is not None else super().fetch(layout, query)
         self.probes.append(f"{self.prefix(layout, innodb_snapshot_isolation=0)}{query} NOWAIT")
         return ()
+
+    def fetch_locking_copies(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        """Lock in shard order, as writes do. A shared lock then needs only the copy that it reads.
+
+        The first shard's page has no row that was inserted meanwhile. A write needs its own copy, which it may have changed."""
+        pages = []
+        for branch in self.whole.all_branches():
+            self.whole.use(branch.shard)
+            pages.append(branch.fetch(layout, query))
+        return pages[self.shard if layout.table.physical in self.targets else 0]
+
+    def lock_free_copies(self, layout: Layout, key: Key) -> bool:
+        query = f"SELECT 1 FROM {layout.name} WHERE {layout.row_condition(key)} LIMIT 1{EXCLUSIVE_IF_FREE}"
+        for branch in self.whole.all_branches():
+            self.whole.use(branch.shard)
+            if branch is not self and not branch.fetch(layout, query):
+                return False
+        return True
 
     def finds_nothing(self, probes: Sequence[str]) -> bool:
         """Tell whether these queries meet no row and no lock. They run on another connection, so they keep no locks."""

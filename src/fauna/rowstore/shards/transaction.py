@@ -89,6 +89,9 @@ class ShardedTransaction:
         branch.lock_wait_timeout_s = self.lock_wait_timeout_s
         return branch
 
+    def all_branches(self) -> Sequence[Branch]:
+        return [self._branch(shard) for shard in range(self.store.planned_catalog.slots.shards)]
+
     def reader(self, shard: int) -> BranchStatements:
         return self._branch(shard).reader(shard)
 
