@@ -17,8 +17,11 @@ from fauna.plan.query import QueryPlan
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.result.packets import PacketForms, Packets, PacketSource
+from fauna.rowstore.table_names import TABLE_NAME
 from fauna.session import system_time
 from fauna.session.read_ahead import read_packets_ahead
+from fauna.session.statement_snapshot import reading_shards
+from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.shard import Counted, FixedColumns, Isolation, Params, Rows, Statements, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored, Ticket
@@ -47,6 +50,10 @@ class EmbeddedShards:
         reads: Sequence[TableAccess], *, inline: bool,
     ) -> Rows:  # fmt: skip
         session = self._session
+        if transaction is None and session.transactions.shares_snapshot and _reads_present(session, statement):
+            if inline:
+                raise MustMove
+            return self._on_shared_snapshot(step, statement, args)
         if not isinstance(step, OnOneShard):
             if inline:
                 raise MustMove
@@ -64,6 +71,16 @@ class EmbeddedShards:
             raise RowsMoved
         states = session.statement.past_states
         return _kept(session, states, rows) if states else rows
+
+    def _on_shared_snapshot(self, step: ReadStep, statement: ShardStatement, args: Args) -> Rows:
+        session = self._session
+        snapshot = session.transactions.snapshot
+        try:
+            transaction = snapshot.reader(partial(reading_shards, session.storage, session.watch))
+            return self.read(transaction, step, statement, args, (), inline=False)
+        except NoSuchObject:
+            snapshot.retire()  # the next plan needs a newer one
+            raise
 
     def packets(
         self, transaction: Transaction | None, step: OnOneShard, plan: QueryPlan, args: Args, forms: PacketForms
@@ -213,6 +230,11 @@ class EmbeddedShards:
         if isinstance(plan, RowwiseUpdatePlan):
             return writing.update_rowwise(run, plan, args)
         return writing.delete_rowwise(run, plan, args)
+
+
+def _reads_present(session: State, statement: ShardStatement) -> bool:
+    """Tell whether a query reads tables and no history, of which a snapshot's connection could have an outdated view."""
+    return not session.statement.past_states and TABLE_NAME.search(statement.sql) is not None
 
 
 def _reads_past(session: State) -> scatter_gather.Read:

@@ -17,7 +17,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind
-from fauna.session.function_calls import begin_calls, end_calls
+from fauna.session.function_calls import begin_calls, end_calls, one_snapshot
 from fauna.session.privileges.check import must_hold
 from fauna.shard.postponed import Postponed
 from fauna.sqltypes import FLOATS, INT64_MAX, INTEGERS, Kind, MustMove, MustWait, Row, SqlType, Stored
@@ -120,17 +120,21 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     begin_query(session, plan)
     if session.statement.inline and (plan.locking or plan.past):
         raise MustMove
-    if plan.locking:
-        rows = locking_reads.all_rows(session, plan, args)
-    elif plan.past:
-        rows = list(reading.read_past(session, plan.statement, plan.distribution, args))
-    else:
-        transaction = session.transactions.for_reading() if plan.tables else None
-        reads, inline = plan.reads(args, session.supply), session.statement.inline
-        with reading.leaving_snapshot_provisional(session, transaction):
-            rows = list(reading.read_for_value(session, transaction, plan.statement, plan.distribution, args, reads, inline))
+    with one_snapshot(session, plan.requirements.calls):
+        rows = _all_rows(session, plan, args)
     end_query(session, plan)
     return [column.sql_type for column in plan.columns], rows
+
+
+def _all_rows(session: State, plan: QueryPlan, args: Sequence[Stored]) -> list[Row]:
+    if plan.locking:
+        return locking_reads.all_rows(session, plan, args)
+    if plan.past:
+        return list(reading.read_past(session, plan.statement, plan.distribution, args))
+    transaction = session.transactions.for_reading() if plan.tables else None
+    reads, inline = plan.reads(args, session.supply), session.statement.inline
+    with reading.leaving_snapshot_provisional(session, transaction):
+        return list(reading.read_for_value(session, transaction, plan.statement, plan.distribution, args, reads, inline))
 
 
 def batches(session: State, plan: QueryPlan) -> Iterator[Sequence[Row]]:

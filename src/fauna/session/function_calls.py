@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 
 _WRITES: Final = ("INSERT", "UPDATE", "DELETE")
 _STATEFUL: Final = frozenset({"LAST_INSERT_ID", "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS"})
+_NO_CONTEXT: Final = nullcontext()
 _ASSIGNING: Final = (ast.AssignVariable, ast.NextValue, ast.SetValue)
 
 
@@ -41,6 +43,13 @@ def pinned_catalog(session: State) -> Catalog:
     if session.statement.definitions is None:
         session.statement.definitions = session.storage.catalog
     return session.statement.definitions
+
+
+def one_snapshot(session: State, needed: bool) -> AbstractContextManager[None]:
+    """Return a context in which all reads outside a transaction see one state.
+
+    needed: there may be several reads.  A single one is cheaper without, because it involves only its own shards."""
+    return session.transactions.snapshot if needed else _NO_CONTEXT
 
 
 def end_calls(session: State) -> None:

@@ -79,6 +79,13 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
 
 
 def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None = None) -> Result:
+    if not plan.requirements.calls:
+        return _query(session, plan, args, forms)
+    with session.transactions.snapshot:  # a query that calls functions is read to its end before it returns
+        return _query(session, plan, args, forms)
+
+
+def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None) -> Result:
     if session.security.audited:
         hooks.planned(session, plan)
     if plan.requirements.held_by is not session.security.granted_privileges:

@@ -11,6 +11,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import FaunaError, SqlError, error
 from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
+from fauna.session.statement_snapshot import StatementSnapshot
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Transaction
@@ -131,6 +132,7 @@ class Transactions:
     gathering         several evaluations form one statement; see `begin_gathering`
     attachments       extra statements that commit with the transaction
     moved             the plan of an UPDATE or DELETE that has just proved too long for the event loop
+    snapshot          the snapshot that the reads of an autocommit statement share
     remote            on a query node, the row store that begins the transactions
     """
 
@@ -156,6 +158,7 @@ class Transactions:
         "read_only",
         "remote",
         "savepoints",
+        "snapshot",
         "within",
     )
 
@@ -179,6 +182,7 @@ class Transactions:
         self.last_commit = LastCommit()
         self._ended = ended  # called after every commit or rollback
         self.remote: RowStore | None = None
+        self.snapshot = StatementSnapshot()
         self.within = 0
         self.part = False
         self.gathering = False
@@ -269,6 +273,11 @@ class Transactions:
         if not self.explicit and (not tables or self._variables.values["autocommit"]):
             return self.current if self.within else None
         return self._begun()
+
+    @property
+    def shares_snapshot(self) -> bool:
+        """Whether a read without a transaction must use `snapshot`."""
+        return self.snapshot.depth > 0 and not self.explicit and self.autocommit
 
     def end_autocommit_read(self) -> None:
         """Clear the SET TRANSACTION settings, which an autocommit query has consumed."""

@@ -1,9 +1,11 @@
 """Locks and snapshots of statements whose rows are on several shards, or have a copy on each."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import ON, errno, run
+from tests.router.shards.support import ON, errno, run, until
 
 LOW, HIGH = ON[0][0], ON[2][0]
 
@@ -67,3 +69,53 @@ def test_an_update_with_a_join_excludes_a_lock_of_the_broadcast_row(shards, clie
     run(client, *ROOMS, "BEGIN", f"UPDATE guest g JOIN room r ON r.id = g.room SET g.n = r.seats WHERE g.id = {HIGH}")
     with shards.node.connect(database="relay") as other:
         assert [errno(other, f"{each} NOWAIT") for each in EXCLUSIVE] == [1205, 1205]
+
+
+# ── one snapshot for a statement ──
+
+ACCOUNTS = (
+    "CREATE TABLE x (id INT PRIMARY KEY, n INT)",
+    f"INSERT INTO x VALUES ({LOW}, 100), ({HIGH}, 100)",
+    "CREATE FUNCTION g(k INT) RETURNS INT READS SQL DATA RETURN (SELECT n FROM x WHERE id = k)",
+    # Returns 0 once the test has made its transfer.
+    "CREATE FUNCTION pause() RETURNS INT RETURN GET_LOCK('reached', 0) + GET_LOCK('resume', 30) - 2",
+    f"""CREATE FUNCTION total() RETURNS INT READS SQL DATA BEGIN
+    DECLARE a, b INT; SELECT n INTO a FROM x WHERE id = {LOW}; DO pause(); SELECT n INTO b FROM x WHERE id = {HIGH}; RETURN a + b;
+    END""",
+    "CREATE VIEW v AS SELECT total() AS n",
+    "CREATE PROCEDURE p(a INT, b INT, c INT) SET @n = a + b + c",
+)
+FIRST, SECOND = (f"(SELECT n FROM x WHERE id = {key})" for key in (LOW, HIGH))
+READS = {
+    "functions": [f"SELECT g({LOW}) + pause() + g({HIGH})"],
+    "one function": ["SELECT total()"],
+    "a table and a function": [f"SELECT n + pause() + g({HIGH}) FROM x WHERE id = {LOW}"],
+    "a view": ["SELECT n FROM v"],
+    "INTO": [f"SELECT g({LOW}), pause(), g({HIGH}) INTO @a, @b, @c", "SELECT @a + @c"],
+    "SET of a function": ["SET @n = total()", "SELECT @n"],
+    "SET": [f"SET @a = {FIRST}, @b = pause(), @c = {SECOND}", "SELECT @a + @c"],
+    "CALL": [f"CALL p({FIRST}, pause(), {SECOND})", "SELECT @n"],
+    "CALL in a block": [f"BEGIN NOT ATOMIC CALL p({FIRST}, pause(), {SECOND}); END", "SELECT @n"],
+    "IF": [f"BEGIN NOT ATOMIC IF g({LOW}) + pause() + g({HIGH}) = 200 THEN SET @n = 200; END IF; END", "SELECT @n"],
+}
+
+
+@pytest.mark.parametrize("name", READS)
+def test_an_autocommit_statement_reads_one_snapshot(pair, name):
+    first, second = pair
+    run(first, *ACCOUNTS, "DO GET_LOCK('resume', 30)")
+    with ThreadPoolExecutor(1) as pool:
+        read = pool.submit(run, second, *READS[name])
+        until(lambda: read.done() or run(first, "SELECT IS_USED_LOCK('reached')") != [(None,)])
+        run(first, f"UPDATE x SET n = n + IF(id = {LOW}, -10, 10)", "DO RELEASE_ALL_LOCKS()")
+        assert read.result() == [(200,)]
+    assert run(second, "DO RELEASE_ALL_LOCKS()", f"SELECT g({HIGH})") == [(110,)]
+
+
+def test_a_function_sees_and_commits_what_it_writes_after_a_read(pair):
+    first, second = pair
+    body = f"BEGIN UPDATE x SET n = n + 1; RETURN {SECOND}; END"
+    run(first, *ACCOUNTS, f"CREATE FUNCTION raised() RETURNS INT {body}")
+    assert run(first, f"SELECT g({LOW}), raised(), g({LOW})") == [(100, 101, 101)]
+    assert run(first, f"SET @a = g({LOW}), @b = raised()", "SELECT @a, @b") == [(101, 102)]
+    assert run(second, "SELECT n FROM x") == [(102,), (102,)]

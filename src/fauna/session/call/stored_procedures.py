@@ -15,7 +15,7 @@ from fauna.result import OUT_PARAMETERS, Result
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
-from fauna.session.function_calls import atomically
+from fauna.session.function_calls import atomically, one_snapshot
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
 from fauna.session.routines.linked import Linked, RoutineEnvironment
@@ -81,14 +81,16 @@ def _pending(session: State, params: Params) -> ProcedureCall | None:
 
 
 def _with_arguments(session: State, statement: ast.CallProcedure) -> Called:
-    values = [_argument(session, arg) for arg in statement.args]
+    with one_snapshot(session, len(statement.args) > 1):
+        values = [_argument(session, arg) for arg in statement.args]
     using = session.calls.using
     return called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
 
 
 def _argument(session: State, arg: ast.Expr) -> tuple[SqlType, Stored]:
     if isinstance(arg, ast.RowExpr):
-        return packed([argument_value(session, each, in_utc=True) for each in arg.items])
+        with session.transactions.snapshot:
+            return packed([argument_value(session, each, in_utc=True) for each in arg.items])
     return argument_value(session, arg, in_utc=True)
 
 

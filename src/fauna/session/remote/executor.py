@@ -19,6 +19,7 @@ from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShard
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
 from fauna.rowstore.store import RowStore, StoreTransaction
 from fauna.rowstore.table_names import calls_routines, names_tables
+from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Params, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored
 
@@ -38,6 +39,7 @@ class RemoteRows:
         self._store = store
         self._writes = writes
         self._restarts = 0
+        self._shared_reads = 0  # the running queries on the statement's snapshot
 
     def read(
         self, transaction: Transaction | None, step: ReadStep, statement: ShardStatement, args: Args,
@@ -50,7 +52,24 @@ class RemoteRows:
             params = statement.params.build(args, session.supply)
             return session.instance.means.without_tables.query(statement.sql, params, inline=True, watch=session.watch)
         run = partial(self._read, cast("StoreTransaction | None", transaction), step, statement, args, reads)
-        return run() if transaction is not None else self._restarting(run)
+        if transaction is not None:
+            return run()
+        return self._restarting(partial(self._on_shared_snapshot, run) if session.transactions.shares_snapshot else run)
+
+    def _on_shared_snapshot(self, run: Callable[[], Rows]) -> Rows:
+        """Keep the store's read transaction open until the statement ends. Later reads find it, and a write continues it."""
+        snapshot = self._session.transactions.snapshot
+        if not snapshot.reader(partial(self._store.reading, None, None)).is_open and not self._shared_reads:
+            snapshot.release()
+        self._shared_reads += 1
+        try:
+            return run()
+        except NoSuchObject:
+            if self._shared_reads == 1:  # the next plan needs a newer snapshot
+                snapshot.release()
+            raise
+        finally:
+            self._shared_reads -= 1
 
     def _read(
         self, transaction: StoreTransaction | None, step: ReadStep, statement: ShardStatement, args: Args,

@@ -76,7 +76,10 @@ def _part_of_statement(session: State, *, passes_warnings: bool) -> Iterator[Non
     transaction, undo_log = transactions.current, session.variables.undo_log
     start, is_abandoned = undo_log.end, False
     try:
-        with transaction.nested_statements() if transaction is not None else nullcontext():
+        with (
+            transaction.nested_statements() if transaction is not None else nullcontext(),
+            transactions.snapshot.nested_statements(),
+        ):
             yield
         if "insert_id" in session.bodies.overwritten and session.variables.values["insert_id"]:
             raise unsupported("SET insert_id in a trigger or function that then generates no AUTO_INCREMENT value")

@@ -91,7 +91,8 @@ def pack(session: State, frame: Frame, it: code.Pack) -> None:
     if isinstance(it.source, code.Row):
         frame.values[it.slot] = whole(frame, it.source)
     else:
-        frame.values[it.slot] = packed([evaluated(session, frame, each) for each in it.source])
+        with session.transactions.snapshot:
+            frame.values[it.slot] = packed([evaluated(session, frame, each) for each in it.source])
 
 
 def of_subquery(session: State, result: Result) -> Value:

@@ -10,7 +10,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading
 from fauna.session.audit import hooks
 from fauna.session.evaluation import begin_query, end_query
-from fauna.session.function_calls import shares_table
+from fauna.session.function_calls import one_snapshot, shares_table
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.privileges.masked_values import check_query, must_hold_no_mask
 from fauna.session.routines.fast_expressions import OutOfRange, quick
@@ -110,7 +110,8 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
     def attempt() -> Value:
         plan = session.plan_prepared(prepared, types, args)
         assert isinstance(plan, QueryPlan)
-        return _first(session, plan, args)
+        with one_snapshot(session, plan.requirements.calls):
+            return _first(session, plan, args)
 
     try:
         return session.guarded(attempt)

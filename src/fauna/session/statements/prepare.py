@@ -12,7 +12,7 @@ from fauna.parser.ast.routines import NoArgument
 from fauna.result import LocalInfile, Result
 from fauna.session.arguments import Absent
 from fauna.session.evaluation import evaluate, evaluated_text
-from fauna.session.function_calls import AtomicCalls, has_side_effects
+from fauna.session.function_calls import AtomicCalls, has_side_effects, one_snapshot
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
 from fauna.session.statement import Params
@@ -42,7 +42,7 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
     has_effects = has_side_effects(statement)
     if has_effects and session.statement.inline:
         raise MustMove
-    with _beside_warnings(session), AtomicCalls(session) if has_effects else nullcontext():
+    with _beside_warnings(session), AtomicCalls(session) if has_effects else nullcontext(), one_snapshot(session, has_effects):
         if isinstance(statement, ast.ExecuteImmediate):
             prepared = session.named.once(evaluated_text(session, statement.source))
         else:

@@ -13,7 +13,7 @@ from fauna.result import LocalInfile, Result
 from fauna.session import as_of, table_access
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value, evaluate
-from fauna.session.function_calls import atomically, has_side_effects
+from fauna.session.function_calls import atomically, has_side_effects, one_snapshot
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
 from fauna.session.remote.limits import must_be_settable
@@ -82,7 +82,9 @@ def _assign_all(session: State, items: Sequence[_Item], new_globals: dict[str, A
 
     Return whether autocommit was turned on, which commits the transaction."""
     variables, commits = session.variables, False
-    for item, value in [(item, _value_of(session, item)) for item in items]:
+    with one_snapshot(session, len(items) > 1):
+        computed = [(item, _value_of(session, item)) for item in items]
+    for item, value in computed:
         was_auto = variables.values["autocommit"]
         if isinstance(item, ast.SetNames):
             _set_names(session, item)
