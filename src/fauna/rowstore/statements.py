@@ -133,6 +133,9 @@ class Transaction(RemoteTransaction):
     def end_query(self) -> None:
         pass
 
+    def searching_shards(self) -> AbstractContextManager[None]:
+        return nullcontext()
+
     @property
     def notes_keys(self) -> bool:
         """Tell whether rows are being moved between shards, so that the mover must learn of new keys."""

@@ -62,6 +62,10 @@ class StoreTransaction(Protocol):
 
     def end_query(self) -> None: ...
 
+    def searching_shards(self) -> AbstractContextManager[None]:
+        """Run a statement that may lock rows on several shards; see `shards.missed_moves`."""
+        ...
+
 
 class SessionView(NamedTuple):
     """The parts of a session that its row store reads. `catalogs` returns the plan's catalog and the latest one."""

@@ -1,11 +1,12 @@
 """Locks and snapshots of statements whose rows are on several shards, or have a copy on each."""
 
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
+import pymysql
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import ON, errno, run, until
+from tests.router.shards.support import ON, errno, run, until, waits_for_lock
 
 LOW, HIGH = ON[0][0], ON[2][0]
 
@@ -119,3 +120,60 @@ def test_a_function_sees_and_commits_what_it_writes_after_a_read(pair):
     assert run(first, f"SELECT g({LOW}), raised(), g({LOW})") == [(100, 101, 101)]
     assert run(first, f"SET @a = g({LOW}), @b = raised()", "SELECT @a, @b") == [(101, 102)]
     assert run(second, "SELECT n FROM x") == [(102,), (102,)]
+
+
+# ── a row that moves to a shard that was already searched ──
+
+SEARCHES = {
+    "UPDATE": ("UPDATE t SET v = v + 1 WHERE id = 1", "SELECT v - 1 FROM t"),
+    "UPDATE of a range": ("UPDATE t SET v = v + 1 WHERE id > 0", "SELECT v - 1 FROM t"),
+    "DELETE": ("DELETE FROM t WHERE id = 1", "SELECT 10 - COUNT(*) FROM t"),
+    "FOR UPDATE": ("SELECT v FROM t WHERE id = 1 FOR UPDATE",),
+    "INSERT SELECT": ("INSERT INTO o SELECT v FROM t", "SELECT 10 * COUNT(*) FROM o"),
+}
+
+
+@pytest.mark.parametrize("begin", ["DO 0", "BEGIN"])
+@pytest.mark.parametrize("name", SEARCHES)
+def test_a_waiting_statement_does_not_miss_a_row_that_moves(request, server, pair, name, begin):
+    first, second = pair
+    run(first, "CREATE TABLE t (id INT PRIMARY KEY, k INT, v INT) PARTITION BY KEY (k)", "CREATE TABLE o (v INT)")
+    run(first, f"INSERT INTO t VALUES (1, {HIGH}, 0)", "BEGIN", f"UPDATE t SET v = 10 WHERE id = 1 AND k = {HIGH}")
+    run(second, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", begin)
+    with ThreadPoolExecutor(1) as pool:
+        found = pool.submit(run, second, *SEARCHES[name])
+        is_cluster = request.node.callspec.params["server"] == "cluster"
+        if is_cluster and (name, begin) != ("INSERT SELECT", "BEGIN"):
+            waits_for_lock(request.getfixturevalue("_three_shards").shards[2])
+        else:
+            wait([found], timeout=0.1)
+        run(first, f"UPDATE t SET k = {LOW} WHERE id = 1 AND k = {HIGH}", "COMMIT")
+        problem = found.exception()
+    if is_cluster and isinstance(problem, pymysql.MySQLError) and (begin == "BEGIN" or name == "FOR UPDATE"):
+        assert problem.args[0] == 1213
+    else:
+        assert found.result() == [(10,)]
+
+
+@pytest.mark.parametrize(
+    "move",
+    [[f"REPLACE t VALUES (1, {LOW}, 10)"], [f"DELETE FROM t WHERE id = 1 AND k = {HIGH}", f"INSERT t VALUES (1, {LOW}, 10)"]],
+)
+def test_a_waiting_update_does_not_miss_a_row_that_is_replaced(shards, client, move):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, k INT, v INT) PARTITION BY KEY (k)", f"INSERT INTO t VALUES (1, {HIGH}, 0)")
+    run(client, "BEGIN", f"UPDATE t SET v = 5 WHERE id = 1 AND k = {HIGH}")
+    with shards.node.connect(database="relay") as other, ThreadPoolExecutor(1) as pool:
+        found = pool.submit(run, other, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", *SEARCHES["UPDATE"])
+        waits_for_lock(shards.shards[2])
+        run(client, *move, "COMMIT")
+        assert found.result() == [(10,)]
+
+
+def test_a_statement_is_not_refused_for_its_own_moves(client):
+    run(
+        client,
+        "CREATE TABLE t (id INT PRIMARY KEY, k INT) PARTITION BY KEY (k)",
+        f"INSERT INTO t VALUES (1, {HIGH}), (2, {HIGH})",
+    )
+    run(client, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN", f"UPDATE t SET k = {LOW}")
+    assert run(client, "SELECT k FROM t FOR UPDATE") == [(LOW,), (LOW,)]

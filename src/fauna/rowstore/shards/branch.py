@@ -23,6 +23,7 @@ from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
 from fauna.rowstore.shards.logged import LoggedTransaction
+from fauna.rowstore.shards.missed_moves import Moves, Search, keeps_key_when_moved
 from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_bytes
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
@@ -51,6 +52,8 @@ class Whole(Protocol):
     numbers: list[RowNumbers]
     pinned: PinnedTables
     parallel: ParallelReads
+    search: Search | None
+    moves: Moves
 
     @property
     def has_snapshot(self) -> bool: ...
@@ -179,12 +182,22 @@ class Branch(LoggedTransaction):
 
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         if self.probes is None:
-            if layout.key and not layout.long and query.endswith(_LOCKS_BY_KEY):
-                return self._locked_row(layout, query)
-            page = self.whole.parallel.page(self, layout, query)
-            return page if page is not None else super().fetch(layout, query)
+            search = self.whole.search
+            if search is None or not query.endswith((SHARED_LOCK, EXCLUSIVE)) or not keeps_key_when_moved(layout.table):
+                return self._page(layout, query)
+            search.before_scan(layout.table, query, self.shard)
+            page = self._page(layout, query)
+            if page and layout.key and query.endswith(_LOCKS_BY_KEY):
+                search.found_only_row(layout.table, query)
+            return page
         self.probes.append(f"{self.prefix(layout, innodb_snapshot_isolation=0)}{query} NOWAIT")
         return ()
+
+    def _page(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        if layout.key and not layout.long and query.endswith(_LOCKS_BY_KEY):
+            return self._locked_row(layout, query)
+        page = self.whole.parallel.page(self, layout, query)
+        return page if page is not None else super().fetch(layout, query)
 
     def fetch_locking_copies(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Lock in shard order, as writes do. A shared lock then needs only the copy that it reads.
@@ -257,6 +270,7 @@ class Branch(LoggedTransaction):
         self._locked.pop(layout.table.id, None)
         replies = super().send(layout, statements, strict=strict)
         self.log(layout, statements, sum([reply.affected for reply in replies]), strict=strict)
+        self.whole.moves.note(layout.table, self.shard, statements)
         self.whole.must_fit()
         is_copy = layout.table.placement == "BROADCAST" and self.shard > 0
         return [reply._replace(warnings=()) for reply in replies] if is_copy else replies
@@ -301,6 +315,7 @@ class Branch(LoggedTransaction):
         if counts.changed and not self.has_committed:
             self.changes_count += counts.changed
             self.log(layout, [write.text], counts.changed, strict=True)
+            self.whole.moves.note(layout.table, self.shard, [write.text])
         return counts
 
     @property

@@ -2,6 +2,8 @@
 
 A counter changes in a transaction of its own, so values rise across query nodes, and a rollback leaves a gap. A table's row is
 created on first use from the counters that MariaDB keeps on each shard, and DDL on the table deletes it.
+
+The row with the negated id of a table is its move counter; see `missed_moves`.
 """
 
 from __future__ import annotations
@@ -84,6 +86,17 @@ class Counters:
     def _create(self, counter: int, start: int) -> None:
         with self._shards.admin_connection(0) as server:
             ask(server, f"INSERT IGNORE INTO {COUNTERS} VALUES ({counter}, {start})", effect=Effect.WRITES)
+
+    def moves(self, table_id: int) -> int:
+        """Return the number of statements that may have moved a row of the table to a lower shard."""
+        with self._shards.admin_connection(0) as server:
+            rows = ask(server, f"SELECT next FROM {COUNTERS} WHERE id = {-table_id}")[0].rows
+        return int(rows[0][0] or 0) if rows else 0
+
+    def count_move(self, table_id: int) -> None:
+        statement = f"INSERT INTO {COUNTERS} VALUES ({-table_id}, 1) ON DUPLICATE KEY UPDATE next = next + 1"
+        with self._shards.admin_connection(0) as server:
+            ask(server, statement, effect=Effect.WRITES)
 
     def row_id(self) -> int:
         """Return a hidden row id that no other row has. The ids of one query node rise."""

@@ -7,7 +7,7 @@ decisions      the committed transactions that this shard has decided, until no 
 barrier        one row, which is only ever locked
 shard_state    one row, whose `generation` changes whenever recovery repeats a branch
 moving_rows    while slots are moved, the keys of the rows that may have to leave
-counters       on shard 0, the next AUTO_INCREMENT value of each table, and the next hidden row id
+counters       on shard 0, the next AUTO_INCREMENT value and the move counter of each table, and the next hidden row id
 xa_records     on shard 0, the XA transactions of clients, from XA PREPARE until all their branches have ended
 xa_mode        on shard 0, one row while the cluster is in XA mode
 """

@@ -19,6 +19,7 @@ from fauna.rowstore.shards.branch import Branch, BranchStatements
 from fauna.rowstore.shards.commit import TwoPhaseCommit
 from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection
+from fauna.rowstore.shards.missed_moves import Moves, Search
 from fauna.rowstore.shards.parallel_reads import SHARDS_AT_ONCE, ParallelReads
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.recovery import intact_or_error
@@ -40,6 +41,7 @@ class ShardedTransaction:
     """A `shard.Transaction` with a branch on each shard that it uses. Locks are MariaDB's, so most hooks do nothing.
 
     age       its start time with random digits appended, by which a deadlock's victim is chosen
+    search    the running statement's locking scans, if a row could move past them
     expected  the shards of its snapshot; None for all that are up
     """
 
@@ -71,6 +73,8 @@ class ShardedTransaction:
         self._used: dict[int, int] = {}  # the shards that it has read with locks or written, and their generations before that
         self._unchecked: dict[_Lookup, set[int]] = {}  # the unique values that the running statement has found free, and where
         self._highest_ids: dict[int, tuple[Table, int]] = {}
+        self.search: Search | None = None
+        self.moves = Moves(self.node.counters)
         self._ended = False
 
     # ── branches ──
@@ -213,6 +217,28 @@ class ShardedTransaction:
     def end_query(self) -> None:
         self.parallel.clear()
 
+    # ── rows that change shards ──
+
+    @contextmanager
+    def searching_shards(self) -> Iterator[None]:
+        """Run a statement that may lock rows on several shards. Raise error 1213 if a row may have moved past it."""
+        if self.search is not None or not self.reads_latest:
+            yield
+            return
+        search = self.search = Search(self.node.counters)
+        try:
+            yield
+        finally:
+            self.search = None
+        if search.may_have_missed():
+            raise self.abort(error("ROLLED_BACK_ON_SHARDS", "another one has moved a row between the shards that it searched"))
+        self._count_moves()
+
+    def _count_moves(self) -> None:
+        """Raise the move counters, but not during a search, which would take its own moves for another transaction's."""
+        if self.search is None:
+            self.moves.count()
+
     # ── writes ──
 
     @contextmanager
@@ -224,6 +250,7 @@ class ShardedTransaction:
             yield
             self._check_unique_values(len(self._unchecked))
             self._raise_counters()
+            self._count_moves()
         finally:
             self._targets, self._unchecked = outer
             for branch in self._branches.values():
@@ -239,6 +266,9 @@ class ShardedTransaction:
         self.use(write.shard)
         counts = yield from branch.writing_directly(write, check, self._guard(branch) if self.alone else "")
         if not self.alone:
+            if self.moves.uncounted:
+                yield MAY_BLOCK
+                self._count_moves()
             if not branch.redo.is_complete:
                 yield MAY_BLOCK
                 self.must_fit()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import closing
+from contextlib import AbstractContextManager, closing, nullcontext
 from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeVar, cast
@@ -92,7 +92,8 @@ class RemoteRows:
 
         with self._store.reading(transaction, None if calls_routines(statement.sql) else _shards_of(step)) as reading:
             try:
-                return self._rows(step, statement, args, read, expect)
+                with _searching(reading, step):  # the reads of an autocommit write take locks
+                    return self._rows(step, statement, args, read, expect)
             finally:
                 reading.end_query()
 
@@ -107,7 +108,8 @@ class RemoteRows:
             writer = transaction.writer(shard)
             return writer.lock_query(sql, params, reads, match=locking.match, inline=False, shared=locking.shared)
 
-        return self._rows(step, statement, args, read)
+        with _searching(cast(StoreTransaction, transaction), step):
+            return self._rows(step, statement, args, read)
 
     def _rows(
         self, step: ReadStep, statement: ShardStatement, args: Args, read: scatter_gather.Read, expect: _Expect | None = None
@@ -149,7 +151,12 @@ class RemoteRows:
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
         tables = [plan.table] if isinstance(plan, (UpdatePlan, DeletePlan)) else [target.table for target in plan.targets]
-        return self._writing(run, tables, lambda: self._writes.change(run, plan, args, step), True)
+
+        def write() -> Counts:
+            with cast(StoreTransaction, run.transaction).searching_shards() if len(step.shards) > 1 else nullcontext():
+                return self._writes.change(run, plan, args, step)
+
+        return self._writing(run, tables, write, True)
 
     def _writing(self, run: Run, tables: Sequence[Table], write: Callable[[], Counts], is_repeatable: bool) -> Counts:
         if run.inline:
@@ -184,6 +191,10 @@ class RemoteRows:
         return None
 
     packets = packet_source = write_row = write_alone = insert_stored = _no_fast_path
+
+
+def _searching(transaction: StoreTransaction, step: ReadStep) -> AbstractContextManager[None]:
+    return nullcontext() if isinstance(step, OnOneShard) else transaction.searching_shards()
 
 
 def _shards_of(step: OnOneShard | GatherAndFinish) -> set[int]:
