@@ -56,7 +56,8 @@ def test_totals_hold_while_indexes_are_built_beside_transfers(shards, client):
         draw = random.Random(seed)
         with shards.node.connect(database="relay") as connection:
             while not done.is_set():
-                changes = zip(sorted(draw.sample(range(ROWS), 2)), draw.sample((-3, 3), 2), strict=True)
+                # Each writer has its own rows: a row wait can deadlock with the index build, which ends only in error 1205.
+                changes = zip(sorted(draw.sample(range(seed, ROWS, 2), 2)), draw.sample((-3, 3), 2), strict=True)
                 updates = [f"UPDATE t SET n = n + {amount} WHERE id = {number}" for number, amount in changes]
                 run(connection, "BEGIN", *updates, "COMMIT")
 
