@@ -20,11 +20,11 @@ from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.rowstore.table_names import TABLE_NAME
 from fauna.session import system_time
 from fauna.session.read_ahead import read_packets_ahead
-from fauna.session.statement_snapshot import reading_shards
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.shard import Counted, FixedColumns, Isolation, Params, Rows, Statements, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored, Ticket
+from fauna.txn.statement_snapshot import reading_shards
 
 if TYPE_CHECKING:
     from fauna.session.state import State

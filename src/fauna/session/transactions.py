@@ -11,12 +11,12 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import FaunaError, SqlError, error
 from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
-from fauna.session.statement_snapshot import StatementSnapshot
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Transaction
 from fauna.sqltypes import Stored, Ticket
 from fauna.ticket import OneShot
+from fauna.txn.statement_snapshot import StatementSnapshot
 from fauna.txn.storage import Storage
 
 Placed = Callable[[tuple[Stored, ...], Collection[int]], tuple[int, tuple[Stored, ...]] | None]
