@@ -7,7 +7,7 @@ from contextlib import ExitStack
 import pymysql
 import pytest
 
-from tests.router.shards.support import errno, run, until
+from tests.router.shards.support import answer, errno, run, until
 
 LOST = 1927
 PARENTS = "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, v INT UNIQUE)"
@@ -16,14 +16,6 @@ PARENTS = "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, v INT UNIQUE)"
 def fail_over(group):
     group.slam()
     group.open_again()
-
-
-def answer(client, statement):
-    """Return a statement's rows, or its error number."""
-    try:
-        return run(client, statement)
-    except pymysql.MySQLError as problem:
-        return problem.args[0]
 
 
 @pytest.mark.parametrize(

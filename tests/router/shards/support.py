@@ -23,6 +23,14 @@ def run(connection, *statements):
         return [*cursor.fetchall()]
 
 
+def answer(connection, statement):
+    """Return a statement's rows, or its error number."""
+    try:
+        return run(connection, statement)
+    except pymysql.MySQLError as problem:
+        return problem.args[0]
+
+
 def errno(connection, statement):
     with pytest.raises(pymysql.MySQLError) as raised:
         run(connection, statement)

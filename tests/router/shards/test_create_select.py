@@ -3,11 +3,10 @@
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
-import pymysql
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import run, until
+from tests.router.shards.support import answer, run, until
 
 COPY = "SELECT id, v + GET_LOCK('gate', 60) - 1 AS v FROM t"
 ROWS = [(1, 10), (2, 20), (3, 30)]
@@ -20,13 +19,6 @@ def server(request):
             yield started
     else:
         yield request.getfixturevalue("_cluster" if request.param == "one shard" else "_three_shards").node
-
-
-def answer(connection, statement):
-    try:
-        return list(run(connection, statement))
-    except pymysql.MySQLError as problem:
-        return problem.args[0]
 
 
 class Filling:

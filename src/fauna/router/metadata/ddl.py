@@ -209,7 +209,7 @@ class ClusterDdl:
             self._intents.must_hold_tables(runner, work.seen, intent)
         elif work.seen.catalog.slots.shards == 1:  # with several shards, `apply` closes the tables
             wait_s = int(settings["lock_wait_timeout"])
-            exclusion = self._intents.excluding_users(runner, work.seen, intent, wait_s, session.watch.stop_reason)
+            exclusion = self._intents.locking_trigger_tables(runner, work.seen, intent, wait_s, session.watch.stop_reason)
         with exclusion, self._intents.publisher.defining(session):
             try:
                 applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)

@@ -133,7 +133,7 @@ class Intents:
         return applied
 
     @contextlib.contextmanager
-    def excluding_users(self, runner: Runner, seen: Loaded, intent: Intent, wait_s: int, stop: Stop) -> Iterator[None]:
+    def locking_trigger_tables(self, runner: Runner, seen: Loaded, intent: Intent, wait_s: int, stop: Stop) -> Iterator[None]:
         """Lock the tables whose triggers change, if MariaDB has no step that would wait for the sessions that use them.
 
         Statements that queue behind the lock were planned with the old triggers, so they start again."""
@@ -150,7 +150,7 @@ class Intents:
             runner.run("UNLOCK TABLES")
 
     def must_hold_tables(self, runner: Runner, seen: Loaded, intent: Intent) -> None:
-        """Raise error 1099 or 1100 unless the LOCK TABLES of a client's `runner` already does the work of `excluding_users`."""
+        """Raise error 1099 or 1100 unless the client's LOCK TABLES has write-locked the tables whose triggers change."""
         for name in _unlocked_tables(seen.catalog, intent):
             runner.run(f"EXPLAIN DELETE FROM {quote_name(*name)} LIMIT 0")
             runner.run("COMMIT AND NO CHAIN NO RELEASE")  # without autocommit, that has begun a transaction

@@ -66,16 +66,17 @@ def run(session: State, statement: ast.Statement) -> Result:
     ends_transaction = commits_first(session, statement)
     if ends_transaction:
         _commit_open_transaction(session, statement, temporary=temporary)
+    define = partial(_run, session, statement, temporary=temporary, ends_transaction=ends_transaction)
     if not isinstance(statement, ast.CreateTable) or statement.query is None:
-        return _run(session, statement, temporary=temporary, ends_transaction=ends_transaction)
+        return define()
     if session.table_locks.active and not (temporary and _changes_nothing(session, statement)):
         table_access.check_plan(session, bind(session, ast.QueryStatement(statement.query)).requirements)
     if temporary or session.instance.cluster is None and len(session.storage.shards) == 1:
-        return _run(session, statement, temporary=temporary, ends_transaction=ends_transaction)
+        return define()
     # The table is committed before its rows. The reservation is pending at first: a table that it replaces may be in use.
     table_access.request(session, {_key(session, statement.table): True}, reserving=True)
     try:
-        return _run(session, statement, temporary=False, ends_transaction=ends_transaction)
+        return define()
     finally:
         session.table_locks.end_reservation(session.client.connection_id)
 
@@ -215,7 +216,7 @@ def _run_locked(
 def _altered_sequence(session: State, statement: ast.Statement) -> SqlSequence | None:
     if not isinstance(statement, ast.CreateSequence) or not statement.alter:
         return None
-    found = session.storage.catalog.relation(statement.sequence.schema or session.database or "", statement.sequence.name)
+    found = session.storage.catalog.relation(*_key(session, statement.sequence))
     return found if isinstance(found, SqlSequence) else None
 
 
