@@ -87,6 +87,12 @@ MODULES = [
 ]
 # The first two make calls direct. The indentation check takes a fifth of the compile time, and generated code does not need it.
 MODULE_FLAGS = ["-fvisibility=hidden", "-fno-plt", "-Wno-misleading-indentation"]
+# Only error paths call these functions of mypyc's runtime. Those paths are most of the generated code; marked as cold, they are
+# moved out of the way of the others, which then need fewer cache lines.
+COLD_DECLARATIONS = "".join(
+    f"extern __typeof__({name}) {name} __attribute__((cold));\n"
+    for name in ("CPy_AddTraceback", "CPy_TypeErrorTraceback", "CPy_TypeError", "CPy_AttributeError", "CPyError_OutOfMemory")
+)
 LOG_SHOWN_CHARACTERS = 8000
 NATIVE = SOURCES / "fauna" / "native"
 NATIVE_MADE = NATIVE / "library.abi3.so"
@@ -137,6 +143,8 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
         )
         for written in Path(scratch).rglob("*.c"):
             written.write_text(mend(written.read_text()))
+        for header in Path(scratch).rglob("__native_internal_*.h"):
+            header.write_text(header.read_text() + COLD_DECLARATIONS)
         for extension in extensions:
             extension.extra_compile_args = [*extension.extra_compile_args, *MODULE_FLAGS]
         command = ParallelBuild(Distribution({"name": "faunasql", "ext_modules": extensions, "package_dir": {"": "."}}))

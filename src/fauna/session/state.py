@@ -347,7 +347,11 @@ class State:
             context.user_variables = self.variables.user_defined
             this_thread.context = context
             return context
-        values = self.variables.values
+        return self._fresh_context(storing, keeps_warnings)
+
+    def _fresh_context(self, storing: bool, keeps_warnings: bool) -> StatementContext:
+        """Create a context. This is a separate method because mypyc allocates a function's closures on every call."""
+        last, scope, values = self.diagnostics, self.scope, self.variables.values
         context = StatementContext(
             scope.strict,
             scope.division_by_zero,

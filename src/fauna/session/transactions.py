@@ -372,7 +372,8 @@ class Transactions:
 
     def _lock_wait_timeout_s(self) -> float:
         """Return the lock wait timeout, capped by the statement's remaining time."""
-        return self._watch.capped(float(self._variables.values["innodb_lock_wait_timeout"]))
+        timeout_s: float = self._variables.values["innodb_lock_wait_timeout"]
+        return self._watch.capped(float(timeout_s))
 
     def pause(self, *, retried: bool = False) -> None:
         """End a statement in an open transaction, allowing others to write meanwhile.

@@ -125,7 +125,7 @@ class Connection(asyncio.Protocol):
             if (
                 incoming.run_single_packet
                 and 0 < size <= incoming.straight_bytes_max
-                and int.from_bytes(data[:4], "little") == size
+                and data[0] | data[1] << 8 | data[2] << 16 | data[3] << 24 == size  # its length, and sequence id 0
             ):
                 incoming.commands += 1
                 incoming.dispatch(data[4:])

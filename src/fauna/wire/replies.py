@@ -61,6 +61,8 @@ _pack_counts: Final = Struct("<HH").pack
 _pack_eof: Final = Struct("<IBHH").pack
 _pack_ok_eof: Final = Struct("<IBBBHH").pack
 _pack_small_ok: Final = Struct("<IBBBHH").pack
+# The replies to BEGIN, COMMIT and SET, by their status flags "in transaction" and "autocommit".
+_EMPTY_OK: Final[list[bytes]] = [_pack_small_ok(7 | 1 << 24, 0, 0, 0, status, 0) for status in range(4)]
 _pack_column: Final = Struct("<BHIBHBH").pack
 
 
@@ -72,6 +74,8 @@ def ok(
         status |= SERVER_SESSION_STATE_CHANGED
         payload = b"\0" + lenenc_int(affected_rows) + lenenc_int(insert_id) + _pack_counts(status, min(warnings, 0xFFFF))
         return frame(payload + lenenc(info.encode()) + session_state, sequence)
+    if not (affected_rows or insert_id or warnings or info) and sequence == 1 and status < len(_EMPTY_OK):
+        return _EMPTY_OK[status]
     if affected_rows < 251 and insert_id < 251 and not info:
         return _pack_small_ok(7 | (sequence & 0xFF) << 24, 0, affected_rows, insert_id, status, min(warnings, 0xFFFF))
     payload = b"\0" + lenenc_int(affected_rows) + lenenc_int(insert_id) + _pack_counts(status, min(warnings, 0xFFFF))

@@ -38,6 +38,7 @@ LARGE_BYTES: Final = 1024 * 1024
 
 # The largest value for a statement on the event loop: some functions take a second for 30 MB and cannot be stopped.
 _INLINE_VALUE_BYTES: Final = 1024 * 1024
+_LENGTH_LIMIT: Final = apsw.SQLITE_LIMIT_LENGTH
 # A writer meets a lock only while a checkpoint resets the log, for a moment.
 _BUSY_TIMEOUT_MS: Final = 10_000
 # Progress checks that an inline statement survives. Two, because SQLite's step count carries over between runs of a cached
@@ -110,7 +111,7 @@ class Guard:
         if inline is not self.inline:
             self.inline = self.pace.inline = inline
             if self._limit is not None:
-                self._limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES if inline else self._value_bytes)
+                self._limit(_LENGTH_LIMIT, _INLINE_VALUE_BYTES if inline else self._value_bytes)
         self.mode = mode
         self._ticked = False
         self._timed_checks = 0

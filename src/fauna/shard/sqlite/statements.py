@@ -463,13 +463,13 @@ class SqliteStatements:
                 return MISSED
             params = (rowid,)
             if op == "UPDATE":
-                changes, *values = found[0]
-                if not changes:
+                row = found[0]  # whether it changes, then the new values
+                if not row[0]:
                     return MATCHED
                 for i in change.required:
-                    if values[i] is None:
+                    if row[i + 1] is None:
                         return LEFT
-                params = (*values, rowid)
+                params = row[1:] + (rowid,)  # noqa: RUF005 (unpacking builds a list under mypyc)
         self.write_row(op, table, rowid, change.write, params)
         return CHANGED
 

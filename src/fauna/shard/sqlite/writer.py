@@ -321,10 +321,11 @@ class Writer:
         guard.replaying = True
         recent_commits.begin_commit()
         connection.preupdate_hook(None)
+        self.showing.acquire()  # `with` is slower under mypyc
         try:
-            with self.showing:
-                done = sealer.commit_rows(changes, stamp) if sealer is not None else self._commit_unsealed(changes)
+            done = sealer.commit_rows(changes, stamp) if sealer is not None else self._commit_unsealed(changes)
         finally:
+            self.showing.release()
             connection.preupdate_hook(change_capture.note)
             guard.replaying = False
             if not done:

@@ -145,14 +145,14 @@ class RecentCommits:
         return sum(self._snapshots.values())
 
     def _trim(self) -> None:
-        commits = self._commits
-        oldest = next(iter(self._snapshots), self.position)  # positions only go up, so they are in order
-        settings = self._settings
-        while commits and (
-            self._rows > settings.recent_rows_max
-            or (len(commits) > settings.recent_commits_min and commits[0].position <= oldest)
+        commits, settings = self._commits, self._settings
+        oldest = next(iter(self._snapshots)) if self._snapshots else self.position  # the keys were added in ascending order
+        count = len(commits)
+        while count and (
+            self._rows > settings.recent_rows_max or count > settings.recent_commits_min and commits[0].position <= oldest
         ):
             self._rows -= len(commits.popleft().changes) + 1
+            count -= 1
 
 
 class CommitWatch:
