@@ -1,7 +1,7 @@
 """CREATE TABLE … SELECT commits its table before the rows; other statements must not use or lose anything in between."""
 
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 
 import pytest
 
@@ -12,22 +12,32 @@ COPY = "SELECT id, v + GET_LOCK('gate', 60) - 1 AS v FROM t"
 ROWS = [(1, 10), (2, 20), (3, 30)]
 
 
-@pytest.fixture(scope="module", params=["embedded shards", "one shard", "three shards"])
-def server(request):
-    if request.param == "embedded shards":
+CLUSTERS = {"one shard": "_cluster", "three shards": "_three_shards"}
+
+
+@pytest.fixture(scope="module", params=["embedded shards", *CLUSTERS, *[f"{each}, another node" for each in CLUSTERS]])
+def servers(request):
+    """Provide the server that runs CREATE TABLE … SELECT, and that of the other clients."""
+    kind, _, other = request.param.partition(", ")
+    if kind not in CLUSTERS:
         with faunadb.start("--shards", "4") as started:
-            yield started
-    else:
-        yield request.getfixturevalue("_cluster" if request.param == "one shard" else "_three_shards").node
+            yield started, started
+        return
+    cluster = request.getfixturevalue(CLUSTERS[kind])
+    with cluster.start_node("filling") if other else nullcontext(cluster.node) as node:
+        yield node, cluster.node
 
 
 class Filling:
     """A database in which a statement has created the table `k`, and waits for `finish` before it fills it."""
 
-    def __init__(self, stack, server, statement, before=()):
+    def __init__(self, stack, servers, statement, before=()):
+        creating, server = servers
         self._threads = stack.enter_context(ThreadPoolExecutor(2))
         stack.enter_context(server.database("filling"))
-        self.client, creator, self.other = (stack.enter_context(server.connect(database="filling")) for _ in range(3))
+        self.client, creator, self.other = (
+            stack.enter_context(each.connect(database="filling")) for each in (server, creating, server)
+        )
         run(self.client, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)")
         run(self.client, "CREATE TABLE l (id INT PRIMARY KEY, v INT)", "INSERT INTO l VALUES (7, 70)", *before)
         run(self.client, "DO GET_LOCK('gate', 0)")
@@ -60,30 +70,42 @@ class Filling:
         ("RENAME TABLE k TO former, l TO k", [], "former", ROWS),
     ],
 )
-def test_other_statements_wait_for_the_rows(server, statement, expected, table, rows):
+def test_other_statements_wait_for_the_rows(servers, statement, expected, table, rows):
     with ExitStack() as stack:
-        filling = Filling(stack, server, f"CREATE TABLE k (PRIMARY KEY (id)) {COPY}")
+        filling = Filling(stack, servers, f"CREATE TABLE k (PRIMARY KEY (id)) {COPY}")
         assert filling.beside(statement) == ([], expected)
         assert answer(filling.client, f"SELECT id, v FROM {table} ORDER BY id") == rows
 
 
-def test_a_view_of_a_replaced_table_is_never_empty(server):
+def test_a_view_of_a_replaced_table_is_never_empty(servers):
     with ExitStack() as stack:
         before = "CREATE TABLE k SELECT 1 AS v", "CREATE VIEW w AS SELECT v FROM k", "SELECT SUM(v) FROM w"
-        filling = Filling(stack, server, f"CREATE OR REPLACE TABLE k {COPY}", before)
+        filling = Filling(stack, servers, f"CREATE OR REPLACE TABLE k {COPY}", before)
         assert filling.beside("SELECT SUM(v) FROM w") == ([], [(60,)])
 
 
-def test_a_write_is_not_lost_with_a_table_that_cannot_be_filled(server):
+def test_a_write_is_not_lost_with_a_table_that_cannot_be_filled(servers):
     with ExitStack() as stack:
-        filling = Filling(stack, server, f"CREATE TABLE k (CHECK (v < 30)) {COPY}")
+        filling = Filling(stack, servers, f"CREATE TABLE k (CHECK (v < 30)) {COPY}")
         assert filling.beside("INSERT INTO k VALUES (9, 9)") == (4025, 1146)
 
 
-def test_a_failed_fill_keeps_a_table_that_another_query_node_has_given_its_name(_cluster):
+@pytest.mark.parametrize("kind", CLUSTERS)
+def test_a_table_is_dropped_if_the_node_that_fills_it_dies(request, kind):
+    cluster = request.getfixturevalue(CLUSTERS[kind])
     with ExitStack() as stack:
-        node = stack.enter_context(_cluster.start_node("renaming"))
-        filling = Filling(stack, _cluster.node, f"CREATE TABLE k {COPY}")
-        node.query("RENAME TABLE k TO former, l TO k", database="filling")
-        filling.finish()
-        assert answer(filling.client, "SELECT * FROM k") == [(7, 70)]
+        node = stack.enter_context(cluster.start_node("dying"))
+        filling = Filling(stack, (node, cluster.node), f"CREATE TABLE k {COPY}")
+        node.process.kill()
+        assert answer(filling.other, "INSERT INTO k VALUES (9, 9)") == 1146
+        run(filling.other, "CREATE TABLE k SELECT * FROM t")
+        assert answer(filling.client, "SELECT * FROM k ORDER BY id") == ROWS
+        assert not cluster.server.query("SELECT 1 FROM fauna_cluster.reservations")
+
+
+def test_a_statement_whose_reservation_was_revoked_does_not_report_success(_cluster):
+    with ExitStack() as stack:
+        filling = Filling(stack, (_cluster.node, _cluster.node), f"CREATE TABLE k {COPY}")
+        _cluster.server.query("UPDATE fauna_cluster.reservations SET revoked = 1")
+        assert filling.finish() == 1180
+        assert answer(filling.client, "SELECT * FROM k ORDER BY id") == ROWS

@@ -67,7 +67,7 @@ class Publisher:
         return False
 
     @contextmanager
-    def defining(self, session: State) -> Iterator[None]:
+    def defining(self, session: State | None) -> Iterator[None]:
         """Run a DDL statement, which calls `publish` if it changes anything."""
         self._session = session
         try:

@@ -28,16 +28,18 @@ from fauna.router.metadata.catalog_store import CatalogStore, Conflict
 from fauna.router.metadata.column_keys import GroupKeys
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.ddl import ClusterDdl
-from fauna.router.metadata.ddl_connection import Runner
+from fauna.router.metadata.ddl_connection import DdlConnection, Runner
 from fauna.router.metadata.event_runs import claim_run
 from fauna.router.metadata.importing import importer
 from fauna.router.metadata.native_ddl import Planner
+from fauna.router.metadata.reservations import Reservations
 from fauna.router.metadata.table_statistics import TableFacts
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.intents import ShardedIntents, SlotChanges
 from fauna.router.shards.table_statistics import ShardedFacts
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.session.client_info import ClientInfo
+from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.session.state import State
@@ -73,6 +75,8 @@ class GroupCatalog:
         self._intents = ShardedIntents(self.stored, self.cache, self._ask, self._adopt, shards)
         self._intents.publisher = self.publisher = Publisher(shards)
         self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._must_allow_ddl)
+        connect = partial(DdlConnection, pool, self._control)
+        self._reservations = Reservations(self.stored, self.cache, self._intents, self._control, connect)
 
     # ── for sessions ──
 
@@ -109,8 +113,11 @@ class GroupCatalog:
                 raise
             return False
 
-    def define(self, session: State, statement: ast.Statement, plan: Planner) -> DdlPlan:
-        return self._ddl.define(session, statement, plan)
+    def reserving(self) -> contextlib.AbstractContextManager[Claim]:
+        return self._reservations.holding()
+
+    def define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None = None) -> DdlPlan:
+        return self._ddl.define(session, statement, plan, claim)
 
     def statistics(self) -> TableFacts | ShardedFacts:
         return TableFacts(self._for_statistics.ask_from_thread) if self._shards.count == 1 else ShardedFacts(self._shards)
@@ -139,8 +146,15 @@ class GroupCatalog:
                 self._instance.event_runs.changed()
             header = self.cache.loaded.header
             is_outdated = await self.publisher.is_outdated()
-            is_done = not (header.intent or is_outdated) and header.old_log is None or await asyncio.to_thread(self._maintain)
+            is_due = header.intent or is_outdated or header.old_log is not None or await self._has_orphans()
+            is_done = not is_due or await asyncio.to_thread(self._maintain)
             await asyncio.sleep(_MAINTENANCE_S if is_done else _MAINTENANCE_RETRY_S)
+
+    async def _has_orphans(self) -> bool:
+        try:
+            return bool(self.cache.foreign_reservations() and await asyncio.to_thread(self._reservations.orphans))
+        except (BackendClosed, FaunaError):  # there is no primary
+            return False
 
     def _maintain(self) -> bool:
         """Do that work unless a DDL statement is running; return False after a failure."""
@@ -149,6 +163,7 @@ class GroupCatalog:
             with self._connection.locked(0) as runner:
                 is_locked = True
                 self._intents.recover(runner)
+                self._reservations.recover(runner)
                 self._migrate(runner)
                 self.publisher.publish()
         except (BackendClosed, Conflict, FaunaError) as problem:

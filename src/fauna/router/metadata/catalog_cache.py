@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple, Protocol
 
@@ -16,7 +17,7 @@ from fauna.errors import error
 from fauna.router.backend.catalog_version import CatalogVersion
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata.accounts import GroupAccounts
-from fauna.router.metadata.catalog_store import CatalogStore, Header
+from fauna.router.metadata.catalog_store import CatalogStore, Header, Reservation
 from fauna.session.instance.instance import Instance
 
 
@@ -62,6 +63,8 @@ class CatalogCache:
         self._one = asyncio.Lock()
         self._polling = threading.Lock()
         self._installed = threading.Event()
+        self._owners: set[int] = set()
+        self._reserving = threading.Lock()
         at_proxy.reload = self.reload
 
     async def reload(self) -> None:
@@ -106,6 +109,29 @@ class CatalogCache:
                     raise error("NO_PRIMARY", problem) from None
         return self.loaded is not before
 
+    @contextlib.contextmanager
+    def owning(self, owner: int) -> Iterator[None]:
+        """Run a statement of this node that may store a reservation.  Its session's own one binds this node meanwhile."""
+        self._owners.add(owner)
+        try:
+            yield
+        finally:
+            with self._reserving:
+                self._owners.remove(owner)
+                self._reserve(self.loaded)
+
+    def foreign_reservations(self) -> list[Reservation]:
+        """Return the stored reservations that belong to no running statement of this node."""
+        return self._foreign(self.loaded)
+
+    def _foreign(self, loaded: Loaded) -> list[Reservation]:
+        return [each for each in loaded.header.reservations if each.owner not in self._owners]
+
+    def _reserve(self, *versions: Loaded) -> None:
+        """Have this node's sessions wait for the tables that others have reserved in any of these versions."""
+        tables = [loaded.catalog.table_by_id(each.table_id) for loaded in versions for each in self._foreign(loaded)]
+        self._instance.table_locks.reserve_for_others({(table.schema, table.name) for table in tables if table is not None})
+
     def _with_entries(self, header: Header, entries: Sequence[store.Entry]) -> Catalog:
         known = self.loaded.header
         if known.format and known.version >= header.pruned:
@@ -119,11 +145,15 @@ class CatalogCache:
         changing = frozenset([(database, name) for database, name in json.loads(header.changing)])
         renews = catalog is not None or changing != self.changing
         shared = catalog if catalog is not None else known.catalog
-        if renews:
-            self._instance.storage.change_catalog(lambda local: _as_local(shared, local))
-            self._instance.event_runs.changed()
-        self.changing = changing  # a worker thread that sees the DDL statement ended must see its result
-        self.loaded = Loaded(header, shared)
+        loaded = Loaded(header, shared)
+        with self._reserving:
+            self._reserve(known, loaded)  # no session may see a table without its reservation
+            if renews:
+                self._instance.storage.change_catalog(lambda local: _as_local(shared, local))
+                self._instance.event_runs.changed()
+            self.changing = changing  # a worker thread that sees the DDL statement ended must see its result
+            self.loaded = loaded
+            self._reserve(loaded)
         installed, self._installed = self._installed, threading.Event()
         installed.set()
 

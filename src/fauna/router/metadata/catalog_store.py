@@ -4,6 +4,7 @@ catalog          one row per definition, in the records of `catalog.sqlite.store
                  A deleted definition stays for a while as a row without text, so that other nodes can load only changes.
 catalog_version  one row: see `Header`
 catalog_intent   the DDL statement that MariaDB is running, if any
+reservations     the tables that CREATE TABLE … SELECT is filling; see `reservations`
 event_runs       the latest run of each event
 """
 
@@ -22,6 +23,7 @@ FORMAT: Final = 1
 ENTRIES: Final = f"{SHARED}.catalog"
 VERSION: Final = f"{SHARED}.catalog_version"
 INTENT: Final = f"{SHARED}.catalog_intent"
+RESERVATIONS: Final = f"{SHARED}.reservations"
 FIRST_ID: Final = 1 << 24
 """The first id of a cluster's tables.  Lower ones are for a query node's temporary tables."""
 DELETIONS_KEPT: Final = 1000  # versions; a node that is further behind loads everything
@@ -30,6 +32,7 @@ _TABLES: Final = {
     "catalog": "(kind VARCHAR(16), db VARCHAR(64), name VARCHAR(192), version BIGINT NOT NULL, definition LONGTEXT, "
     "PRIMARY KEY (kind, db, name), KEY (version))",
     "catalog_intent": "(id BIGINT PRIMARY KEY, changing LONGTEXT NOT NULL, work LONGTEXT NOT NULL)",
+    "reservations": "(owner BIGINT PRIMARY KEY, table_id BIGINT NOT NULL, revoked BOOL NOT NULL)",
     "event_runs": "(db VARCHAR(64), name VARCHAR(192), altered DATETIME NOT NULL, due DATETIME NOT NULL, token BIGINT NOT NULL, "
     "PRIMARY KEY (db, name))",
     "catalog_version": "(id INT PRIMARY KEY, version BIGINT NOT NULL, format INT NOT NULL, changed BIGINT NOT NULL, "
@@ -43,10 +46,17 @@ class Conflict(Exception):
     """A failed compare-and-set: another query node has changed the catalog, or has settled the intent."""
 
 
+class Reservation(NamedTuple):
+    """A reserved table, and the random id of the statement that fills it."""
+
+    owner: int
+    table_id: int
+
+
 class Header(NamedTuple):
     """The state of the stored catalog.
 
-    version   rises with each change of definitions, accounts or the intent
+    version   rises with each change of definitions, accounts, reservations or the intent
     format    0 until the definitions that MariaDB has are imported
     changed   the version of the last change of definitions
     pruned    deletions up to this version are forgotten
@@ -64,6 +74,7 @@ class Header(NamedTuple):
     old_log: int | None = None
     intent: int = 0
     changing: str = "[]"
+    reservations: tuple[Reservation, ...] = ()
 
 
 class CatalogStore:
@@ -89,16 +100,18 @@ class CatalogStore:
         If `since` is below `Header.pruned`, all entries are returned."""
         rows = await self._control.ask(
             "SELECT v.version, v.format, v.changed, v.pruned, v.next_id, v.old_log, i.id, i.changing, "
+            f"(SELECT GROUP_CONCAT(owner, ' ', table_id) FROM {RESERVATIONS}), "
             f"c.kind, c.db, c.name, c.definition FROM {VERSION} v LEFT JOIN {INTENT} i ON TRUE "
             f"LEFT JOIN {ENTRIES} c ON v.format > 0 AND c.version > IF({since} < v.pruned, -1, {since}) WHERE v.id = 1"
         )
         version, format_, changed, pruned, next_id = [int(each or 0) for each in rows[0][:5]]
         if format_ > FORMAT:
             raise StartError("the cluster's catalog was written by a newer version", "upgrade this query node")
-        old_log, intent, changing = rows[0][5:8]
+        old_log, intent, changing, reserved = rows[0][5:9]
+        reservations = [Reservation(*map(int, each.split())) for each in reserved.split(",")] if reserved else []
         header = Header(
             version, format_, changed, pruned, next_id, None if old_log is None else int(old_log), int(intent or 0),
-            changing or "[]",
+            changing or "[]", tuple(reservations),
         )  # fmt: skip
         return header, [(kind, db or "", name or "", text) for *_, kind, db, name, text in rows if kind is not None]
 
@@ -120,9 +133,23 @@ class CatalogStore:
     def abandon(self, id_: int) -> None:
         self._swap(_intended(id_), [f"DELETE FROM {INTENT}"])
 
-    def complete(self, id_: int, entries: Iterable[Entry], next_id: int) -> None:
+    def complete(self, id_: int, entries: Iterable[Entry], next_id: int, reservation: Reservation | None) -> None:
         """Replace the intent by its changes."""
-        self._swap(_intended(id_), [f"DELETE FROM {INTENT}", *_changes(entries, next_id)])
+        reserving = [f"INSERT INTO {RESERVATIONS} VALUES ({reservation.owner}, {reservation.table_id}, 0)"] if reservation else []
+        self._swap(_intended(id_), [f"DELETE FROM {INTENT}", *reserving, *_changes(entries, next_id)])
+
+    def release(self, owner: int) -> None:
+        """End a reservation, unless it has been revoked."""
+        own = f"FROM {RESERVATIONS} WHERE owner = {owner} AND NOT revoked"
+        self._swap(f"EXISTS (SELECT 1 {own})", [f"DELETE {own}"])
+
+    def revoke(self, owner: int) -> None:
+        """Take a reservation from its statement, unless that has released it.  The table stays reserved."""
+        own = f"WHERE owner = {owner}"
+        self._swap(f"EXISTS (SELECT 1 FROM {RESERVATIONS} {own})", [f"UPDATE {RESERVATIONS} SET revoked = 1 {own}"])
+
+    def delete_revoked(self, owner: int) -> None:
+        self._swap("TRUE", [f"DELETE FROM {RESERVATIONS} WHERE owner = {owner}"])
 
     def commit(self, seen: Header, entries: Iterable[Entry], next_id: int) -> None:
         """Store changes that MariaDB need not know of."""

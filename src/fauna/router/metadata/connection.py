@@ -29,7 +29,7 @@ class ControlConnection:
         self.packet_bytes_max = 0
         self.token_sizes: dict[str, int] = {}
         self._pool = pool
-        self._loop = asyncio.get_running_loop()
+        self.loop = asyncio.get_running_loop()
         self._loop_thread = threading.get_ident()
         self._one = asyncio.Lock()
         self._backend: BackendConnection | None = None
@@ -39,7 +39,7 @@ class ControlConnection:
         if statement.startswith("CREATE TABLE"):  # an internal table, which may meet the backup lock of a new replica's clone
             statement = f"SET STATEMENT lock_wait_timeout = {_CREATE_WAIT_S} FOR {statement}"
         async with self._one:
-            deadline = self._loop.time() + self._pool.wait_s
+            deadline = self.loop.time() + self._pool.wait_s
             while True:
                 backend = self._backend
                 if backend is None or not backend.open:
@@ -47,7 +47,7 @@ class ControlConnection:
                 try:
                     return await backend.ask(statement)
                 except NotExecuted as problem:
-                    if self._loop.time() > deadline:
+                    if self.loop.time() > deadline:
                         raise error("NO_PRIMARY", problem) from None
 
     async def _connected(self, deadline: float) -> BackendConnection:
@@ -60,7 +60,7 @@ class ControlConnection:
                 self.token_sizes = dict(zip(TOKEN_SIZES, sizes, strict=True))
                 return backend
             except (BackendClosed, BackendRefused) as problem:
-                if self._loop.time() > deadline:
+                if self.loop.time() > deadline:
                     raise error("NO_PRIMARY", problem) from None
             await asyncio.sleep(_AGAIN_S)
 
@@ -68,7 +68,7 @@ class ControlConnection:
         """Call `ask` from another thread, and wait for the result.  Raise MustMove on the event loop, which would never reply."""
         if threading.get_ident() == self._loop_thread:
             raise MustMove
-        return asyncio.run_coroutine_threadsafe(self.ask(statement), self._loop).result()
+        return asyncio.run_coroutine_threadsafe(self.ask(statement), self.loop).result()
 
     def close(self) -> None:
         if self._backend is not None:

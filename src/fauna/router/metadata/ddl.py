@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from fauna.catalog import difference
 from fauna.catalog.literals import quote_text
 from fauna.catalog.mariadb import server_zone
-from fauna.catalog.schema import View
+from fauna.catalog.schema import Table, View
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb import server_expressions
 from fauna.ddl.mariadb.alter import converts_timestamps
@@ -28,13 +28,14 @@ from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata import native_ddl
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
-from fauna.router.metadata.catalog_store import Conflict
+from fauna.router.metadata.catalog_store import Conflict, Reservation
 from fauna.router.metadata.ddl_connection import DdlConnection, Runner, locked_by_client
 from fauna.router.metadata.importing import server_functions
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.native_ddl import Planner
 from fauna.router.metadata.waiting_statements import evict_waiting
 from fauna.session.ddl import cross_shard_keys
+from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.evaluation import evaluate
 from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
@@ -73,8 +74,14 @@ class ClusterDdl:
         self._prepare = prepare
         self._server_functions: frozenset[str] = frozenset()
 
-    def define(self, session: State, statement: ast.Statement, plan: Planner) -> DdlPlan:
+    def define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None) -> DdlPlan:
         """Run a statement, and return its plan with the final row count.  A plan for temporary tables is not run."""
+        planned = self._define(session, statement, plan, claim)
+        if claim is not None:
+            claim.table_id = _table_to_fill(planned)
+        return planned
+
+    def _define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None) -> DdlPlan:
         self._cache.refresh()
         work = None
         try:
@@ -85,6 +92,8 @@ class ClusterDdl:
                 self._prepare(runner)
                 if self._cache.loaded.header.changed != work.seen.header.changed:
                     work = self._planned(session, statement, plan)
+                if claim is not None and (table_id := _table_to_fill(work.plan)):
+                    work = work._replace(intent=replace(work.intent, reservation=Reservation(claim.owner, table_id)))
                 try:
                     return self._run(session, runner, work)
                 except SqlError as problem:
@@ -247,6 +256,15 @@ class ClusterDdl:
         if applied.affected or whole is None:
             return applied.affected
         return self._intents.count_rows(runner, whole)
+
+
+def _table_to_fill(plan: DdlPlan) -> int:
+    """Return the id of the table into which CREATE TABLE … SELECT inserts, or 0."""
+    if plan.fill is None:
+        return 0
+    table = plan.catalog.relation(plan.fill.table.schema or plan.database or "", plan.fill.table.name)
+    assert isinstance(table, Table)
+    return table.id
 
 
 def _has_limited_definer(session: State, statement: ast.Statement) -> bool:

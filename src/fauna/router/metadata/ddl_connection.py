@@ -58,7 +58,7 @@ class DdlConnection:
         self._name = lock
         self._pool = pool
         self._control = control
-        self._loop = asyncio.get_running_loop()
+        self._loop = control.loop
         self._backend: BackendConnection | None = None
         self._turn = threading.Lock()
 
@@ -94,8 +94,12 @@ class DdlConnection:
         try:
             self.run(f"DO RELEASE_LOCK({self._name})")
         except (BackendClosed, SqlError):
-            self._loop.call_soon_threadsafe(_close, self._backend)
-            self._backend = None
+            self.disconnect()
+
+    def disconnect(self) -> None:
+        """Close the connection from a worker thread.  The next lock opens another."""
+        self._loop.call_soon_threadsafe(_close, self._backend)
+        self._backend = None
 
     def run(self, text: str, stop: Stop | None = None) -> Outcome:
         backend = self._backend

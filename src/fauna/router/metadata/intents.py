@@ -29,7 +29,7 @@ from fauna.plan.context import Warning_
 from fauna.router.backend.text_rows import Row
 from fauna.router.chain.publisher import Publisher
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
-from fauna.router.metadata.catalog_store import CatalogStore
+from fauna.router.metadata.catalog_store import CatalogStore, Reservation
 from fauna.router.metadata.ddl_connection import Runner, Stop
 from fauna.router.metadata.waiting_statements import evict_waiting
 
@@ -61,6 +61,7 @@ class Intent:
     entries, next_id  the changes of the stored catalog
     adopted           relations whose records are read from MariaDB afterwards
     shown             the digest of `script.watched` before the main step; None until the preparing steps are done
+    reservation       what is stored with the entries, if the statement goes on to fill its table
     """
 
     script: Script
@@ -68,6 +69,7 @@ class Intent:
     next_id: int
     adopted: Sequence[Name] = ()
     shown: str | None = None
+    reservation: Reservation | None = None
 
     def to_json(self) -> str:
         return json.dumps(asdict(self))
@@ -79,7 +81,8 @@ class Intent:
         script |= {part: tuple([Step(*step) for step in script[part]]) for part in ("prepare", "finish")}
         script |= {"main": script["main"] and Step(*script["main"]), "watched": _names(script["watched"])}
         entries = [(kind, db, name, definition) for kind, db, name, definition in saved["entries"]]
-        return cls(Script(**script), entries, saved["next_id"], _names(saved["adopted"]), saved["shown"])
+        reservation = Reservation(*saved["reservation"]) if saved.get("reservation") else None
+        return cls(Script(**script), entries, saved["next_id"], _names(saved["adopted"]), saved["shown"], reservation)
 
 
 class Applied(NamedTuple):
@@ -213,7 +216,7 @@ class Intents:
                 after, refused = after.without_relation(database, name) if name else after.without_database(database), problem
         after = self._adopt(after, intent.adopted) if intent.adopted else after
         self.publisher.publish(after)  # while the tables are still closed
-        self._stored.complete(id_, store.changed_entries(before, after), after.next_id)
+        self._stored.complete(id_, store.changed_entries(before, after), after.next_id, intent.reservation)
         return refused
 
     def _digest(self, names: Sequence[Name]) -> str:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
 
 from fauna.catalog.schema import Catalog, Table
@@ -15,6 +17,14 @@ from fauna.sql.information_schema import TableStatistics
 class ServerStatistics(NamedTuple):
     sizes: TableStatistics = TableStatistics()
     next_auto_increment: int = 1
+
+
+@dataclass(slots=True)
+class Claim:
+    """A statement's right to reserve the table that it creates.  `table_id` is 0 until that table is committed."""
+
+    owner: int
+    table_id: int = 0
 
 
 class TableFacts(Protocol):
@@ -50,7 +60,14 @@ class ClusterCatalog(Protocol):
         """Wait while MariaDB has a newer definition of a `changing` relation than the catalog; then raise error 1412."""
         ...
 
-    def define(self, session: Any, statement: ast.Statement, plan: Callable[[ast.Statement, Catalog], DdlPlan]) -> DdlPlan:
+    def reserving(self) -> AbstractContextManager[Claim]:
+        """Run CREATE TABLE … SELECT.  The clients of other query nodes wait for the table from `define` until the end."""
+        ...
+
+    def define(
+        self, session: Any, statement: ast.Statement, plan: Callable[[ast.Statement, Catalog], DdlPlan],
+        claim: Claim | None = None,
+    ) -> DdlPlan:  # fmt: skip
         """Plan and run a DDL statement of a session, and return its plan with the final row count.
 
         A plan that changes only temporary tables is returned without being run."""

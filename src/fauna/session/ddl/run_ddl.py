@@ -28,6 +28,7 @@ from fauna.session import locking_reads, run_plans, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind, bind_context
 from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
+from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.early_errors import is_early
 from fauna.session.ddl.on_shards import run_on_shards
@@ -69,25 +70,34 @@ def run(session: State, statement: ast.Statement) -> Result:
     define = partial(_run, session, statement, temporary=temporary, ends_transaction=ends_transaction)
     if not isinstance(statement, ast.CreateTable) or statement.query is None:
         return define()
-    if session.table_locks.active and not (temporary and _changes_nothing(session, statement)):
-        table_access.check_plan(session, bind(session, ast.QueryStatement(statement.query)).requirements)
-    if temporary or session.instance.cluster is None and len(session.storage.shards) == 1:
+    if not (temporary and _changes_nothing(session, statement)):
+        _check_sources(session, statement.query)
+    cluster = session.instance.cluster
+    if temporary or cluster is None and len(session.storage.shards) == 1:
         return define()
     # The table is committed before its rows. The reservation is pending at first: a table that it replaces may be in use.
     table_access.request(session, {_key(session, statement.table): True}, reserving=True)
     try:
-        return define()
+        with cluster.reserving() if cluster is not None else nullcontext() as claim:
+            return define(claim=claim)
     finally:
         session.table_locks.end_reservation(session.client.connection_id)
+
+
+def _check_sources(session: State, query: ast.Query) -> None:
+    if session.table_locks.active:
+        table_access.check_plan(session, bind(session, ast.QueryStatement(query)).requirements)
 
 
 def _key(session: State, name: ast.TableName) -> tuple[str, str]:
     return name.schema or session.database or "", name.name
 
 
-def _run(session: State, statement: ast.Statement, *, temporary: bool, ends_transaction: bool) -> Result:
+def _run(
+    session: State, statement: ast.Statement, *, temporary: bool, ends_transaction: bool, claim: Claim | None = None
+) -> Result:
     if not temporary and session.instance.cluster is not None:
-        on_cluster = session.instance.cluster.define(session, statement, partial(_plan_without_rows, session))
+        on_cluster = session.instance.cluster.define(session, statement, partial(_plan_on_cluster, session), claim)
         if on_cluster.commits:
             return _finish_on_cluster(session, statement, on_cluster)
     if temporary and _changes_nothing(session, statement):  # so it needs no lock, and leaves the transaction as it is
@@ -260,6 +270,16 @@ def _plan_without_rows(session: State, statement: ast.Statement, draft: Catalog)
     return _plan(session, statement, draft, session.new_context(storing=True), lambda table: False)
 
 
+def _plan_on_cluster(session: State, statement: ast.Statement, draft: Catalog) -> DdlPlan:
+    """Plan on the latest stored catalog, in which tables may have been reserved since the statement was checked."""
+    plan, reserved = _plan_without_rows(session, statement, draft), session.table_locks.reserved
+    if reserved and (changed := {(each.schema, each.name) for each in difference.lost_tables(draft, plan.catalog)} & reserved):
+        table_access.request(session, dict.fromkeys(changed, True))
+    if isinstance(statement, ast.CreateTable) and statement.query is not None and reserved - {_key(session, statement.table)}:
+        _check_sources(session, statement.query)
+    return plan
+
+
 def _finish_on_cluster(session: State, statement: ast.Statement, plan: DdlPlan) -> Result:
     """Bring the session in line with a statement that the cluster's catalog has committed."""
     if plan.fill is not None:
@@ -361,7 +381,7 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     """Run CREATE TABLE … SELECT on several shards or a cluster: commit the table, then fill it in a second transaction.
 
     The table is dropped before any exception leaves, MustWait included, because a retried statement starts with CREATE again.
-    A crash between the two transactions leaves the table empty."""
+    After a crash between the two transactions, a cluster drops the table, and embedded shards keep it empty."""
     assert isinstance(statement, ast.CreateTable)
     session.table_locks.grant_reservation(session.client.connection_id)
     session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
@@ -404,7 +424,7 @@ def _locked_for_filling(session: State) -> Transaction:
 def _drop_unfilled(session: State, name: ast.TableName, plan: DdlPlan) -> None:
     """Drop the base table, not a temporary one that hides it, and wait until that is visible.
 
-    A reservation does not bind other query nodes, so the name may belong to another table by now."""
+    The name may belong to another table by now, if the reservation was revoked or a query node of an older release ignored it."""
     if session.instance.cluster is not None:
         session.instance.cluster.refresh()
     made, found = (catalog.relation(*_key(session, name)) for catalog in (plan.catalog, session.storage.catalog))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -20,6 +20,7 @@ Accesses = Mapping[TableKey, bool]
 EVERYTHING: Final[TableKey] = ("", "")
 NO_TABLE: Final[TableKey] = ("\0", "")
 """The pseudo-table of writes outside tables, such as GRANT: only the global read lock covers it."""
+_OTHER_NODES: Final = -(1 << 62)  # the owner of other query nodes' reservations; no connection has this id
 
 
 def _overlap(one: TableKey, other: TableKey) -> bool:
@@ -128,6 +129,17 @@ class TableLocks:
         """Drop the session's reservation, and wake all waiting statements."""
         self._drop(self._reservations, session)
 
+    def reserve_for_others(self, tables: Set[TableKey]) -> None:
+        """Replace the reservations of other query nodes, and wake all waiting statements if one has ended."""
+        with self._mutex:
+            before = self._reservations.pop(_OTHER_NODES, None)
+            if tables:
+                self._reservations[_OTHER_NODES] = Lock(dict.fromkeys(tables, True), pending=False)
+            self._summarize()
+            waits = self._after_release() if before is not None and not before.tables.keys() <= tables else []
+        for wait in waits:
+            wait.complete()
+
     def end_turn(self, session: int) -> None:
         """Take the session's DDL statement out of the queue, and wake the statements that wait for its turn."""
         with self._mutex:
@@ -136,19 +148,22 @@ class TableLocks:
 
     def _drop(self, held: dict[int, Lock], session: int) -> None:
         with self._mutex:
-            if held.pop(session, None) is None:
-                return
-            for owner, wanted in list(self._queued_ddl.items()):
-                every = [*self._locks.items(), *self._turns.items(), *self._reservations.items()]
-                others = [lock for each, lock in every if each != owner]
-                if not any(lock.excludes(wanted) for lock in others):
-                    self._turns[owner] = Lock(self._queued_ddl.pop(owner))
-            waits = list(self._waits.values())
-            self._summarize()
-            if not self.active:
-                self._waits.clear()
+            waits = self._after_release() if held.pop(session, None) is not None else []
         for wait in waits:
             wait.complete()
+
+    def _after_release(self) -> list[TimedWait]:
+        """Give queued DDL statements their turns, and return the waits that the caller must complete outside the mutex."""
+        for owner, wanted in list(self._queued_ddl.items()):
+            every = [*self._locks.items(), *self._turns.items(), *self._reservations.items()]
+            others = [lock for each, lock in every if each != owner]
+            if not any(lock.excludes(wanted) for lock in others):
+                self._turns[owner] = Lock(self._queued_ddl.pop(owner))
+        waits = list(self._waits.values())
+        self._summarize()
+        if not self.active:
+            self._waits.clear()
+        return waits
 
     def _summarize(self) -> None:
         self.reserved = frozenset([key for each in self._reservations.values() for key in each.tables])
