@@ -84,3 +84,23 @@ def test_a_connection_is_killed_through_any_node(group: Cluster, other: Server, 
         with pytest.raises(pymysql.MySQLError):
             run(client, "SELECT 1")
             run(client, "SELECT 1")
+
+
+def test_short_uuids_fit_a_signed_column_and_differ_between_nodes(
+    group: Cluster, other: Server, client: pymysql.Connection
+) -> None:
+    run(
+        client,
+        "CREATE TABLE t (id BIGINT PRIMARY KEY DEFAULT (UUID_SHORT()), node INT)",
+        "CREATE VIEW v AS SELECT UUID_SHORT() id",
+    )
+    with other.connect(database="relay") as theirs:
+        for node, each in enumerate((client, theirs)):
+            run(each, f"INSERT INTO t VALUES (UUID_SHORT(), {node})", f"INSERT INTO t (node) VALUES ({node})")
+            run(each, f"INSERT INTO t SELECT id, {node} FROM v", "SET plan_all_statements = ON")
+            run(each, f"INSERT INTO t VALUES (UUID_SHORT(), {node})")
+    numbers = dict(group.server.query("SELECT name, number FROM fauna_cluster.query_nodes"))
+    found = run(client, "SELECT node, id >> 51, COUNT(*) FROM t GROUP BY 1, 2 ORDER BY 1")
+    assert found == ((0, numbers["query1"], 4), (1, numbers["query2"], 4))
+    run(client, "ALTER TABLE t ADD added BIGINT NOT NULL DEFAULT (UUID_SHORT())")
+    assert run(client, "SELECT COUNT(DISTINCT added) FROM t") == ((8,),)

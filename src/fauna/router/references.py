@@ -17,6 +17,7 @@ _OF_THE_SESSION: Final = frozenset({
     "CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE", "VERSION", "DATABASE", "SCHEMA",
     "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS", "IS_FREE_LOCK", "IS_USED_LOCK", "LASTVAL",
     "CONVERT_TZ",  # the servers have no time zone tables
+    "UUID_SHORT",  # a server's values may exceed a signed BIGINT, and may equal another server's
 })  # fmt: skip
 # Functions for replication, the binary log or the server's files.
 _OF_THE_SERVER: Final = frozenset({

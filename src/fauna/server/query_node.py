@@ -56,6 +56,7 @@ from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
 from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.settings import Settings
+from fauna.sql.functions.information import number_short_uuids
 from fauna.wire.connection import Connection
 from fauna.wire.protocol import (
     CLIENT_DEPRECATE_EOF,
@@ -145,6 +146,8 @@ async def _serve(
     await asyncio.to_thread(first_start, instance, settings)
     await asyncio.to_thread(catalog.start)
     await kills.start(name)
+    node_number = kills.ids.start // IDS_PER_NODE
+    number_short_uuids(node_number)
     replicas = Replicas(primary, pool, control, name, tls)
     status = PrimaryStatus(control, instance.sessions.counters)
     shared = Shared(Routes(), PassThrough(), kills, replicas, status, set(), shards, DirectPlans())
@@ -153,7 +156,7 @@ async def _serve(
     catalog.publisher.await_copies = services.chain.await_copies
     if settings.checkpoint_target and settings.checkpoint_interval:
         instance.witness = started_witness(settings, instance.checkpoints)
-    instance.audit.table = ClusterAuditTable(instance, kills.ids.start // IDS_PER_NODE)
+    instance.audit.table = ClusterAuditTable(instance, node_number)
     await asyncio.to_thread(start_auditing, instance.audit, instance.variables)
     globals_.on_change = lambda: instance.audit.apply(rules_of(instance.variables.values))
 

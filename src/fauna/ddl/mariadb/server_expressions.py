@@ -22,6 +22,7 @@ SETTINGS: Final = {
     "default_regex_flags": frozenset({"REGEXP", "RLIKE", "REGEXP_INSTR", "REGEXP_REPLACE", "REGEXP_SUBSTR"}),
 }
 """The variables that a replicated ALTER TABLE does not carry, with the tokens of the expressions that depend on each."""
+_SIGNED_SHORT_UUID: Final = f"UUID_SHORT() & {(1 << 63) - 1}"  # the highest bit comes from the data node's server_id
 Evaluate = Callable[[ast.Expr], tuple[SqlType, Stored]]
 
 
@@ -33,7 +34,7 @@ class Fill(NamedTuple):
 
 
 def session_fills(old: Table, new: Table, changed_settings: Mapping[str, str], evaluate: Evaluate) -> dict[int, Fill]:
-    """Return a fill, by column number, for each added column whose default depends on the client's session.
+    """Return a fill, by column number, for each added column whose default depends on the client's session or the server.
 
     changed_settings: the literals of those SETTINGS that the session has changed."""
     known, fills = {column.number for column in old.columns}, {}
@@ -46,10 +47,11 @@ def session_fills(old: Table, new: Table, changed_settings: Mapping[str, str], e
                 "add the column first and set the default afterwards"
             )
         settings = tuple([f"{name} = {value}" for name, value in changed_settings.items() if SETTINGS[name] & words])
-        if settings or any(map(_reads_session, walk(expr))):
+        if settings or any(_reads_session(node) or _is_short_uuid(node) for node in walk(expr)):
             constant = replaced(expr, lambda node: _constant(*evaluate(node)) if _reads_session(node) else None)
-            assert isinstance(constant, ast.Expr)
-            fills[column.number] = Fill(deparse(constant), settings)
+            filled = replaced(constant, lambda node: parse_expression(_SIGNED_SHORT_UUID) if _is_short_uuid(node) else None)
+            assert isinstance(filled, ast.Expr)
+            fills[column.number] = Fill(deparse(filled), settings)
     return fills
 
 
@@ -78,6 +80,10 @@ def _reads_session(node: object) -> TypeGuard[ast.Expr]:
     if isinstance(node, ast.Call):
         return node.name in ("DATABASE", "SCHEMA")
     return isinstance(node, (ast.UserVariable, ast.SystemVariable))
+
+
+def _is_short_uuid(node: object) -> bool:
+    return isinstance(node, ast.Call) and node.name == "UUID_SHORT"
 
 
 def _is_stateful(node: object) -> bool:

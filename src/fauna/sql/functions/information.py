@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import secrets
 import time
 import uuid
@@ -152,13 +153,21 @@ register(
 
 # --- identifiers ------------------------------------------------------------------------------------------------
 
-_short_next = (1 << 56) + (int(time.time()) << 24) + secrets.randbelow(1 << 16)
+_SHORT_NODE_SHIFT: Final = 51  # leaves 12 bits of a signed BIGINT for the node, and lasts for 71 years
+_SHORT_EPOCH_US: Final = 1_577_836_800_000_000  # 2020
+_short_uuids = itertools.count((1 << 56) + (int(time.time()) << 24) + secrets.randbelow(1 << 16))
+
+
+def number_short_uuids(node: int) -> None:
+    """Give this process the UUID_SHORT() values of a query node, whose number is below 4096.
+
+    The count starts at the clock's microseconds, so it is ahead of the values from before a restart."""
+    global _short_uuids
+    _short_uuids = itertools.count((node << _SHORT_NODE_SHIFT) + time.time_ns() // 1000 - _SHORT_EPOCH_US)
 
 
 def _uuid_short() -> int:
-    global _short_next
-    _short_next += 1
-    return _short_next
+    return next(_short_uuids)
 
 
 def _swapped(data: bytes) -> bytes:
