@@ -8,7 +8,7 @@ import pymysql
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import errno, run, until
+from tests.router.shards.support import answer, errno, run, until
 
 WAITING = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 LOGGING = "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.v)"
@@ -117,3 +117,39 @@ def test_a_query_waits_behind_a_rename_that_holds_another_table(group, client):
         finally:
             run(client, "COMMIT")
         assert not renaming.result() and reading.result() == [(7,)]
+
+
+@pytest.mark.parametrize(
+    ("statement", "expected"),
+    [
+        ("ALTER TABLE t ADD c INT, ALGORITHM=INSTANT, LOCK=NONE", 0),
+        ("ALTER TABLE t ADD c INT, ALGORITHM=COPY, LOCK=SHARED", 2),
+        ("ALTER TABLE t ALGORITHM=COPY", 2),
+        ("ALTER TABLE t MODIFY v BIGINT, ALGORITHM=INPLACE", 1846),
+        ("ALTER TABLE t MODIFY v BIGINT, LOCK=NONE", 1846),
+        ("ALTER TABLE t MODIFY v BIGINT, LOCK=NONE, LOCK=DEFAULT", 2),
+        ("ALTER ONLINE TABLE t MODIFY v BIGINT", 1846),
+        ("CREATE INDEX i ON t (v) WAIT 5 ALGORITHM=INSTANT", 1846),
+    ],
+)
+def test_algorithm_and_lock_act_as_on_mariadb(group, client, statement, expected):
+    with group.server.database("plain"), group.server.connect(database="plain") as plain:
+        for each in (plain, client):
+            run(each, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 1), (2, 2)")
+            try:
+                found = each.cursor().execute(statement)
+            except pymysql.MySQLError as problem:
+                found = problem.args[0]
+            assert found == expected
+
+
+def test_clauses_that_a_cluster_cannot_follow_are_refused(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2")
+    assert errno(client, "ALTER TABLE t ADD u CHAR(36) DEFAULT (UUID()), LOCK=EXCLUSIVE") == 1235
+    assert errno(client, "ALTER ONLINE TABLE t ADD PARTITION PARTITIONS 1") == 1235
+
+
+def test_alter_table_nowait_does_not_wait(group, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", "SELECT * FROM t")
+    with group.node.connect(database="relay") as other:
+        assert errno(other, "ALTER TABLE t NOWAIT ADD c INT") == 1205

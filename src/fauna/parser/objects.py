@@ -237,10 +237,10 @@ def _sequence_option(p: Stream, fields: dict[str, Any]) -> bool:
 
 def alter(p: Stream) -> Statement:
     p.advance()
-    p.accept("ONLINE")
+    online = p.accept("ONLINE")
     ignore = p.accept("IGNORE")
     if p.accept("TABLE"):
-        return alter_table(p, ignore)
+        return alter_table(p, ignore, online)
     if p.accept_any("DATABASE", "SCHEMA"):
         name = identifier(p) if at_identifier(p) and p.token.key not in ("CHARSET", "COMMENT") else None
         return AlterDatabase(name, **_database_options(p))

@@ -307,47 +307,56 @@ _OPTIONS: Final[dict[str, Callable[[Stream, dict[str, Any]], bool]]] = {
 # ── ALTER TABLE ──
 
 
-def alter_table(p: Stream, ignore: bool) -> AlterTable | AdminTables:
+def alter_table(p: Stream, ignore: bool, online: bool) -> AlterTable | AdminTables:
     """Parse the rest of ALTER [ONLINE] [IGNORE] TABLE."""
     if_exists = p.if_exists()
     table = table_name(p)
-    if p.accept("WAIT"):
-        p.whole_seconds()
-    else:
-        p.accept("NOWAIT")
+    wait_s = _wait(p)
     if p.token.key in MAINTENANCE:
         return maintain_partitions(p, table)
     actions: list[AlterAction] = []
+    chosen = {"LOCK": "NONE"} if online else {}
     while not p.at_end():
-        actions.extend(_alter_item(p))
+        if p.token.key in _LOCK_WORDS:
+            _algorithm_or_lock(p, chosen)
+        else:
+            actions.extend(_alter_item(p))
         if p.accept(","):
             if p.at_words("PARTITION", "BY"):
                 p.fail()
         elif not p.at_words("PARTITION", "BY") and not p.at_words("REMOVE", "PARTITIONING"):  # stands last, without a comma
             break
-    return AlterTable(table, tuple(actions), if_exists, ignore)
+    return AlterTable(
+        table, tuple(actions), if_exists, ignore, False, chosen.get("ALGORITHM", ""), chosen.get("LOCK", ""), wait_s
+    )
 
 
 def _alter_item(p: Stream) -> list[AlterAction]:
     parse = _ACTIONS.get(p.token.key)
     if parse is not None:
         return parse(p)
-    if p.token.key in _LOCK_WORDS:
-        _algorithm_or_lock(p)
-        return []
     options = table_options(p)
     if options == TableOptions():
         p.fail()
     return [SetTableOptions(options)]
 
 
-def _algorithm_or_lock(p: Stream) -> None:
-    """Parse ALGORITHM = x, LOCK = x."""
-    is_algorithm = p.advance().key == "ALGORITHM"
+def _algorithm_or_lock(p: Stream, chosen: dict[str, str]) -> None:
+    """Parse ALGORITHM = x or LOCK = x into `chosen`."""
+    clause = p.advance().key
+    is_algorithm = clause == "ALGORITHM"
     p.accept("=")
     word = any_word(p)
     if word.upper() not in (_ALGORITHMS if is_algorithm else _LOCKS):
         raise error("UNKNOWN_ALTER_ALGORITHM" if is_algorithm else "UNKNOWN_ALTER_LOCK", word)
+    chosen[clause] = "" if word.upper() == "DEFAULT" else word.upper()
+
+
+def _wait(p: Stream) -> int | None:
+    """Parse [WAIT n | NOWAIT]."""
+    if p.accept("WAIT"):
+        return p.whole_seconds()
+    return 0 if p.accept("NOWAIT") else None
 
 
 def _position(p: Stream) -> tuple[bool, str | None]:
@@ -570,10 +579,9 @@ def create_index(p: Stream, or_replace: bool) -> AlterTable:
     table = table_name(p)
     parts = key_parts(p)
     using, comment, parser, ignored = key_options(p, using)
-    _skip_lock_options(p)
     actions: list[AlterAction] = [DropKey(name, if_exists=True)] if or_replace else []
     actions.append(AddKey(KeyDef(kind, name, parts, using, comment, None, if_not_exists, parser, ignored)))
-    return AlterTable(table, tuple(actions), of_index=True)
+    return _index_statement(p, table, tuple(actions))
 
 
 def drop_index(p: Stream) -> AlterTable:
@@ -582,18 +590,17 @@ def drop_index(p: Stream) -> AlterTable:
     name = "PRIMARY" if p.accept("PRIMARY") else identifier(p)
     p.expect("ON")
     table = table_name(p)
-    _skip_lock_options(p)
-    return AlterTable(table, (DropKey(name, if_exists),), of_index=True)
+    return _index_statement(p, table, (DropKey(name, if_exists),))
 
 
-def _skip_lock_options(p: Stream) -> None:
-    """Parse [ALGORITHM=x] [LOCK=x] [WAIT n | NOWAIT]."""
+def _index_statement(p: Stream, table: TableName, actions: tuple[AlterAction, ...]) -> AlterTable:
+    """Parse [ALGORITHM=x] [LOCK=x], with [WAIT n | NOWAIT] before or after them, and return the whole statement."""
+    chosen: dict[str, str] = {}
+    wait_s = _wait(p)
     while p.token.key in _LOCK_WORDS:
-        _algorithm_or_lock(p)
-    if p.accept("WAIT"):
-        p.whole_seconds()
-    else:
-        p.accept("NOWAIT")
+        _algorithm_or_lock(p, chosen)
+    wait_s = _wait(p) if wait_s is None else wait_s
+    return AlterTable(table, actions, False, False, True, chosen.get("ALGORITHM", ""), chosen.get("LOCK", ""), wait_s)
 
 
 # ── the rest ──
@@ -603,7 +610,7 @@ def drop_table(p: Stream, temporary: bool) -> DropTable:
     """Parse the rest of DROP [TEMPORARY] TABLE."""
     if_exists = p.if_exists()
     tables = p.list_of(lambda: table_name(p))
-    _skip_lock_options(p)
+    _wait(p)
     p.accept_any("RESTRICT", "CASCADE")
     return DropTable(tables, if_exists, temporary)
 
@@ -612,7 +619,7 @@ def truncate(p: Stream) -> TruncateTable:
     p.advance()
     p.accept("TABLE")
     table = table_name(p)
-    _skip_lock_options(p)
+    _wait(p)
     return TruncateTable(table)
 
 
@@ -624,6 +631,6 @@ def rename_table(p: Stream) -> RenameTable:
 
 def _renaming(p: Stream) -> tuple[TableName, TableName]:
     old = table_name(p)
-    _skip_lock_options(p)
+    _wait(p)
     p.expect("TO")
     return old, table_name(p)

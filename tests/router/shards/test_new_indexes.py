@@ -10,7 +10,7 @@ import pymysql
 import pytest
 
 from tests.extent import extent
-from tests.router.shards.support import on_each, run, until
+from tests.router.shards.support import answer, on_each, run, until
 
 ROWS = 12
 TOTAL = "SELECT COUNT(*), SUM(n) FROM t"
@@ -81,3 +81,29 @@ def test_totals_hold_while_indexes_are_built_beside_transfers(shards, client):
         for writer in writers:
             writer.result(60)
         assert set().union(*[reader.result(60) for reader in readers]) == {(ROWS, ROWS * 100)}
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ("ADD INDEX (n), ALGORITHM=INPLACE, LOCK=NONE", []),
+        ("ADD INDEX (n), ALGORITHM=INSTANT", 1846),
+        ("ADD INDEX (n), LOCK=EXCLUSIVE", []),
+        ("ADD INDEX (n), LOCK=SHARED", 1235),
+        ("ADD c INT, ALGORITHM=INPLACE, LOCK=NONE", []),
+        ("ADD c INT, ADD INDEX (c), LOCK=NONE", 1235),
+        ("ADD UNIQUE (id, n), ALGORITHM=INPLACE", 1235),
+        ("MODIFY n BIGINT, LOCK=NONE", 1235),
+        ("MODIFY n BIGINT, ALGORITHM=COPY, LOCK=EXCLUSIVE", []),
+    ],
+)
+def test_algorithm_and_lock_hold_on_all_shards_or_are_refused(shards, client, change, expected):
+    before = on_each(shards, "SHOW CREATE TABLE relay.t")
+    assert answer(client, f"ALTER TABLE t {change}") == expected
+    after = on_each(shards, "SHOW CREATE TABLE relay.t")
+    assert after == [after[0]] * 3 and (after != before) == (expected == [])
+    assert run(client, TOTAL) == [(ROWS, ROWS * 100)]
+
+
+def test_algorithm_copy_copies_the_rows_of_all_shards(client):
+    assert client.cursor().execute("ALTER TABLE t ADD INDEX (n), ALGORITHM=COPY") == ROWS

@@ -26,7 +26,7 @@ from fauna.ddl.mariadb.definitions import column_definition, name_of
 from fauna.ddl.mariadb.script import Script, Step
 from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.ddl.mariadb.system_zone import replicated_check
-from fauna.errors import unsupported
+from fauna.errors import SqlError, unsupported
 from fauna.parser import ast, parse_expression
 from fauna.parser.deparse import deparse
 from fauna.parser.trees import rebuilt
@@ -56,12 +56,23 @@ def alter_table(
         clauses.append(f"RENAME TO {name_of(new)}")
     elif version is not None and _reuses_names(old, new):
         clauses.append(f"AVG_ROW_LENGTH={version % _MARKER_MAX + 1}")
-    text = ", ".join(clauses) + change.partitioning()
-    if not text:
+    if not (clauses or change.partitioning() or statement.algorithm == "COPY"):
         return Script()
+    if change.has_filled and (statement.algorithm in ("INSTANT", "NOCOPY") or statement.lock in ("SHARED", "EXCLUSIVE")):
+        raise unsupported_method(statement, "for a column that a cluster fills by UPDATE")
+    text = ", ".join([*clauses, *method_clauses(statement)]) + change.partitioning()
     main = Step(f"ALTER {'IGNORE ' * statement.ignore}TABLE {name_of(old)} {text}")
     check = replicated_check() if zone == "SYSTEM" else []
     return Script(main, (*check, *change.prepare), watched=((old.schema, old.name),), time_zone=zone)
+
+
+def method_clauses(statement: ast.AlterTable) -> list[str]:
+    """Return the statement's ALGORITHM and LOCK clauses."""
+    return [f"{name}={value}" for name, value in (("ALGORITHM", statement.algorithm), ("LOCK", statement.lock)) if value]
+
+
+def unsupported_method(statement: ast.AlterTable, case: str) -> SqlError:
+    return unsupported(f"{', '.join(method_clauses(statement))} {case}")
 
 
 def _reuses_names(old: Table, new: Table) -> bool:
@@ -117,7 +128,7 @@ class _Change:
 
     def __init__(self, old: Table, new: Table, zone: str, fills: Mapping[int, Fill]) -> None:
         self.prepare: list[Step] = []
-        self._has_filled = False
+        self.has_filled = False
         self._old, self._new, self._zone, self._fills = old, new, zone, fills
         self._before = {column.number: column for column in old.columns}
         renamed = [(self._before[each.number].name, each.name) for each in new.columns if each.number in self._before]
@@ -216,7 +227,7 @@ class _Change:
             )
         table = name_of(self._old)
         undo = f"ALTER TABLE {table} DROP COLUMN IF EXISTS {name}"
-        self._has_filled = True
+        self.has_filled = True
         self.prepare += [
             Step(f"ALTER TABLE {table} ADD COLUMN {name} {column_type} NULL INVISIBLE", undo),
             Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({fill.text})"),
@@ -271,7 +282,7 @@ class _Change:
         written = [action.options for action in statement.actions if isinstance(action, ast.SetTableOptions)]
         rebuilds = any(isinstance(action, ast.RebuildTable) for action in statement.actions) or any(e.engine for e in written)
         changed = [text for name, text in definitions.table_options(self._new).items() if text != before[name]]
-        return [*changed, *definitions.written_options(written), *["FORCE"] * (rebuilds or self._has_filled)]
+        return [*changed, *definitions.written_options(written), *["FORCE"] * (rebuilds or self.has_filled)]
 
     def partitioning(self) -> str:
         before, after = self._old.partitioning, self._new.partitioning

@@ -13,7 +13,7 @@ from fauna.catalog.mariadb import ROW_KEY, SHARED, is_alias, needs_row_key
 from fauna.catalog.schema import Catalog, Relation, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import definitions, programs
-from fauna.ddl.mariadb.alter import alter_table
+from fauna.ddl.mariadb.alter import alter_table, method_clauses, unsupported_method
 from fauna.ddl.mariadb.definitions import name_of
 from fauna.ddl.mariadb.partitions import WITH_OTHER_TABLE, alter_partitions
 from fauna.ddl.mariadb.script import Name, Script, Step, in_database
@@ -151,6 +151,8 @@ def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
     if action is not None and not isinstance(action, RemovePartitioning):
         if change.is_sharded and isinstance(action, WITH_OTHER_TABLE):
             raise unsupported("moving a partition to or from another table, on a cluster with several shards")
+        if method_clauses(statement):  # MariaDB has no syntax for them
+            raise unsupported_method(statement, "with an action on partitions, on a cluster")
         return alter_partitions(action, old, new, change.resolve)
     # A table that was migrated without any key keeps that form, because replicas would need hours to fill the column.
     row_key = needs_row_key(new) and (old.row_key or not needs_row_key(old) and old.column(ROW_KEY) is None)

@@ -17,7 +17,7 @@ from fauna.catalog.mariadb import SHARED, has_generated_key
 from fauna.catalog.placement import Placement, keeps_rows_on_shards, placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Procedure, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
-from fauna.ddl.mariadb.alter import alter_table
+from fauna.ddl.mariadb.alter import alter_table, unsupported_method
 from fauna.ddl.mariadb.definitions import (
     create_table,
     database_options,
@@ -29,7 +29,7 @@ from fauna.ddl.mariadb.definitions import (
 from fauna.ddl.mariadb.partitions import alter_partitions
 from fauna.ddl.mariadb.script import Script, Step, in_database
 from fauna.ddl.mariadb.server_expressions import Fill
-from fauna.errors import unsupported
+from fauna.errors import SqlError, unsupported
 from fauna.parser import ast
 from fauna.parser.ast import partitions as actions
 from fauna.sqltypes import DATETIMES, Kind
@@ -57,6 +57,7 @@ class Alteration(NamedTuple):
 
     on_copy     its script for the copy
     references  the new foreign keys whose values may lack a parent, each with that parent
+    exclusive   the statement has LOCK=EXCLUSIVE
     """
 
     old: Table
@@ -64,6 +65,7 @@ class Alteration(NamedTuple):
     method: Method
     on_copy: Script
     references: tuple[tuple[ForeignKey, Table | None], ...]
+    exclusive: bool
 
 
 def without_foreign_keys(table: Table) -> Table:
@@ -82,18 +84,39 @@ def alteration_of(
     assert isinstance(statement, ast.AlterTable)
     action = next((each for each in statement.actions if isinstance(each, ast.PartitionAction)), None)
     if action is None or isinstance(action, actions.RemovePartitioning):
-        on_copy = alter_table(statement, staged(old), staged(new), zone, fills)
+        on_copy = alter_table(replace(statement, algorithm="", lock=""), staged(old), staged(new), zone, fills)
     else:
         on_copy = alter_partitions(action, staged(old), staged(new), lambda name: (SHARED, name.name))
     on_copy = in_database(on_copy, old.schema)  # a default may name a sequence without its database
     known, numbers = {key.number for key in old.foreign_keys}, {column.number for column in old.columns}
     added = [key for key in new.foreign_keys if key.number not in known]
     references = [key for key in added if not any(_starts_null(new.by_name[name.lower()], numbers) for name in key.columns)]
-    method = _method(old, new, moves_partitions=not isinstance(action, _PARTITIONS_IN_PLACE))
+    method = _method(
+        old, new, moves_partitions=not isinstance(action, _PARTITIONS_IN_PLACE), copies=statement.algorithm == "COPY"
+    )
     named = [name for key in references for name in (*key.columns, *key.ref_columns * (parent_of(new, key, after) is new))]
     if method is Method.IN_PLACE and any(new.by_name[name.lower()].number not in numbers for name in named):
         method = Method.COPY  # the values exist only after the statement
-    return Alteration(old, new, method, on_copy, tuple([(key, parent_of(new, key, after)) for key in references]))
+    return Alteration(
+        old, new, method, on_copy, tuple([(key, parent_of(new, key, after)) for key in references]), statement.lock == "EXCLUSIVE"
+    )
+
+
+def on_each_shard(statement: ast.AlterTable, alteration: Alteration, *, closes: bool) -> ast.AlterTable:
+    """Return the statement with the ALGORITHM under which its clauses hold for the whole table, or raise error 1235.
+
+    closes  no transaction may use the table while the shards alter it.  LOCK=NONE then allows only an instant change."""
+    is_copied = alteration.method is not Method.IN_PLACE
+    reads_rows = is_copied or bool(alteration.references)
+    if statement.lock == "SHARED":
+        raise unsupported_method(statement, "on a cluster with several shards")
+    if is_copied and statement.algorithm not in ("", "COPY") or reads_rows and statement.lock == "NONE":
+        raise must_close(statement)
+    return replace(statement, algorithm="INSTANT") if closes and statement.lock == "NONE" else statement
+
+
+def must_close(statement: ast.AlterTable) -> SqlError:
+    return unsupported_method(statement, "for a change that copies or locks the table, on a cluster with several shards")
 
 
 def _starts_null(column: Column, old_numbers: set[int]) -> bool:
@@ -101,7 +124,7 @@ def _starts_null(column: Column, old_numbers: set[int]) -> bool:
     return column.number not in old_numbers and column.nullable and not is_filled
 
 
-def _method(old: Table, new: Table, *, moves_partitions: bool) -> Method:
+def _method(old: Table, new: Table, *, moves_partitions: bool, copies: bool) -> Method:
     before = {column.number: column for column in old.columns}
     placement = placement_of(new)
     shard_key = {column.number for column in placement.columns}
@@ -118,7 +141,7 @@ def _method(old: Table, new: Table, *, moves_partitions: bool) -> Method:
         and not (new_keys or moves_partitions and old.partitioning != new.partitioning)
         and not any(index.kind == "SPATIAL" and index not in old.indexes for index in new.indexes)
     )
-    if is_plain:
+    if is_plain and not copies:
         return Method.IN_PLACE
     # A copy computes generated columns again, which can make the keys of rows on different shards equal.
     return Method.COPY if placement.kind == "HASH" and not has_generated_key(new) else Method.GATHER

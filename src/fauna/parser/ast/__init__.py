@@ -914,15 +914,21 @@ AlterAction = (
 
 @dataclass(frozen=True, slots=True)
 class AlterTable(Statement):
-    """ALGORITHM= and LOCK= are accepted and dropped.
+    """ALTER TABLE.  Only a cluster follows `algorithm`, `lock` and `wait_s`.
 
-    of_index: it is CREATE INDEX (AddKey) or DROP INDEX (DropKey), which need another privilege"""
+    of_index         it is CREATE INDEX (AddKey) or DROP INDEX (DropKey), which need another privilege
+    algorithm, lock  in upper case; "" for DEFAULT.  ALTER ONLINE means LOCK=NONE
+    wait_s           WAIT n, or 0 for NOWAIT
+    """
 
     table: TableName
     actions: tuple[AlterAction, ...]
     if_exists: bool = False
     ignore: bool = False
     of_index: bool = False
+    algorithm: str = ""
+    lock: str = ""
+    wait_s: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

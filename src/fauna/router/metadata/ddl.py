@@ -19,7 +19,7 @@ from fauna.ddl.mariadb.alter import converts_timestamps
 from fauna.ddl.mariadb.plan import Change, server_plan
 from fauna.ddl.mariadb.script import Script
 from fauna.ddl.mariadb.secrets import must_keep_secrets
-from fauna.ddl.mariadb.shards import Alteration, alteration_of
+from fauna.ddl.mariadb.shards import Alteration, alteration_of, must_close, on_each_shard
 from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error, unsupported
@@ -34,6 +34,7 @@ from fauna.router.metadata.importing import server_functions
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.native_ddl import Planner
 from fauna.router.metadata.waiting_statements import evict_waiting
+from fauna.router.shards.intents import closed_tables
 from fauna.session.ddl import cross_shard_keys
 from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.evaluation import evaluate
@@ -47,18 +48,25 @@ _OF_VALUES: Final = STRICT_MODES | {
     "NO_ZERO_DATE", "NO_ZERO_IN_DATE", "ALLOW_INVALID_DATES", "ERROR_FOR_DIVISION_BY_ZERO", "NO_AUTO_VALUE_ON_ZERO",
     "TIME_ROUND_FRACTIONAL", "NO_UNSIGNED_SUBTRACTION",
 }  # fmt: skip
-_AS_IN_SESSION: Final = ("foreign_key_checks", "lock_wait_timeout", "auto_increment_increment", "auto_increment_offset")
+_AS_IN_SESSION: Final = ("foreign_key_checks", "auto_increment_increment", "auto_increment_offset")
+_LOCK_WAIT_S_MAX: Final = 31_536_000
 _SYNTAX: Final = 1064
+_METHOD_REFUSED: Final = (1845, 1846)
 
 
 class _Work(NamedTuple):
-    """A planned statement.  `refusal` is the planner's error for a statement that goes to MariaDB regardless."""
+    """A planned statement.
+
+    refusal      the planner's error for a statement that goes to MariaDB regardless
+    not_instant  the error if MariaDB refuses an ALGORITHM=INSTANT that the client has not written
+    """
 
     seen: Loaded
     plan: DdlPlan
     intent: Intent
     refusal: SqlError | None = None
     alteration: Alteration | None = None
+    not_instant: SqlError | None = None
 
 
 class ClusterDdl:
@@ -83,32 +91,32 @@ class ClusterDdl:
 
     def _define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None) -> DdlPlan:
         self._cache.refresh()
-        work = None
+        work, wait_s = None, _lock_wait_s(session, statement)
         try:
             work = self._planned(session, statement, plan)
             if not work.plan.commits or work.intent.script.is_empty and not (work.intent.entries or work.plan.count_rows):
                 return work.plan
-            with self._locked(session) as runner:
+            with self._locked(session, wait_s) as runner:
                 self._prepare(runner)
                 if self._cache.loaded.header.changed != work.seen.header.changed:
                     work = self._planned(session, statement, plan)
                 if claim is not None and (table_id := _table_to_fill(work.plan)):
                     work = work._replace(intent=replace(work.intent, reservation=Reservation(claim.owner, table_id)))
                 try:
-                    return self._run(session, runner, work)
+                    return self._run(session, statement, runner, work)
                 except SqlError as problem:
                     if not _is_refused_copy(statement, work, problem):
                         raise
                 work = self._planned(session, statement, plan, copies_view=False)
-                return self._run(session, runner, work)
+                return self._run(session, statement, runner, work)
         except (BackendClosed, Conflict):
             if work is None or not self._has_taken_effect(session, work):
                 raise error("OUTCOME_UNKNOWN") from None
             return work.plan
 
     @contextlib.contextmanager
-    def _locked(self, session: State) -> Iterator[Runner]:
-        remote, wait_s = session.remote, float(session.variables.values["lock_wait_timeout"])
+    def _locked(self, session: State, wait_s: int) -> Iterator[Runner]:
+        remote = session.remote
         if remote is not None and remote.holds_table_locks:  # another connection would wait for them
             if session.storage.catalog.slots.shards > 1:
                 raise unsupported("DDL under LOCK TABLES on a cluster with several shards; run UNLOCK TABLES first")
@@ -170,10 +178,13 @@ class ClusterDdl:
         if not change.is_sharded or not planned.commits:
             return _Work(seen, planned, intent)
         cross_shard_keys.check(draft, change.after)
-        tables = change.altered(statement) if isinstance(statement, ast.AlterTable) else None
-        return _Work(
-            seen, planned, intent, alteration=tables and alteration_of(statement, *tables, change.after, zone, change.fills)
-        )
+        if not isinstance(statement, ast.AlterTable) or (tables := change.altered(statement)) is None:
+            return _Work(seen, planned, intent)
+        alteration = alteration_of(statement, *tables, change.after, zone, change.fills)
+        sent = on_each_shard(statement, alteration, closes=bool(closed_tables(draft, change.after, intent, alteration)))
+        if sent.algorithm == statement.algorithm:
+            return _Work(seen, planned, intent, None, alteration)
+        return _Work(seen, planned, replace(intent, script=server_plan(sent, change)), None, alteration, must_close(statement))
 
     def _needs_server(self, statement: ast.Statement) -> bool:
         if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
@@ -207,17 +218,17 @@ class ClusterDdl:
 
     # ── running ──
 
-    def _run(self, session: State, runner: Runner, work: _Work) -> DdlPlan:
+    def _run(self, session: State, statement: ast.Statement, runner: Runner, work: _Work) -> DdlPlan:
         intent = work.intent
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
-        settings = _settings(session, intent.script.time_zone)
+        wait_s = _lock_wait_s(session, statement)
+        settings = _settings(session, intent.script.time_zone) | {"lock_wait_timeout": str(wait_s)}
         has_locks = session.remote is not None and session.remote.holds_table_locks
         exclusion: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
         if has_locks:
             self._intents.must_hold_tables(runner, work.seen, intent)
         elif work.seen.catalog.slots.shards == 1:  # with several shards, `apply` closes the tables
-            wait_s = int(settings["lock_wait_timeout"])
             exclusion = self._intents.locking_trigger_tables(runner, work.seen, intent, wait_s, session.watch.stop_reason)
         with exclusion, self._intents.publisher.defining(session):
             try:
@@ -225,6 +236,8 @@ class ClusterDdl:
             except SqlError as problem:
                 if work.refusal is not None and problem.errno in (_SYNTAX, work.refusal.errno):
                     raise work.refusal from None
+                if work.not_instant is not None and problem.errno in _METHOD_REFUSED:
+                    raise work.not_instant from None
                 raise
             finally:
                 self._cache.refresh()
@@ -236,7 +249,8 @@ class ClusterDdl:
             self._intents.publisher.await_copies()
         for warning in applied.warnings:
             session.diagnostics.context.add(warning)
-        return replace(work.plan, affected_rows=self._affected(runner, work, applied))
+        is_copied = isinstance(statement, ast.AlterTable) and statement.algorithm == "COPY"
+        return replace(work.plan, affected_rows=applied.affected if is_copied else self._affected(runner, work, applied))
 
     def _usable_zone(self, name: str) -> str:
         """Return the time zone, or its present offset if MariaDB lacks its rules.  The offset does not serve for conversions."""
@@ -256,6 +270,12 @@ class ClusterDdl:
         if applied.affected or whole is None:
             return applied.affected
         return self._intents.count_rows(runner, whole)
+
+
+def _lock_wait_s(session: State, statement: ast.Statement) -> int:
+    if isinstance(statement, ast.AlterTable) and statement.wait_s is not None:
+        return min(statement.wait_s, _LOCK_WAIT_S_MAX)
+    return int(session.variables.values["lock_wait_timeout"])
 
 
 def _table_to_fill(plan: DdlPlan) -> int:

@@ -93,7 +93,7 @@ class ShardedIntents(Intents):
         if self._shards.count == 1:
             return super().apply(runner, seen, intent, settings, stop, None)
         after, id_ = store.with_entries(seen.catalog, intent.entries), secrets.randbits(62) + 1
-        closed = _closed_tables(seen.catalog, after, intent, alteration)
+        closed = closed_tables(seen.catalog, after, intent, alteration)
         if intent.script.is_empty and not closed:
             return super().apply(runner, seen, intent, settings, stop, None)
         with self._runners(runner, stop) as runners:
@@ -135,7 +135,7 @@ class ShardedIntents(Intents):
     def _await_xa(self, before: Catalog, intent: Intent, settings: dict[str, str], stop: Stop) -> None:
         if self._shards.coordination.xa.mode.is_on:
             after = store.with_entries(before, intent.entries)
-            names = _closed_tables(before, after, intent, None)
+            names = closed_tables(before, after, intent, None)
             changed = [table for name in names if isinstance(table := after.relation(*name), Table)]
             names += [(key.ref_schema, key.ref_table) for table in changed for key in table.foreign_keys]
             self._await_xa_on(before, names, float(settings["lock_wait_timeout"]), stop)
@@ -317,11 +317,12 @@ class SlotChanges(NamedTuple):
         return self.intents.change_slots(self.runner, slots, goal)
 
 
-def _closed_tables(before: Catalog, after: Catalog, intent: Intent, alteration: Alteration | None) -> list[Name]:
+def closed_tables(before: Catalog, after: Catalog, intent: Intent, alteration: Alteration | None) -> list[Name]:
     """Return the tables that no transaction may use while the statement runs.  A new plain index, for one, closes none."""
     names = [(table.schema, table.name) for table in difference.lost_tables(before, after)]
     if alteration is not None and alteration.method is Method.IN_PLACE and alteration.old.partitioning is None:
-        if constraints_of(alteration.old, before) == constraints_of(alteration.new, after) and not _sets_counter(intent):
+        keeps_rules = constraints_of(alteration.old, before) == constraints_of(alteration.new, after)
+        if keeps_rules and not (alteration.exclusive or _sets_counter(intent)):
             return []
     elif intent.script.is_empty and alteration is None:
         return with_changed_triggers(before, after)
