@@ -56,7 +56,7 @@ def alter_table(
         clauses.append(f"RENAME TO {name_of(new)}")
     elif version is not None and _reuses_names(old, new):
         clauses.append(f"AVG_ROW_LENGTH={version % _MARKER_MAX + 1}")
-    if not (clauses or change.partitioning() or statement.algorithm == "COPY"):
+    if not (clauses or change.partitioning()):
         return Script()
     if change.has_filled and (statement.algorithm in ("INSTANT", "NOCOPY") or statement.lock in ("SHARED", "EXCLUSIVE")):
         raise unsupported_method(statement, "for a column that a cluster fills by UPDATE")
