@@ -124,7 +124,7 @@ def test_a_query_waits_behind_a_rename_that_holds_another_table(group, client):
     [
         ("ALTER TABLE t ADD c INT, ALGORITHM=INSTANT, LOCK=NONE", 0),
         ("ALTER TABLE t ADD c INT, ALGORITHM=COPY, LOCK=SHARED", 2),
-        ("ALTER TABLE t ALGORITHM=COPY", 2),
+        ("ALTER TABLE t ALGORITHM=COPY", 0),
         ("ALTER TABLE t MODIFY v BIGINT, ALGORITHM=INPLACE", 1846),
         ("ALTER TABLE t MODIFY v BIGINT, LOCK=NONE", 1846),
         ("ALTER TABLE t MODIFY v BIGINT, LOCK=NONE, LOCK=DEFAULT", 2),
@@ -153,3 +153,12 @@ def test_alter_table_nowait_does_not_wait(group, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", "SELECT * FROM t")
     with group.node.connect(database="relay") as other:
         assert errno(other, "ALTER TABLE t NOWAIT ADD c INT") == 1205
+
+
+def test_rollback_to_a_savepoint_releases_the_table_of_a_planned_read(group, client):
+    run(client, "CREATE TABLE t (v INT)", "CREATE TABLE kept (v INT)", "INSERT INTO t VALUES (1)", "SET plan_all_statements = ON")
+    run(client, "BEGIN", "SELECT * FROM kept", "SAVEPOINT s", "SELECT * FROM t", "ROLLBACK TO s")
+    with group.node.connect(database="relay") as other:
+        assert answer(other, "ALTER TABLE t NOWAIT ADD w INT DEFAULT 2") == []
+        assert answer(other, "ALTER TABLE kept NOWAIT ADD w INT") == 1205
+    assert run(client, "SELECT * FROM t") == [(1, 2)]

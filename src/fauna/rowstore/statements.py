@@ -127,6 +127,11 @@ class Transaction(RemoteTransaction):
         finally:
             self.targets = outer
 
+    def rollback_to(self, name: str | None) -> None:
+        super().rollback_to(name)
+        if name is not None:  # MariaDB may have released metadata locks
+            self._pinned.clear()
+
     def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
         return nullcontext()
 

@@ -67,6 +67,7 @@ class RemoteTransaction:
     spans_shards = True
     slots = None
     is_worker = reads_lock = is_binding = False
+    releases_tables = True  # ROLLBACK TO may release the metadata locks of reads
 
     def __init__(self, owner: Owner, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
         self.isolation = isolation
@@ -138,12 +139,18 @@ class RemoteTransaction:
             raise error("TRANSACTION_LOST")
         self.writes += effect in _WRITING
         self._applied += effect in _WRITING
-        return self.unsent(with_savepoints=effect in _WRITING)
+        return self.unsent(with_savepoints=self._needs_savepoints(effect))
+
+    def _needs_savepoints(self, effect: Effect) -> bool:
+        """Tell whether a request leaves something that a rollback to an unsent savepoint must undo: rows or a metadata lock."""
+        if effect in _WRITING:
+            return True
+        return self.releases_tables and any(each.name is not None and not each.on_server for each in self._savepoints)
 
     def _after_request(self, replies: list[Reply], unsent: Sequence[str], effect: Effect) -> list[Reply]:
         if effect in _WRITING and len(replies) == len(unsent) + 1 and replies[-1].error is not None:
             self._applied -= 1  # MariaDB has undone the failed statement, and has kept its locks
-        self.sent(replies[: len(unsent)], with_savepoints=effect in _WRITING)
+        self.sent(replies[: len(unsent)], with_savepoints=self._needs_savepoints(effect))
         return replies[len(unsent) :]
 
     def unsent(self, *, with_savepoints: bool = True) -> list[str]:

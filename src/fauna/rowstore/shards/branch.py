@@ -115,6 +115,8 @@ class Branch(LoggedTransaction):
     has_committed  it has committed in the request of a guard
     """
 
+    releases_tables = False  # `PinnedTables` could not tell which shards have released a table
+
     def __init__(self, whole: Whole, shard: int) -> None:
         host = _ShardHost(whole, shard)
         super().__init__(host, whole.isolation, whole.lock_wait_timeout_s, alone=whole.alone)
