@@ -59,6 +59,7 @@ class Sequences:
     def __init__(self, shard: Shard, catalog: Callable[[], Catalog]) -> None:
         self._shard = shard
         self._catalog = catalog
+        self._by_id: tuple[Catalog | None, dict[int, Sequence]] = None, {}
         self._lock = threading.Lock()
         self._pools: dict[int, _Pool] = {}
 
@@ -191,10 +192,13 @@ class Sequences:
             self._pools.pop(number, None)
 
     def must_get(self, number: int) -> Sequence:
-        for sequence in self._all():
-            if sequence.id == number:
-                return sequence
-        raise error("UNKNOWN_SEQUENCES", number)
+        catalog, (known_for, by_id) = self._catalog(), self._by_id
+        if known_for is not catalog:
+            by_id = {sequence.id: sequence for sequence in self._all()}
+            self._by_id = catalog, by_id
+        if number not in by_id:
+            raise error("UNKNOWN_SEQUENCES", number)
+        return by_id[number]
 
     def _all(self) -> Iterator[Sequence]:
         for database in self._catalog().databases.values():
@@ -228,7 +232,7 @@ class Sequences:
 class SessionSequences:
     """The state of NEXTVAL, LASTVAL and SETVAL in one session. On a cluster, `remote` replaces the pools."""
 
-    def __init__(self, shared: Sequences, last: dict[int, int]) -> None:
+    def __init__(self, shared: Sequences, last: dict[tuple[int, str, str], int]) -> None:
         self._shared = shared
         self._private: dict[int, _Pool] = {}
         self._claimed: set[int] = set()  # sequences whose row the transaction holds or has waited for
@@ -241,11 +245,16 @@ class SessionSequences:
             value = self.remote.take(self._shared.must_get(number))
         else:
             value = self._shared.take(number, self._private.get(number))
-        self._last[number] = value
+        self._last[self._key(number)] = value
         return value
 
     def last(self, number: int) -> int | None:
-        return self._last.get(number)
+        return self._last.get(self._key(number))
+
+    def _key(self, number: int) -> tuple[int, str, str]:
+        """Return the key of a last value.  As in MariaDB, it belongs to one sequence under one name."""
+        sequence = self._shared.must_get(number)
+        return number, sequence.schema, sequence.name
 
     def read(self, number: int) -> tuple[int, int]:
         if self.remote is not None:

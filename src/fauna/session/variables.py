@@ -72,7 +72,7 @@ def _assign(values: dict[str, Value], variable: Variable, value: Value, given_na
 
 
 UserDefined = dict[str, tuple[SqlType, Stored]]
-Saved = tuple[UndoPosition, tuple[UserDefined, dict[int, int], dict[str, int]] | None]
+Saved = tuple[UndoPosition, tuple[UserDefined, dict[tuple[int, str, str], int], dict[str, int]] | None]
 
 
 class SessionVariables:
@@ -83,7 +83,7 @@ class SessionVariables:
     results_collation  the collation announced for results: from SET NAMES, or the default of character_set_results
     literal_collation  the collation of the running prepared statement, if it differs from the connection's
     user_defined       user variables (@name), by lower-case name
-    last_values        the number that the session last took from each sequence
+    last_values        the number that the session last took from each sequence, by its id, database and name
     named_locks        the session's locks of GET_LOCK, which are saved and restored with the user variables
     undo_log           the other changes that `restore` undoes
     """
@@ -103,7 +103,7 @@ class SessionVariables:
         self.results_collation = ""
         self.literal_collation: str | None = None
         self.user_defined: UserDefined = {}
-        self.last_values: dict[int, int] = {}
+        self.last_values: dict[tuple[int, str, str], int] = {}
 
     def save(self) -> Saved:
         """Copy the state that expressions can change, before a statement that may have to run again."""
