@@ -428,7 +428,7 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
     if previous is None:
         return _added_value(work, old, new, column)
     text, source = _read_for(work, old, previous, column.sql_type)
-    is_parsed = column.declared in TEXTUAL and source.kind in BYTES  # `declared` reads the bytes of a UUID or an address
+    is_parsed = column.declared in TEXTUAL and source.kind in BYTES | CHARS  # `declared` reads any string as a UUID or an address
     if not is_parsed and not keeps_values(source if previous.declared else previous.sql_type, column.sql_type):
         text = stored_value(work.context, source, text, column)
     if column.is_hashed and not previous.is_hashed:  # existing hashes are kept as password hashes

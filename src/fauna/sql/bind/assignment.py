@@ -90,8 +90,8 @@ def _as_read_for(context: BindContext, node: Typed, target: SqlType) -> Typed:
 def _in_column_type(node: Typed, column: Column, label: StoreLabel, check_function: str) -> Typed:
     """Convert to the column's type.  A UUID, an address or a geometry is also validated and normalized."""
     target = column.sql_type
-    if column.declared in TEXTUAL and node.type.kind in BYTES:
-        node = retyped(node, target)  # the type's binary form, not its text
+    if column.declared in TEXTUAL and node.type.kind in BYTES | CHARS:
+        node = retyped(node, target)  # the check reads the binary form or the whole text, with any trailing spaces
     elif node.type.kind is not Kind.NULL:
         convert = store_conversion(node.type, target, label)
         if convert is not None:

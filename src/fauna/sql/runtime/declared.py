@@ -59,7 +59,7 @@ def compared(word: str, *, quiet: bool = False) -> Callable[[Stored], Stored]:
         try:
             if isinstance(value, bytes):
                 return _of_bytes(value, word)
-            return None if value is None else _form(str(value).strip(), word)
+            return None if value is None else _form(str(value), word)
         except ValueError:
             if not quiet:
                 report("WRONG_VALUE", word, shown(value) if isinstance(value, bytes) else value)
@@ -115,7 +115,7 @@ BYTES_IN: Final = {"uuid": 16, "inet4": 4, "inet6": 16}
 def _text(value: Stored, word: str, label: StoreLabel) -> Stored:
     if value is None:
         return None
-    text = shown(value) if isinstance(value, bytes) else str(value).strip()
+    text = shown(value) if isinstance(value, bytes) else str(value)
     try:
         return _of_bytes(value, word) if isinstance(value, bytes) else _form(text, word)
     except ValueError:
