@@ -22,7 +22,7 @@ def _check_name(work: DdlWork, name: str) -> None:
 
 def create_database(work: DdlWork, statement: ast.CreateDatabase) -> None:
     _check_name(work, statement.name)
-    generation = 0
+    generation, affected = 0, 1
     if work.catalog.database(statement.name) is not None:
         if statement.if_not_exists:
             work.notes.add("DB_CREATE_EXISTS", statement.name)
@@ -30,8 +30,8 @@ def create_database(work: DdlWork, statement: ast.CreateDatabase) -> None:
         if not statement.or_replace:
             raise error("DB_CREATE_EXISTS", statement.name)
         _drop(work, statement.name)
-        generation = work.catalog.version
-    work.affected_rows = 1
+        generation, affected = work.catalog.version, 2
+    work.affected_rows = affected
     collation = resolve(statement.charset, statement.collation, work.context.collation_server)
     work.catalog = work.catalog.with_database(Database(statement.name, collation, statement.comment or "", generation=generation))
 

@@ -16,7 +16,7 @@ class UndoPosition:
 
 
 class UndoLog:
-    """The changes of stored functions and triggers to system variables and to the names of temporary tables."""
+    """The changes of stored functions and triggers to system variables, the names of temporary tables and row counts."""
 
     __slots__ = ("end",)
 

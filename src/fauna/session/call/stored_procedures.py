@@ -48,8 +48,9 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
     pending = _pending(session, params)
     if pending is None:
         session.new_context(storing=True, keeps_warnings=True).row = 0
+        rows_before = session.bodies.function_rows
         found = atomically(session, lambda: _with_arguments(session, statement))
-        pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, found)
+        pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, rows_before, found)
     return pending.step(inline=False)
 
 
@@ -65,7 +66,7 @@ def run_compound(session: State, statement: Compound) -> Result:
             session.new_context(storing=False, keeps_warnings=True)
         collation = str(session.variables.values["collation_database"])
         linked = Linked(code, RoutineEnvironment(session.database, collation=collation), "")
-        pending = ProcedureCall(session, Running(session, Frame(linked, [])), params)
+        pending = ProcedureCall(session, Running(session, Frame(linked, [])), params, session.bodies.function_rows)
     row_count = session.diagnostics.row_count
     result = pending.step(inline=False)
     if isinstance(statement.body, GetDiagnostics):  # it leaves the diagnostics as they are
@@ -108,8 +109,11 @@ def _target(arg: ast.Expr, using: Sequence[ast.Expr] | None) -> Target | None:
 class ProcedureCall:
     """A CALL in progress."""
 
-    def __init__(self, session: State, running: Running, given: Params, found: Called | None = None) -> None:
-        """Create the call.  `given` holds the parameters with which CALL was executed."""
+    def __init__(self, session: State, running: Running, given: Params, rows_before: int, found: Called | None = None) -> None:
+        """Create the call.  `given` holds the parameters with which CALL was executed.
+
+        rows_before  the session's `function_rows` before the arguments were computed"""
+        self._rows_before = rows_before
         self._session = session
         self._running = running
         self._given = given
@@ -164,8 +168,9 @@ class ProcedureCall:
 
     def _done(self, *, inline: bool) -> Result:
         """Return the final OK result of the CALL."""
-        running = self._running
-        done = self._session.done(affected=running.affected)
+        running, bodies = self._running, self._session.bodies
+        done = self._session.done(affected=running.affected + bodies.function_rows - self._rows_before)
+        bodies.function_rows = self._rows_before  # an enclosing CALL adds this result
         done.durable = running.durable
         if running.suppresses_warnings:
             done.warnings = 0

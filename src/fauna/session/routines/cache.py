@@ -22,16 +22,18 @@ class RoutineCache:
     frame    the frame of the current instruction, if any
     nested   the nesting depth of interpreters
     overwritten  the earlier values of the system variables that the running function or trigger has set
+    function_rows  a count of the rows that stored functions have affected outside triggers; CALL reports its increase
     hops     the cached scope switches of `execution_context.exchange`
     pinned   inside a function or trigger, the `Statement.definitions` of the enclosing statement
     """
 
-    __slots__ = ("_kept", "_merged", "frame", "hops", "nested", "overwritten", "pinned", "running")
+    __slots__ = ("_kept", "_merged", "frame", "function_rows", "hops", "nested", "overwritten", "pinned", "running")
 
     def __init__(self) -> None:
         self.running: list[Any] = []  # of Linked, untyped like `frame`
         self.frame: Any = None  # a Frame; untyped because Frame depends on the session
         self.nested = 0
+        self.function_rows = 0
         self.overwritten: dict[str, Any] = {}
         self.hops: BoundedCache[object, object] = BoundedCache(_HOPS_MAX)
         self._kept: BoundedCache[int, tuple[object, Any]] = BoundedCache(KEPT_MAX)

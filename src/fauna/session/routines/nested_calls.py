@@ -43,6 +43,7 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
     session.bodies.running.append(linked)
     called_back, caller = int(kind == "function"), current()
     session.watch.functions += called_back
+    rows_before = rows = session.bodies.function_rows
     try:
         with _part_of_statement(session, passes_warnings=kind == "function"), session.hashes.in_body():
             if kind == "function":
@@ -51,7 +52,12 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
             insert_id = session.diagnostics.last_insert_id
         if kind == "trigger":  # `Firing` restores it after the event's last trigger
             session.diagnostics.last_insert_id = insert_id
+        else:
+            rows = session.bodies.function_rows + running.affected
     finally:
+        session.bodies.function_rows = rows
+        if rows != rows_before:
+            session.variables.undo_log.add(partial(setattr, session.bodies, "function_rows", rows_before))
         session.watch.functions -= called_back
         session.bodies.running.pop()
     assert running.last is not None
