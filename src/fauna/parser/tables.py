@@ -594,13 +594,18 @@ def drop_index(p: Stream) -> AlterTable:
 
 
 def _index_statement(p: Stream, table: TableName, actions: tuple[AlterAction, ...]) -> AlterTable:
-    """Parse [ALGORITHM=x] [LOCK=x], with [WAIT n | NOWAIT] before or after them, and return the whole statement."""
+    """Parse the end of CREATE INDEX or DROP INDEX, and return the whole statement."""
+    chosen, wait_s = _lock_options(p)
+    return AlterTable(table, actions, False, False, True, chosen.get("ALGORITHM", ""), chosen.get("LOCK", ""), wait_s)
+
+
+def _lock_options(p: Stream) -> tuple[dict[str, str], int | None]:
+    """Parse [ALGORITHM=x] [LOCK=x], with [WAIT n | NOWAIT] before or after them."""
     chosen: dict[str, str] = {}
     wait_s = _wait(p)
     while p.token.key in _LOCK_WORDS:
         _algorithm_or_lock(p, chosen)
-    wait_s = _wait(p) if wait_s is None else wait_s
-    return AlterTable(table, actions, False, False, True, chosen.get("ALGORITHM", ""), chosen.get("LOCK", ""), wait_s)
+    return chosen, _wait(p) if wait_s is None else wait_s
 
 
 # ── the rest ──
@@ -610,7 +615,7 @@ def drop_table(p: Stream, temporary: bool) -> DropTable:
     """Parse the rest of DROP [TEMPORARY] TABLE."""
     if_exists = p.if_exists()
     tables = p.list_of(lambda: table_name(p))
-    _wait(p)
+    _lock_options(p)
     p.accept_any("RESTRICT", "CASCADE")
     return DropTable(tables, if_exists, temporary)
 
@@ -619,7 +624,7 @@ def truncate(p: Stream) -> TruncateTable:
     p.advance()
     p.accept("TABLE")
     table = table_name(p)
-    _wait(p)
+    _lock_options(p)
     return TruncateTable(table)
 
 
@@ -631,6 +636,6 @@ def rename_table(p: Stream) -> RenameTable:
 
 def _renaming(p: Stream) -> tuple[TableName, TableName]:
     old = table_name(p)
-    _wait(p)
+    _lock_options(p)
     p.expect("TO")
     return old, table_name(p)
