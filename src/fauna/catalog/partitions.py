@@ -18,7 +18,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.partitioning import MAXVALUE, Partition, Partitioning, Place, Subpartition
 
-_GROWING: Final = re.compile(r"(year|to_days)\((`(?:[^`]|``)+`)\)")
+GROWING: Final = re.compile(r"(year|to_days)\((`(?:[^`]|``)+`)\)")
 _DAYS_BEFORE_ORDINALS: Final = 365  # TO_DAYS('0001-01-01') is 366
 _LEAST: Final = -(1 << 63)  # what HASH takes NULL for
 
@@ -98,13 +98,13 @@ def _compared(by: Partitioning, *positions: int) -> tuple[Sequence[str], list[tu
     bounds = [by.partitions[at].values[0] for at in positions]
     if not by.expression:
         return [quote_name(name) for name in by.columns], bounds
-    growing = _GROWING.fullmatch(by.expression)
+    growing = GROWING.fullmatch(by.expression)
     if growing is None:
         return [by.expression], bounds
-    return [growing[2]], [(_first_day(growing[1], bound),) for (bound,) in bounds]
+    return [growing[2]], [(first_day(growing[1], bound),) for (bound,) in bounds]
 
 
-def _first_day(function: str, bound: str) -> str:
+def first_day(function: str, bound: str) -> str:
     """Return the first day for which the function reaches `bound`.  Days before year 1 are below every bound."""
     if bound == MAXVALUE:
         return bound

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NoReturn
 
+from fauna.catalog.mariadb_partitions import mariadb_condition
 from fauna.catalog.partitions import condition_of_places
 from fauna.catalog.schema import Table
 from fauna.errors import error
@@ -32,7 +33,9 @@ def in_partitions(
         if place is None:
             raise error("UNKNOWN_PARTITION", each, name)
         places.add(place)
-    query = context.parse_view(f"SELECT {condition_of_places(by, sorted(places, key=lambda place: (place.at, place.sub or 0)))}")
+    ordered = sorted(places, key=lambda place: (place.at, place.sub or 0))
+    condition = mariadb_condition(table, ordered) if context.remote else condition_of_places(by, ordered)
+    query = context.parse_view(f"SELECT {condition}")
     assert isinstance(query, ast.Select)
     settings = replace(context.scope, collation=DEFAULT_COLLATION, sql_mode=frozenset())
     inner = replace(context, scope=settings, slots=SlotTypes(), notes=[], needed=PrivilegeCollector())

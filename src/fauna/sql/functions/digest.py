@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
+from fauna.catalog.mariadb_partitions import KEY_HASH
 from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zlib
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
@@ -82,6 +83,21 @@ def _register_checksum(name: str, compute: Callable[[bytes, int], int]) -> None:
 
 _register_checksum("CRC32", zlib.crc32)
 _register_checksum("CRC32C", _castagnoli)
+
+
+def _key_hash(*values: bytes | None) -> int:
+    """Return the number from which MariaDB derives a KEY partition. Its low 32 bits depend on no higher ones."""
+    state, factor = 1, 4
+    for value in values:
+        if value is None:
+            state = (state ^ (state << 1 | 1)) & _UINT32
+        for byte in value or b"":
+            state = (state ^ ((state & 63) + factor) * byte + (state << 8)) & _UINT32
+            factor += 3
+    return state
+
+
+register(Function(KEY_HASH, _B, 1, None, fixed(SqlType(Kind.INT, 10, unsigned=True)), _key_hash, null_aware=True, nullable=False))
 
 # --- AES --------------------------------------------------------------------------------------------------------
 
