@@ -143,7 +143,7 @@ class ClusterDdl:
     def _planned(self, session: State, statement: ast.Statement, plan: Planner, *, copies_view: bool = True) -> _Work:
         seen = self._cache.loaded
         named = server_zone(session.zone())
-        draft, zone = seen.draft, self._usable_zone(named)
+        draft, zone = seen.draft, self._usable_zone(session, named)
         change = Change(
             draft, draft, session.database, session.temporaries.by_name, zone, copies_view and draft.slots.shards == 1
         )
@@ -252,11 +252,11 @@ class ClusterDdl:
         is_copied = isinstance(statement, ast.AlterTable) and statement.algorithm == "COPY"
         return replace(work.plan, affected_rows=applied.affected if is_copied else self._affected(runner, work, applied))
 
-    def _usable_zone(self, name: str) -> str:
-        """Return the time zone, or its present offset if MariaDB lacks its rules.  The offset does not serve for conversions."""
+    def _usable_zone(self, session: State, name: str) -> str:
+        """Return the time zone, or its offset at the statement's time if MariaDB lacks its rules.  That serves no conversions."""
         if name[0] in "+-" or name == "SYSTEM" or self._ask(f"SELECT CONVERT_TZ(NOW(), '+00:00', {quote_text(name)})")[0][0]:
             return name
-        offset = datetime.datetime.now(timestamp.zone(name)).strftime("%z")
+        offset = _statement_time(session).astimezone(timestamp.zone(name)).strftime("%z")
         return f"{offset[:3]}:{offset[3:5]}"
 
     def _affected(self, runner: Runner, work: _Work, applied: Applied) -> int:
@@ -303,12 +303,16 @@ def _changed_settings(session: State) -> dict[str, str]:
     return {name: quote_text(value) if isinstance(value, str) else str(value) for name, value in changed.items()}
 
 
+def _statement_time(session: State) -> datetime.datetime:
+    return datetime.datetime.fromisoformat(session.now(utc=True)).replace(tzinfo=datetime.UTC)
+
+
 def _settings(session: State, zone: str) -> dict[str, str]:
     values = session.variables.values
     modes = session.current_scope().settings.sql_mode & _OF_VALUES
     settings = {name: str(int(values[name])) for name in _AS_IN_SESSION}
     settings["time_zone"] = checked_system_zone(thorough=True) if zone == "SYSTEM" else quote_text(zone)
-    now = datetime.datetime.fromisoformat(session.now(utc=True)).replace(tzinfo=datetime.UTC)
+    now = _statement_time(session)
     return settings | {"sql_mode": quote_text(",".join(sorted(modes))), "timestamp": f"{now.timestamp():.6f}"}
 
 
