@@ -132,3 +132,16 @@ def test_a_view_has_an_interval_that_begins_with_a_row(group, client, later):
     assert run(client, "SELECT c FROM v") == [(4,)]
     assert not group.server.query("SHOW TABLES IN relay LIKE 'v'")
     assert run(client, "DROP VIEW v", run(client, "SHOW CREATE VIEW v")[0][1], "SELECT c FROM v") == [(4,)]
+
+
+@pytest.mark.parametrize(("moment", "local"), [(1719790200, "2024-07-01 01:30:00"), (1704065400, "2024-01-01 00:30:00")])
+def test_an_added_column_gets_the_zones_offset_at_the_statements_time(client, moment, local):
+    run(client, f"SET time_zone = 'Europe/Berlin', timestamp = {moment}")
+    run(client, "ALTER TABLE t ADD a DATETIME DEFAULT NOW(), ADD b TIME DEFAULT CURTIME()")
+    assert run(client, "SELECT CONCAT(a), CONCAT(b) FROM t") == [(local, local[11:])]
+
+
+def test_converting_to_the_default_character_set_takes_its_default_collation(client):
+    run(client, "ALTER DATABASE relay COLLATE latin1_bin", "CREATE TABLE u (z VARCHAR(3)) CHARSET utf8mb4")
+    run(client, "INSERT INTO u VALUES ('x')", "ALTER TABLE u CONVERT TO CHARACTER SET DEFAULT")
+    assert run(client, "SELECT COLLATION(z), z = 'X' FROM u") == [("latin1_swedish_ci", 1)]

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 
+from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
@@ -290,7 +291,7 @@ def _ignore_key(alteration: Alteration, action: ast.IgnoreKey) -> None:
 def _convert_charset(alteration: Alteration, action: ast.ConvertCharset) -> None:
     draft = alteration.draft
     default = alteration.work.catalog.databases[draft.table.schema].collation
-    named = action.charset if action.charset.upper() != "DEFAULT" else None
+    named = action.charset if action.charset.upper() != "DEFAULT" else charset_of(default).name
     collation = resolve(named, action.collation, default)
     if collation == "binary":
         raise unsupported("CONVERT TO CHARACTER SET binary")
