@@ -66,8 +66,8 @@ class ExpressionWriter:
 
     # ── operands ──
 
-    def _column(self, node: Typed, collation: str = "") -> _Column:
-        """Return a column that MariaDB compares and sorts as the engine does in this collation."""
+    def _column(self, node: Typed, collation: str = "", *, looks_up: bool = False) -> _Column:
+        """Return a column that MariaDB compares and sorts as the engine does in this collation.  looks_up: by = or IN."""
         if not isinstance(node, ColumnRef) or node.source not in self.layouts:
             raise NotPushable
         layout = self.layouts[node.source]
@@ -80,7 +80,7 @@ class ExpressionWriter:
         require(at >= 0 and codec.ordered and held.kind in self.kinds)
         if held.kind in CHARS:
             require(collation in ("", held.collation) and held.length <= _KEY_CHARACTERS_MAX and codec.selected == codec.name)
-        return _Column(text, codec)
+        return _Column(f"CONCAT({text})" if codec.padded and not looks_up else text, codec)  # CONCAT hides the index
 
     def _is_constant(self, node: Typed) -> bool:
         if isinstance(node, Op):
@@ -131,29 +131,30 @@ class ExpressionWriter:
             case ops.Is("NULL", negated), [arg]:  # IS NULL would also match a zero date
                 return f"({'NOT ' * negated}({self._column(arg).text} <=> NULL))"
             case ops.Comparison(operator, collation), [_, _] as args:
-                return f"({f' {operator} '.join(self._compared(args, collation))})"
+                return f"({f' {operator} '.join(self._compared(args, collation, looks_up=operator == '='))})"
             case ops.Between(collation, negated), args:
                 value, low, high = self._compared(args, collation)
                 return f"({value} {'NOT ' * negated}BETWEEN {low} AND {high})"
             case ops.Among([collation], negated), [_, _, *_] as args:
-                value, *listed = self._compared(args, collation)
+                value, *listed = self._compared(args, collation, looks_up=not negated)
                 return f"({value} {'NOT ' * negated}IN ({', '.join(listed)}))"
         raise NotPushable
 
-    def _compared(self, args: Sequence[Typed], collation: str) -> list[str]:
+    def _compared(self, args: Sequence[Typed], collation: str, *, looks_up: bool = False) -> list[str]:
         """Return the operands of a comparison. Columns stay bare where they can, so that their indexes are used."""
         is_computed = any(isinstance(arg, (Op, AggregateOp)) and not self._is_constant(arg) for arg in args)
         if not isinstance(args[0], ColumnRef) or is_computed:
             return [self._number(arg) for arg in args]
-        text, codec = self._column(args[0], collation)
+        text, codec = self._column(args[0], collation, looks_up=looks_up)
         operands = [text]
         for arg in args[1:]:
             if isinstance(arg, ColumnRef):
-                other = self._column(arg, collation)
+                other = self._column(arg, collation, looks_up=looks_up)
                 require(_are_alike(codec, other.codec))
                 operands.append(other.text)
             else:
                 require(not isinstance(arg, ValueList) and codec.accepts(value := self._value(arg)))
+                require(not (codec.padded and str(value).endswith(" ")))  # under NOT, the index would take it for equal
                 operands.append(codec.literal(value))
         return operands
 

@@ -62,7 +62,7 @@ def is_usable(codec: Codec, operator: str, collation: str) -> bool:
         return True
     if column.sql_type.kind in CHARS and not column.is_encrypted and collation != column.sql_type.collation:
         return collation == "BINARY" and operator in EQUALITIES
-    return operator in EQUALITIES or codec.ordered
+    return operator in EQUALITIES or codec.ordered and not codec.padded
 
 
 def plan_scan(layout: Layout, conditions: Sequence[Condition], wanted: Sequence[OrderPart], used: Collection[int]) -> Scan:
