@@ -6,16 +6,20 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from fauna.catalog.mariadb import ROW_KEY, has_zoned_expressions, server_collation
+from fauna.catalog.mariadb import ROW_KEY, has_zoned_expressions
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.parser.deparse import quote_name
-from fauna.rowstore.values import Codec, held_type
-from fauna.sqltypes import BLOBS, TEXTS, Kind, Stored, varbinary
+from fauna.rowstore.values import Codec
+from fauna.sqltypes import BLOBS, BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, TEXTS, Kind, Stored, varbinary
 
 Key = tuple[Stored, ...]
+Change = tuple[Key, Mapping[int, Stored]]
+"""A row's key, and its new values by position."""
 _LONG: Final = TEXTS | BLOBS | {Kind.JSON}
+_KEPT_BY_CASE: Final = frozenset({*INTEGERS, *FLOATS, *CHARS, *BYTES, *DATETIMES, Kind.DECIMAL, Kind.TIME, Kind.YEAR, Kind.ENUM})
+"""The types whose literals store the same value when they are results of a CASE."""
 _ROW_KEY: Final = Column(ROW_KEY, -1, varbinary(16), nullable=False)
 _ABORT: Final = "~0 + 1"  # an overflow
 FIRST_ROW_ID: Final = 1 << 61
@@ -49,11 +53,6 @@ class Path(NamedTuple):
     sorts: bool
 
 
-def _is_padded_in_index(column: Column) -> bool:
-    held = held_type(column)
-    return held.kind is Kind.CHAR and "nopad" in server_collation(held.collation)
-
-
 class Layout:
     """The layout of one version of a table. A position is an index into `codecs`, where the hidden row key comes last.
 
@@ -64,7 +63,7 @@ class Layout:
     zoned  a generated column, a CHECK or a trigger on MariaDB may depend on the time zone
     long   the positions of columns whose values may take megabytes
     prefixes  by position, the length of each part of the primary key that holds only a prefix
-    padded    the positions of CHAR columns with a NO PAD collation, which an index orders with their trailing spaces
+    padded    the positions of the columns that are `Codec.padded`
     """
 
     def __init__(self, table: Table, *, sharded: bool = False, writes_row_key: bool = False) -> None:
@@ -89,7 +88,7 @@ class Layout:
         self.long = frozenset([at for at, column in enumerate(table.columns) if column.sql_type.kind in _LONG])
         key_parts = table.primary_key.parts if table.primary_key is not None else ()
         self.prefixes = {self._positions[part.column.lower()]: part.length for part in key_parts if part.length}
-        self.padded = frozenset([at for at, column in enumerate(table.columns) if _is_padded_in_index(column)])
+        self.padded = frozenset([at for at, codec in enumerate(self.codecs) if codec.padded])
         self.written = tuple([at for at, column in enumerate(table.columns) if not column.generated])
         self.written += (self.width,) * (self.stores_rowid or writes_row_key)
         self.stored_generated = tuple([at for at, column in enumerate(table.columns) if column.generated and column.stored])
@@ -159,10 +158,34 @@ class Layout:
         return f"INSERT INTO {self.name} ({self._columns}) VALUES {', '.join(rows)}{returning}"
 
     def update(self, key: Key, values: Mapping[int, Stored]) -> str:
-        sets = [f"{self.codecs[at].name} = {self.codecs[at].literal(value)}" for at, value in values.items()]
+        sets = self._assignments({at: self.codecs[at].literal(value) for at, value in values.items()})
+        return f"UPDATE {self.name} SET {sets} WHERE {self.row_condition(key)}{self._one}"
+
+    def _assignments(self, values: Mapping[int, str]) -> str:
+        sets = [f"{self.codecs[at].name} = {value}" for at, value in values.items()]
         # The plan has already applied ON UPDATE CURRENT_TIMESTAMP; naming the column stops MariaDB from doing so again.
         sets += [f"{c.name} = {c.name}" for at, c in enumerate(self.codecs) if c.column.on_update_now and at not in values]
-        return f"UPDATE {self.name} SET {', '.join(sets)} WHERE {self.row_condition(key)}{self._one}"
+        return ", ".join(sets)
+
+    def merged(self, changes: Sequence[Change]) -> str:
+        """Return one statement with the effect of each row's `update` in turn, or "" if there is none.
+
+        The keys must be integers that ascend as the index does, so that MariaDB checks constraints and cascades in the same
+        order. The warnings of generated columns need a statement per row."""
+        if self.table.primary_key is None or self.key_order != (OrderPart(self.rowid),) or self.has_generated or self.zoned:
+            return ""
+        ids, assigned = [key[0] for key, _ in changes if isinstance(key[0], int)], changes[0][1].keys()
+        if len(ids) < len(changes) or ids != sorted(set(ids)) or any(values.keys() != assigned for _, values in changes):
+            return ""
+        if self.rowid in assigned or any(self.codecs[at].column.sql_type.kind not in _KEPT_BY_CASE for at in assigned):
+            return ""
+        source = f"{self.name} FORCE INDEX (PRIMARY)"  # a table scan would lock the other rows too
+        where = self.any_of([key for key, _ in changes])
+        cases = {}
+        for at in assigned:
+            whens = [f"WHEN {key[0]!r} THEN {self.codecs[at].literal(values[at])}" for key, values in changes]
+            cases[at] = f"CASE {self.codecs[self.rowid].name} {' '.join(whens)} END"
+        return f"UPDATE {source} SET {self._assignments(cases)} WHERE {where}"
 
     def delete(self, key: Key) -> str:
         return f"DELETE FROM {self.name} WHERE {self.row_condition(key)}{self._one}"

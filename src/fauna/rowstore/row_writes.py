@@ -9,7 +9,7 @@ from fauna.catalog.schema import Table
 from fauna.errors import unsupported
 from fauna.execute.auto_increment import counted_as
 from fauna.plan.context import current
-from fauna.rowstore.layout import Key, Layout, row_key_of
+from fauna.rowstore.layout import Change, Key, Layout, row_key_of
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import Reply
 from fauna.rowstore.server_warnings import relayed
@@ -58,6 +58,7 @@ class RowWriter:
         self._layout: Layout | None = None
         self._pending: list[str] = []
         self._row_numbers: list[int] = []  # of the pending rows in their statement
+        self._changes: list[Change] = []  # the pending rows of an UPDATE
         self._characters = 0
         self._has_enum_error = False
 
@@ -101,6 +102,7 @@ class RowWriter:
         if self.note_keys is not None and not values.keys().isdisjoint((*layout.key, *layout.shard_key)):
             self._keep_key(layout, tuple([values.get(at, old) for at, old in zip(layout.key, key, strict=False)]))
         self._add(layout, layout.update(key, values))
+        self._changes.append((key, values))
 
     def delete(self, layout: Layout, rowid: int) -> None:
         key = self._numbers.key(layout, rowid)
@@ -151,10 +153,14 @@ class RowWriter:
         layout, pending, numbers = self._layout, self._pending, self._row_numbers
         if layout is None or not pending:
             return
-        self._pending, self._row_numbers, self._characters = [], [], 0
+        changes = self._changes
+        self._pending, self._row_numbers, self._changes, self._characters = [], [], [], 0
         if self._batches_inserts:
             self._insert_all(layout, pending, numbers)
             return
+        # Each statement has its own binlog events, and a replica syncs its relay log after every event.
+        if len(changes) == len(pending) > 1 and (merged := layout.merged(changes)):
+            pending, numbers = [merged], numbers[:1]
         replies = self._send(layout, pending, self._has_enum_error)
         for reply, number in zip(replies, numbers, strict=True):
             _warn(layout, reply, [number])
