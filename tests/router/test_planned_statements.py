@@ -10,7 +10,7 @@ import pymysql
 import pytest
 
 from tests.router.cluster import Cluster
-from tests.router.shards.support import errno, run
+from tests.router.shards.support import answer, errno, run
 from tests.unit.wire.raw_client import RawClient
 
 _VALUES = {
@@ -301,3 +301,82 @@ def test_the_backslash_of_an_sjis_client_is_neither_missed_nor_duplicated(client
     for statement in (r"INSERT INTO t VALUES ('C:\\tmp', @v)", r"SELECT @v FROM t WHERE k = 'C:\\tmp'"):
         with pytest.raises(pymysql.MySQLError, match="1235.*sjis"):
             rows(client, statement)
+
+
+def test_a_range_finds_char_values_that_their_index_orders_with_padding(client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE t (a CHAR(5) COLLATE utf8mb4_general_nopad_ci NOT NULL, n INT, UNIQUE (a))")
+    rows(client, r"INSERT INTO t VALUES ('A', 1), ('b', 2), ('b\t', 4), ('c', 8)", "SET plan_all_statements = ON")
+    for test, total in {r"a <= 'a\t'": 1, "a > 'b'": 12, r"a BETWEEN 'b' AND 'b\t'": 6, "NOT a = 'c '": 15, "a = 'B'": 2}.items():
+        assert sum([n for (n,) in rows(client, f"SELECT n FROM t WHERE {test}")]) == total, test
+        assert rows(client, f"SELECT SUM(n) FROM t WHERE {test}") == ((total,),), test
+
+
+def test_a_batch_of_changed_rows_is_one_statement_with_their_exact_values(group: Cluster, client: pymysql.Connection) -> None:
+    copies = ", ".join([f"copy_{name}" for name in _COLUMNS])
+    rows(client, f"CREATE TABLE t (id INT PRIMARY KEY, {', '.join([*_VALUES, *[f'copy_{each}' for each in _VALUES]])})")
+    listed = [f"({n}, {', '.join([*each, 'NULL'][n % (len(each) + 1)] for each in _COLUMNS.values())})" for n in range(20)]
+    rows(client, f"INSERT INTO t (id, {', '.join(_COLUMNS)}) VALUES {', '.join(listed)}")
+
+    def writes() -> int:
+        return int(group.server.query("SHOW GLOBAL STATUS LIKE 'Com_update'")[0][1])
+
+    before = writes()
+    rows(client, f"UPDATE t SET {', '.join(f'copy_{name} = {name}' for name in _COLUMNS)} WHERE @x IS NULL")
+    assert rows(client, f"SELECT {copies} FROM t") == rows(client, f"SELECT {', '.join(_COLUMNS)} FROM t")
+    with group.node.connect(database="relay") as other:
+        rows(other, "BEGIN", "DELETE FROM t WHERE id = 19")
+        rows(client, "SET innodb_lock_wait_timeout = 0", "UPDATE t SET n = 1 WHERE id < 17 AND @x IS NULL")
+        assert rows(client, "SELECT ROW_COUNT()") == ((17,),)
+    assert writes() - before < 15
+
+
+_SOURCES = (
+    "CREATE TABLE price (id INT PRIMARY KEY, v INT)",
+    "CREATE TABLE o (id INT PRIMARY KEY, v INT)",
+    "CREATE TABLE seat (id INT, v INT)",
+    "INSERT INTO price VALUES (1, 10)",
+    "INSERT INTO o VALUES (1, 0)",
+    "CREATE VIEW priced AS SELECT o.v, price.v AS price FROM o JOIN price USING (id)",
+    "CREATE FUNCTION f() RETURNS INT RETURN (SELECT v FROM price WHERE id = 1)",
+    "CREATE TRIGGER g BEFORE INSERT ON seat FOR EACH ROW SET NEW.v = (SELECT SUM(v) FROM price)",
+)
+_WAIT_FOR_SOURCES = {
+    "UPDATE o JOIN price USING (id) SET o.v = price.v": True,
+    "UPDATE priced SET v = price": True,
+    "DELETE FROM o WHERE id IN (SELECT id FROM price)": True,
+    "INSERT INTO o VALUES (3, (SELECT v FROM price WHERE id = 1))": True,
+    "INSERT INTO o VALUES (3, f())": True,
+    "INSERT INTO seat VALUES (1, 0)": True,
+    "SET @v = (SELECT SUM(v) FROM price)": True,
+    "SET @v = f()": True,
+    "IF EXISTS (SELECT 1 FROM price) THEN DO 0; END IF": True,
+    "UPDATE o SET v = (SELECT v FROM price WHERE id = 1) + f()": False,
+    "REPLACE INTO o SELECT id, v + f() FROM price": False,
+    "INSERT INTO seat SELECT 1, 0": False,
+    "SELECT f()": False,
+}
+
+
+@pytest.mark.parametrize("begin", [("BEGIN",), ()])
+def test_read_committed_locks_the_sources_that_mariadb_locks(group: Cluster, client: pymysql.Connection, begin: tuple) -> None:
+    run(client, "SET plan_all_statements = ON")
+    group.server.query("CREATE OR REPLACE DATABASE plain")
+    with group.server.connect(database="plain") as plain:
+        for server, connection, database in ((group.server, plain, "plain"), (group.node, client, "relay")):
+            run(connection, *_SOURCES, "SET innodb_lock_wait_timeout = 0")
+            with server.connect(database=database) as other:
+                run(other, "BEGIN", "UPDATE price SET v = 20")
+                for statement, waits in _WAIT_FOR_SOURCES.items():
+                    run(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED", *begin)
+                    assert (answer(connection, statement) == 1205) == waits, (database, statement)
+                    run(connection, "ROLLBACK")
+    group.server.query("DROP DATABASE plain")
+
+
+def test_set_transaction_applies_to_one_autocommit_query(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 1)")
+    with group.node.connect(database="relay") as other:
+        run(other, "BEGIN", "UPDATE t SET v = 2")
+        assert run(client, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "SELECT v FROM t") == [(2,)]
+        assert run(client, "SELECT v FROM t") == [(1,)]
+        assert run(client, "SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "SELECT v, @x FROM t") == [(2, None)]

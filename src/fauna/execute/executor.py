@@ -41,6 +41,8 @@ class Locking:
 
 
 LOCKED: Final = Locking()
+FOR_VALUE: Final = Locking(shared=True)
+"""The mode of the subqueries of SET, IF and RETURN on a cluster."""
 
 
 class Executor(Protocol):

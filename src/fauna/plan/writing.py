@@ -352,6 +352,7 @@ class RowwiseUpdatePlan:
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
     searched: tuple[LockedRows, ...] = ()
+    joins: bool = False  # it has several tables, in such a list or in a view
 
 
 @dataclass(frozen=True, slots=True)

@@ -103,6 +103,7 @@ class Transaction(RemoteTransaction):
         self.batches_inserts = False  # computing a row of the running INSERT cannot observe the rows before it
         self.peeked: set[Stored] = set()  # the rowids that the last scan by `peek` has met
         self._pinned: set[int] = set()  # tables whose metadata lock keeps running DDL from finishing
+        self._always_locks_sources = False
 
     @property
     def snapshot(self) -> Transaction:
@@ -116,16 +117,17 @@ class Transaction(RemoteTransaction):
     @property
     def locks_sources(self) -> bool:
         """Tell whether a write takes shared locks on the other tables that it reads."""
-        return not self.reads_latest
+        return self._always_locks_sources or not self.reads_latest
 
     @contextmanager
-    def writing_to(self, targets: Collection[str]) -> Iterator[None]:
-        """Run a write statement on the tables with these physical names."""
-        outer, self.targets = self.targets, targets
+    def writing_to(self, targets: Collection[str], *, locks_sources: bool) -> Iterator[None]:
+        """Run a write statement on the tables with these physical names. locks_sources: even at READ COMMITTED."""
+        outer = self.targets, self._always_locks_sources
+        self.targets, self._always_locks_sources = targets, locks_sources
         try:
             yield
         finally:
-            self.targets = outer
+            self.targets, self._always_locks_sources = outer
 
     def rollback_to(self, name: str | None) -> None:
         super().rollback_to(name)
@@ -403,8 +405,9 @@ class _Execution:
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
         if any(column.is_encrypted for column in layout.table.columns):
             self._transaction.host.settle_keys()
-        self._transaction.changes_count += len(statements)
-        return self._transaction.send(layout, statements, strict=current().strict and not has_enum_error)
+        replies = self._transaction.send(layout, statements, strict=current().strict and not has_enum_error)
+        self._transaction.changes_count += sum([max(reply.affected, 1) for reply in replies])
+        return replies
 
 
 class _Locks:
@@ -466,19 +469,22 @@ class RemoteStatements:
     def query(self, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> Rows:
         return self._read(sql, params, _Locks(self.branch, LATEST, takes=self._latest, of_query=True), inline)
 
-    def groups(self, grouping: Grouping, params: Params) -> Rows | None:
-        """Have MariaDB compute a grouping query from the snapshot. Return None if `query` must run it instead."""
-        if self._latest:
+    def groups(self, grouping: Grouping, params: Params, *, shared: bool = False) -> Rows | None:
+        """Have MariaDB compute a grouping query, from the snapshot or with shared locks. Return None if it cannot."""
+        if self.branch.targets if shared else self._latest:
             return None
+        lock = SHARED_LOCK if shared else ""
         transaction = self._host.continuing(self.branch)
         try:
             query = PushedQuery(grouping, params, self._layout, self._computed, transaction.numbers)
-            if transaction.before_scan("") or any(map(transaction.new_indexes, query.layouts.values())):
-                return None
             first, *others = query.layouts.values()
+            if transaction.before_scan(lock) != lock or any(map(transaction.new_indexes, query.layouts.values())):
+                return None
+            if shared and others:  # a search for rows that move between shards follows one table per fetch
+                return None
             for layout in others:  # pins its definition
                 transaction.fetch(layout, f"SELECT 1 FROM {layout.name} LIMIT 0")
-            return MemoryRows(query.rows(transaction.fetch(first, query.text)))
+            return MemoryRows(query.rows(transaction.fetch(first, query.text + lock)))
         except NotPushable:
             return None
         except SqlError as problem:

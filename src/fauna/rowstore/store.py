@@ -19,7 +19,7 @@ from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
 from fauna.rowstore.server import COMMIT, TABLE_LOCKS, Effect, RawRow, Reply, Server
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, Params
+from fauna.shard.shard import REPEATABLE_READ, Isolation, Params
 from fauna.sqltypes import Row, Stored
 
 if TYPE_CHECKING:
@@ -51,8 +51,9 @@ class StoreTransaction(Protocol):
     @property
     def is_open(self) -> bool: ...
     def reader(self, shard: int) -> RemoteStatements: ...
+    def writer(self, shard: int) -> RemoteStatements: ...
     def rollback(self) -> None: ...
-    def writing_to(self, targets: Collection[str]) -> AbstractContextManager[None]: ...
+    def writing_to(self, targets: Collection[str], *, locks_sources: bool) -> AbstractContextManager[None]: ...
     def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int: ...
     def next_row_id(self, table: Table) -> int: ...
 
@@ -164,8 +165,8 @@ class RowStore:
         return Transaction(self, isolation, lock_wait_timeout_s, alone=alone)
 
     def begin(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> StoreTransaction:
-        """Begin a transaction. A single statement runs at the session's level, which decides about gap locks."""
-        transaction = self._transaction(self._level if alone else isolation, lock_wait_timeout_s, alone=alone)
+        """Begin a transaction. alone: it lasts for one statement."""
+        transaction = self._transaction(isolation, lock_wait_timeout_s, alone=alone)
         if self._reading is not None and self._reading is self._latest:
             transaction.take_over(self._reading)
         self._latest = transaction
@@ -192,15 +193,18 @@ class RowStore:
         return self._latest if transaction is self._reading and self._latest is not None else transaction
 
     @contextmanager
-    def reading(self, transaction: StoreTransaction | None, shards: Collection[int] | None) -> Iterator[StoreTransaction]:
+    def reading(
+        self, transaction: StoreTransaction | None, shards: Collection[int] | None, level: Isolation = REPEATABLE_READ
+    ) -> Iterator[StoreTransaction]:
         """Provide the transaction in which a query sees one state: the given one, the open one, or one of its own.
 
-        shards  the shards that the query reads; None if it may read any"""
+        shards  the shards that the query reads; None if it may read any
+        level   the isolation level of a transaction of its own"""
         transaction = transaction or (self._latest if self._latest is not None and self._latest.is_open else None)
         if transaction is not None:
             yield transaction
             return
-        reading = self._reading = self._latest = self._transaction(Isolation.REPEATABLE_READ, self._lock_wait_s, alone=True)
+        reading = self._reading = self._latest = self._transaction(level, self._lock_wait_s, alone=True)
         try:
             yield reading
         finally:

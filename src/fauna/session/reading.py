@@ -6,13 +6,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from fauna.execute.executor import LOCKED, Locking
+from fauna.execute.executor import FOR_VALUE, LOCKED, Locking
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import to_read
 from fauna.shard.postponed import Postponed
 from fauna.shard.shard import LATEST, REPEATABLE_READ, SERIALIZABLE, MatchCheck, Rows, TableAccess, Transaction
-from fauna.sqltypes import MustWait, Stored
+from fauna.sqltypes import MustMove, MustWait, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -74,9 +74,18 @@ def read_for_value(
     reads: Sequence[TableAccess], inline: bool = False,
 ) -> Rows:  # fmt: skip
     """Read the subqueries of SET or IF.  A cluster has no provisional snapshots, so it takes InnoDB's shared locks instead."""
-    if transaction is not None and session.remote is not None and reads and _is_provisional(session):
-        return lock_and_read(session, transaction, statement, distribution, args, reads, Locking(LATEST, inline=inline))
-    return read(session, transaction, statement, distribution, args, reads, inline)
+    transactions, running = session.transactions, session.statement
+    # Separate evaluations would release their locks one by one, so only their shared snapshot gives them one state.
+    is_split = transactions.shares_snapshot and not (transactions.gathering or transactions.within or running.calls)
+    if session.remote is None or not reads or not running.always_locks_sources or is_split:
+        return read(session, transaction, statement, distribution, args, reads, inline)
+    if inline:
+        raise MustMove
+    rows = lock_and_read(session, transactions.for_locking(), statement, distribution, args, reads, FOR_VALUE)
+    durable = transactions.end_statement() if transaction is None else None  # the rows are buffered
+    if durable is not None:
+        durable.wait()
+    return rows
 
 
 def read_in_body(
@@ -103,6 +112,8 @@ def read_for_write(
         # The values of a new row must not open the snapshot.  Without conflict checks, copied rows must be current and stay so.
         # A cluster has no conflict check for copied rows, and takes InnoDB's shared locks instead.
         lock = transactions.overwrites() if reads and session.remote is None else LATEST
+    elif not lock and session.remote is not None and session.statement.always_locks_sources:
+        lock = LATEST
     elif not lock and reads and not transactions.explicit and transactions.guards_reads:
         lock = not session.variables.values["innodb_snapshot_isolation"]
     elif not lock and not reads and transactions.opened.isolation is SERIALIZABLE and session.remote is None:

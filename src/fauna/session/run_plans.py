@@ -134,8 +134,7 @@ def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | Non
         session.variables.restore(saved)
     if transaction is None:
         if plan.tables:
-            session.transactions.end_autocommit_read()
-            rows = session.executor.read(None, step, statement, args, (), inline=inline)
+            rows = _in_autocommit(session, statement, step, args)
         else:
             params = statement.params.build(args, session.supply)
             rows = session.instance.means.without_tables.query(statement.sql, params, inline=inline, watch=session.watch)
@@ -193,6 +192,17 @@ def _past_query(session: State, plan: QueryPlan, statement: ShardStatement, args
     if plan.sequences:
         return _all_at_once(session, plan, rows, session.diagnostics.context, args)
     return _result(session, plan, rows, session.diagnostics.context, args, sort)
+
+
+def _in_autocommit(session: State, statement: ShardStatement, step: ReadStep, args: Args) -> Rows:
+    """Start a query that consumes SET TRANSACTION, unless the attempt is abandoned and will be repeated."""
+    try:
+        rows = session.executor.read(None, step, statement, args, (), inline=session.statement.inline)
+    except SqlError:
+        session.transactions.end_autocommit_read()
+        raise
+    session.transactions.end_autocommit_read()
+    return rows
 
 
 def _in_transaction(

@@ -52,6 +52,7 @@ class Statement:
     used              the tables of the enclosing statements, by database and name
     writes            it, or an enclosing statement, is a write that calls functions or fires triggers
     selects           it, or the statement whose function it is part of, is a SELECT that calls functions
+    lax_sources       on a cluster: it, or the write that it is part of, locks no source rows at READ COMMITTED
     assigns           it, or an enclosing statement, stores what its functions return, as `SET @v` does
     takes             its rows go to a routine's variables
     hides_values      its messages quote no values: see `plan.hidden_values`
@@ -71,6 +72,7 @@ class Statement:
         "calls", "constants_by_row", "has_context", "inline", "note", "fetch_stats", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
         "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects", "definitions",
+        "lax_sources",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -86,7 +88,7 @@ class Statement:
         self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES
-        self.writes = self.selects = self.assigns = self.takes = self.hides_values = False
+        self.writes = self.selects = self.lax_sources = self.assigns = self.takes = self.hides_values = False
         self.outermost: Statement | None = None
         self.definitions: Catalog | None = None
         self.mask: SqlError | None = None
@@ -96,3 +98,10 @@ class Statement:
         self.errno = 0
         self.is_unsent = False
         self.batch: Batch | None = None
+
+    @property
+    def always_locks_sources(self) -> bool:
+        """Tell whether InnoDB takes shared locks for the statement's subqueries and joins even at READ COMMITTED.
+
+        The outermost statement decides for its triggers and functions too."""
+        return not (self.selects or self.lax_sources)

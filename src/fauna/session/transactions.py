@@ -227,7 +227,8 @@ class Transactions:
     def _open(self, isolation: Isolation, *, consistent_snapshot: bool = False, alone: bool = False) -> Transaction:
         self.opened = Opened(next(_numbers), time.time(), isolation)
         if self.remote is not None:
-            transaction = cast(Transaction, self.remote.begin(isolation, self._lock_wait_timeout_s(), alone=alone))
+            level = self.next.level if alone else isolation  # it decides about a single statement's locks on gaps and sources
+            transaction = cast(Transaction, self.remote.begin(level, self._lock_wait_timeout_s(), alone=alone))
         else:
             transaction = self._storage.begin(
                 isolation,
@@ -245,6 +246,11 @@ class Transactions:
             if isolation is REPEATABLE_READ:
                 transaction.keep_snapshot()
         return transaction
+
+    @property
+    def level(self) -> Isolation:
+        """The isolation level of the open transaction, or else of the next one."""
+        return self.opened.isolation if self.explicit and self.current is not None else self.next.level
 
     @property
     def guards_reads(self) -> bool:

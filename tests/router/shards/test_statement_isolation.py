@@ -102,14 +102,17 @@ READS = {
 
 
 @pytest.mark.parametrize("name", READS)
-def test_an_autocommit_statement_reads_one_snapshot(pair, name):
+def test_an_autocommit_statement_reads_one_snapshot(server, pair, name):
     first, second = pair
     run(first, *ACCOUNTS, "DO GET_LOCK('resume', 30)")
-    with ThreadPoolExecutor(1) as pool:
+    with ThreadPoolExecutor(2) as pool:
         read = pool.submit(run, second, *READS[name])
         until(lambda: read.done() or run(first, "SELECT IS_USED_LOCK('reached')") != [(None,)])
-        run(first, f"UPDATE x SET n = n + IF(id = {LOW}, -10, 10)", "DO RELEASE_ALL_LOCKS()")
+        transfer = pool.submit(server.query, f"UPDATE relay.x SET n = n + IF(id = {LOW}, -10, 10)")
+        wait([transfer], timeout=0.2)  # on a cluster it waits for the shared locks of SET, IF and CALL
+        run(first, "DO RELEASE_ALL_LOCKS()")
         assert read.result() == [(200,)]
+        transfer.result()
     assert run(second, "DO RELEASE_ALL_LOCKS()", f"SELECT g({HIGH})") == [(110,)]
 
 
@@ -177,3 +180,19 @@ def test_a_statement_is_not_refused_for_its_own_moves(client):
     )
     run(client, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN", f"UPDATE t SET k = {LOW}")
     assert run(client, "SELECT k FROM t FOR UPDATE") == [(LOW,), (LOW,)]
+
+
+def test_read_committed_locks_the_rows_that_values_and_conditions_read(shards, client):
+    run(client, "CREATE TABLE price (id INT PRIMARY KEY, v INT)", "CREATE TABLE o (id INT PRIMARY KEY, v INT)")
+    run(client, "CREATE TRIGGER g BEFORE DELETE ON o FOR EACH ROW SET @v = (SELECT SUM(v) FROM price)")
+    run(client, f"INSERT INTO price VALUES ({LOW}, 1), ({HIGH}, 1)", "INSERT INTO o VALUES (1, 0)")
+    run(client, "SET innodb_lock_wait_timeout = 0, tx_isolation = 'READ-COMMITTED'")
+    total = "(SELECT SUM(v) FROM price)"
+    with shards.node.connect(database="relay") as other:
+        run(other, "BEGIN", f"UPDATE price SET v = 2 WHERE id = {HIGH}")
+        for begin in ("ROLLBACK", "BEGIN"):
+            for statement in (f"INSERT INTO o VALUES (2, {total})", "DELETE FROM o", f"SET @v = {total}"):
+                run(client, begin)
+                assert errno(client, statement) == 1205, (begin, statement)
+        dirty = ("ROLLBACK", "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "SELECT SUM(v) FROM price")
+        assert run(client, *dirty) == [(3,)]

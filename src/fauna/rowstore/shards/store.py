@@ -9,7 +9,7 @@ from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.shards.one_shard import OneShardTransaction
 from fauna.rowstore.shards.transaction import ShardedTransaction
 from fauna.rowstore.store import StoreTransaction
-from fauna.shard.shard import Isolation
+from fauna.shard.shard import REPEATABLE_READ, Isolation
 
 
 class ShardedStore(ShardConnections):
@@ -26,24 +26,26 @@ class ShardedStore(ShardConnections):
             return super().begin(isolation, lock_wait_timeout_s, alone=alone)
         transaction, self._of_query = self._of_query, None
         if transaction is None:
-            transaction = ShardedTransaction(self, self._level if alone else isolation, lock_wait_timeout_s, alone=alone)
+            transaction = ShardedTransaction(self, isolation, lock_wait_timeout_s, alone=alone)
         self._current = transaction
         return transaction
 
     @contextmanager
-    def reading(self, transaction: StoreTransaction | None, shards: Collection[int] | None) -> Iterator[StoreTransaction]:
+    def reading(
+        self, transaction: StoreTransaction | None, shards: Collection[int] | None, level: Isolation = REPEATABLE_READ
+    ) -> Iterator[StoreTransaction]:
         current = self._current if self._current is not None and (transaction is not None or self._current.is_open) else None
         if not self.is_sharded or transaction is not None and transaction is not current:  # it has begun on one shard
-            with super().reading(transaction, shards) as reading:
+            with super().reading(transaction, shards, level) as reading:
                 yield reading
         elif current is None:
-            with self._own_transaction(shards) as own:
+            with self._own_transaction(shards, level) as own:
                 yield own
         elif not current.reads_latest or current.reads_with_locks or shards is not None and len(shards) < 2:
             yield current
         elif shards is not None and not current.is_large and self.local is None:  # it has no changes that the query must see
             try:
-                with self._own_transaction(shards) as own:
+                with self._own_transaction(shards, level) as own:
                     yield own
             finally:
                 self._current = current
@@ -52,8 +54,8 @@ class ShardedStore(ShardConnections):
                 yield current
 
     @contextmanager
-    def _own_transaction(self, shards: Collection[int] | None) -> Iterator[ShardedTransaction]:
-        own = self._current = self._of_query = ShardedTransaction(self, Isolation.REPEATABLE_READ, self._lock_wait_s, alone=True)
+    def _own_transaction(self, shards: Collection[int] | None, level: Isolation) -> Iterator[ShardedTransaction]:
+        own = self._current = self._of_query = ShardedTransaction(self, level, self._lock_wait_s, alone=True)
         own.expected = shards
         try:
             yield own

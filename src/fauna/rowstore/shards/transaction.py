@@ -242,8 +242,8 @@ class ShardedTransaction:
     # ── writes ──
 
     @contextmanager
-    def writing_to(self, targets: Collection[str]) -> Iterator[None]:
-        """Run a write statement on the tables with these physical names."""
+    def writing_to(self, targets: Collection[str], *, locks_sources: bool) -> Iterator[None]:
+        """Run a write statement on the tables with these physical names. A branch locks sources in any case."""
         outer = self._targets, self._unchecked
         self._targets, self._unchecked = targets, {}
         try:

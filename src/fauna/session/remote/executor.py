@@ -8,19 +8,18 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeVar, cast
 
-from fauna.catalog.schema import Table
 from fauna.errors import SqlError
 from fauna.execute import scatter_gather
 from fauna.execute.bulk_insert import BulkRows
-from fauna.execute.executor import Executor, Locking, RowsMoved
+from fauna.execute.executor import FOR_VALUE, Executor, Locking, RowsMoved
 from fauna.execute.run import Args, Counts, Run
-from fauna.plan.parameters import ShardStatement
+from fauna.plan.parameters import Grouping, ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
-from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
+from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.rowstore.store import RowStore, StoreTransaction
 from fauna.rowstore.table_names import calls_routines, names_tables
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.shard import Params, Rows, TableAccess, Transaction
+from fauna.shard.shard import REPEATABLE_READ, Isolation, Params, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored
 
 if TYPE_CHECKING:
@@ -56,10 +55,16 @@ class RemoteRows:
             return run()
         return self._restarting(partial(self._on_shared_snapshot, run) if session.transactions.shares_snapshot else run)
 
+    @property
+    def _query_level(self) -> Isolation:
+        """The level of a query's own transaction, whose fetches share one snapshot unless the client asks for dirty reads."""
+        level = self._session.transactions.level
+        return level if level is Isolation.READ_UNCOMMITTED else REPEATABLE_READ
+
     def _on_shared_snapshot(self, run: Callable[[], Rows]) -> Rows:
         """Keep the store's read transaction open until the statement ends. Later reads find it, and a write continues it."""
         snapshot = self._session.transactions.snapshot
-        if not snapshot.reader(partial(self._store.reading, None, None)).is_open and not self._shared_reads:
+        if not snapshot.reader(partial(self._store.reading, None, None, self._query_level)).is_open and not self._shared_reads:
             snapshot.release()
         self._shared_reads += 1
         try:
@@ -75,8 +80,7 @@ class RemoteRows:
         self, transaction: StoreTransaction | None, step: ReadStep, statement: ShardStatement, args: Args,
         reads: Sequence[TableAccess],
     ) -> Rows:  # fmt: skip
-        statements = [statement] if isinstance(step, OnOneShard) else [each.gather.statement for each in step.gathers]
-        groupings = {each.sql: each.grouping for each in statements if each.grouping is not None}
+        groupings = _groupings(step, statement)
         expected: dict[tuple[str, tuple[Stored, ...]], set[int]] = {}
 
         def expect(shard: int, sql: str, params: Params) -> None:
@@ -90,7 +94,8 @@ class RemoteRows:
                 groups = reader.groups(groupings[sql], params) if sql in groupings else None
                 return groups if groups is not None else reader.query(sql, params, reads, inline=False)
 
-        with self._store.reading(transaction, None if calls_routines(statement.sql) else _shards_of(step)) as reading:
+        shards = None if calls_routines(statement.sql) else _shards_of(step)
+        with self._store.reading(transaction, shards, self._query_level) as reading:
             try:
                 with _searching(reading, step):  # the reads of an autocommit write take locks
                     return self._rows(step, statement, args, read, expect)
@@ -103,13 +108,20 @@ class RemoteRows:
     ) -> Rows:  # fmt: skip
         if locking.inline:
             raise MustMove
+        remote = cast(StoreTransaction, transaction)
+        groupings = _groupings(step, statement) if locking is FOR_VALUE else {}
 
         def read(shard: int, sql: str, params: Params) -> Rows:
-            writer = transaction.writer(shard)
+            writer = remote.writer(shard)
+            if sql in groupings and (groups := writer.groups(groupings[sql], params, shared=True)) is not None:
+                return groups
             return writer.lock_query(sql, params, reads, match=locking.match, inline=False, shared=locking.shared)
 
-        with _searching(cast(StoreTransaction, transaction), step):
-            return self._rows(step, statement, args, read)
+        def run() -> Rows:
+            with _searching(remote, step):
+                return self._rows(step, statement, args, read)
+
+        return self._restarting(run) if locking is FOR_VALUE else run()
 
     def _rows(
         self, step: ReadStep, statement: ShardStatement, args: Args, read: scatter_gather.Read, expect: _Expect | None = None
@@ -145,30 +157,32 @@ class RemoteRows:
         transaction = cast(StoreTransaction, run.transaction)
         outer, transaction.batches_inserts = transaction.batches_inserts, not any(_reads_between_rows(each) for each, _ in plans)
         try:
-            return self._writing(run, [plans[0][0].table], lambda: self._writes.insert(run, plans, tail), is_repeatable)
+            return self._writing(run, plans[0][0], lambda: self._writes.insert(run, plans, tail), is_repeatable)
         finally:
             transaction.batches_inserts = outer
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
-        tables = [plan.table] if isinstance(plan, (UpdatePlan, DeletePlan)) else [target.table for target in plan.targets]
-
         def write() -> Counts:
             with cast(StoreTransaction, run.transaction).searching_shards() if len(step.shards) > 1 else nullcontext():
                 return self._writes.change(run, plan, args, step)
 
-        return self._writing(run, tables, write, True)
+        return self._writing(run, plan, write, True)
 
-    def _writing(self, run: Run, tables: Sequence[Table], write: Callable[[], Counts], is_repeatable: bool) -> Counts:
+    def _writing(self, run: Run, plan: InsertPlan | ChangePlan, write: Callable[[], Counts], is_repeatable: bool) -> Counts:
         if run.inline:
             raise MustMove
         transaction = cast(StoreTransaction, run.transaction)
+        tables = [plan.table] if isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)) else [each.table for each in plan.targets]
+        statement = self._session.statement
+        if not self._session.transactions.within:
+            statement.lax_sources = _has_lax_sources(plan)
         self._store.report_lost_locks()
         self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
         run.unique_probes = transaction.unique_probes
 
         def write_all() -> Counts:
-            with transaction.writing_to([table.physical for table in tables]):
+            with transaction.writing_to([table.physical for table in tables], locks_sources=statement.always_locks_sources):
                 return write()
 
         return self._restarting(write_all) if is_repeatable else write_all()
@@ -191,6 +205,18 @@ class RemoteRows:
         return None
 
     packets = packet_source = write_row = write_alone = insert_stored = _no_fast_path
+
+
+def _has_lax_sources(plan: InsertPlan | ChangePlan) -> bool:
+    """Tell whether InnoDB reads a write's sources without locks at READ COMMITTED: in INSERT … SELECT and a one-table UPDATE."""
+    if isinstance(plan, InsertPlan):
+        return plan.selected is not None
+    return isinstance(plan, UpdatePlan) or isinstance(plan, RowwiseUpdatePlan) and not plan.joins
+
+
+def _groupings(step: ReadStep, statement: ShardStatement) -> dict[str, Grouping]:
+    statements = [statement] if isinstance(step, OnOneShard) else [each.gather.statement for each in step.gathers]
+    return {each.sql: each.grouping for each in statements if each.grouping is not None}
 
 
 def _searching(transaction: StoreTransaction, step: ReadStep) -> AbstractContextManager[None]:

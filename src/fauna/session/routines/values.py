@@ -52,7 +52,7 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     running.note, running.outermost = before.note, around.outermost or around
     if session.transactions.within:
         running.used, running.writes, running.assigns = around.used, around.writes, around.assigns
-        running.selects = around.selects
+        running.selects, running.lax_sources = around.selects, around.lax_sources
     else:
         running.started_s = session.storage.clock.statement_s()
     return running

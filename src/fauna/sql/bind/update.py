@@ -109,6 +109,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
             is_shared = sum(each.table.id == target.source.table.id for each in tables.values()) > 1
             sets[alias] = checked_sets(context, target.source, sets[alias], seen=reads, is_shared=is_shared)
     sets = {alias: staying_in(context, tables[alias], tables[alias].partitions, s) for alias, s in sets.items()}
+    joins = several or len(list(table_sources(source))) > 1
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
     key_order = () if several else _key_order(source, sets)
     if not (several or key_order or statement.ignore or statement.limit is not None):
@@ -138,7 +139,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     check_conditions(context, rows)
     plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore)
-    return replace(plan, notes=tuple(context.notes), match=match, is_multi=not isinstance(statement.source, ast.NamedTable))
+    return replace(plan, notes=tuple(context.notes), match=match, is_multi=several, joins=joins)
 
 
 def _key_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> tuple[OrderKey, ...]:
