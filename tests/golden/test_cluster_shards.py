@@ -30,6 +30,7 @@ DIFFERENT = {
     ("whole/together", 128): _GAPS,
     **{("write/auto_increment", line): _GAPS for line in (99, 101)},
     ("write/ignored_rows", 24): _GAPS,
+    **{("write/unique_key_as_clustered_key", line): "ALTER TABLE numbers rows by their hidden key" for line in (9, 31)},
     **{("write/strict_mode", line): _GAPS for line in (220, 234, 244, 286)},
 }
 NOT_COMPARED = {
