@@ -53,13 +53,21 @@ class _Pool:
     returned: int = 0
 
 
+class _Index:
+    """The sequences of one catalog version, by id."""
+
+    def __init__(self, catalog: Catalog | None, by_id: dict[int, Sequence]) -> None:
+        self.catalog: Final = catalog
+        self.by_id: Final = by_id
+
+
 class Sequences:
     """The instance's pools.  Values that a transaction reserves under its own lock stay private until it commits."""
 
     def __init__(self, shard: Shard, catalog: Callable[[], Catalog]) -> None:
         self._shard = shard
         self._catalog = catalog
-        self._by_id: tuple[Catalog | None, dict[int, Sequence]] = None, {}
+        self._index = _Index(None, {})
         self._lock = threading.Lock()
         self._pools: dict[int, _Pool] = {}
 
@@ -192,13 +200,12 @@ class Sequences:
             self._pools.pop(number, None)
 
     def must_get(self, number: int) -> Sequence:
-        catalog, (known_for, by_id) = self._catalog(), self._by_id
-        if known_for is not catalog:
-            by_id = {sequence.id: sequence for sequence in self._all()}
-            self._by_id = catalog, by_id
-        if number not in by_id:
+        catalog, index = self._catalog(), self._index
+        if index.catalog is not catalog:
+            index = self._index = _Index(catalog, {sequence.id: sequence for sequence in self._all()})
+        if number not in index.by_id:
             raise error("UNKNOWN_SEQUENCES", number)
-        return by_id[number]
+        return index.by_id[number]
 
     def _all(self) -> Iterator[Sequence]:
         for database in self._catalog().databases.values():
