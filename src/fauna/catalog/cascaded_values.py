@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from fauna.catalog.charsets import charset_of, string_codec
 from fauna.catalog.values import keeps_values
 from fauna.sqltypes import BYTES, CHARS, INT64_MAX, INTEGERS, Kind, SqlType, Stored, integer_range
 
@@ -45,3 +46,19 @@ def fit_of(parent: SqlType, child: SqlType) -> Fit | None:
         return Fit(0, len(child.members))
     bits = len(child.members) if child.kind is Kind.SET else child.length
     return Fit(0, min((1 << bits) - 1, INT64_MAX)) if child.kind in (Kind.SET, Kind.BIT) and bits < 64 else None
+
+
+def cascaded_by_innodb(parent: SqlType, child: SqlType, value: Stored) -> Stored:
+    """Return the child's value after InnoDB's own cascade, which copies the parent's bytes with their padding.
+
+    InnoDB pads a CHAR(n) to n bytes, or to its largest size if a space takes more than one byte."""
+    if not isinstance(value, str) or child.kind not in CHARS:
+        return value
+    if child.kind is Kind.CHAR:
+        return value.rstrip(" ")
+    if parent.kind is not Kind.CHAR:
+        return value
+    codec = string_codec(parent.collation)
+    space = len(" ".encode(codec))
+    size = parent.length * (charset_of(parent.collation).maxlen if space > 1 else 1)
+    return value + " " * ((size - len(value.encode(codec, "replace"))) // space)

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness.local_cluster import running
+from tests.cluster.chain.support import problems
+from tests.harness.local_cluster import running, until
 from tests.router.shards.support import run
 
 
@@ -24,6 +25,8 @@ def started(shards: int, nodes: int, chain: str = "on"):
 @pytest.fixture(scope="module", params=[1, pytest.param(2, marks=pytest.mark.long)], ids=["one shard", "two shards"])
 def cluster(request):
     with started(request.param, 2) as found:
+        with found.connect() as connection:
+            until(lambda: not problems(connection), "a node's ledger has not started")
         yield found
 
 

@@ -47,6 +47,22 @@ def test_every_state_is_read_back(client):
     assert problems(client) == []
 
 
+@pytest.mark.parametrize("charset", ["utf8mb4", "latin1", "utf16"])
+def test_cascaded_keys_are_recorded_as_stored(client, charset):
+    timeline = Timeline(client)
+    timeline.run(
+        f"CREATE TABLE p (a CHAR(4), b VARCHAR(4), n INT, PRIMARY KEY (a, b, n)) CHARSET {charset}",
+        "CREATE TABLE c (id INT PRIMARY KEY, a VARCHAR(20), b CHAR(4), n INT, "
+        f"FOREIGN KEY (a, b, n) REFERENCES p (a, b, n) ON UPDATE CASCADE) CHARSET {charset}",
+        "INSERT INTO p VALUES ('a', 'b', 1);; INSERT INTO c VALUES (1, 'A', 'B', 1), (2, 'a ', 'b', 1)",
+        "UPDATE p SET n = 2",
+        "UPDATE p SET b = 'x '",
+        "UPDATE p SET a = 'é'",
+    )
+    timeline.check()
+    assert problems(client) == []
+
+
 def test_past_rows_of_a_migrated_versioned_table_are_not_changes(cluster, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE) BROADCAST")
     until(lambda: not problems(client), "a node does not have the table")

@@ -14,6 +14,7 @@ from fauna.binlog.cursor import BinlogError
 from fauna.binlog.events import Rows
 from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
+from fauna.catalog.cascaded_values import cascaded_by_innodb
 from fauna.catalog.schema import ForeignKey, Table
 from fauna.ledger.node.logged_ddl import ALTERED
 from fauna.ledger.node.store import Store
@@ -153,8 +154,14 @@ class RowChanges:
                 if is_unknown or after is not None:
                     self.request_copy(table)
             if child is not None and theirs is not None and own is not None:
-                new = [after[at] if after is not None and action == "CASCADE" else None for at in theirs]
-                self._act(child, own, old, None if after is None and action == "CASCADE" else dict(zip(own, new, strict=True)))
+                new: dict[int, Any] | None = dict.fromkeys(own) if action == "SET NULL" else None
+                if after is not None and action == "CASCADE":  # an unchanged part of the key keeps the child's spelling
+                    new = {
+                        mine: cascaded_by_innodb(parent.columns[at].sql_type, child.columns[mine].sql_type, after[at])
+                        for at, mine in zip(theirs, own, strict=True)
+                        if after[at] != before[at]
+                    }
+                self._act(child, own, old, new)
 
     def _act(self, child: LedgerTable, places: list[int], old: list[Any], new: dict[int, Any] | None) -> None:
         for held in self._matching(child, places, old):
