@@ -54,6 +54,8 @@ def supplied(session: State, name: str) -> Any:
 def _as_definer(session: State, asked: str) -> Any:
     name, _, definer = asked.partition(" ")
     with as_definer(session, definer):
+        if name == "current_role":  # unlike a routine, a view never has the reader's active role
+            return current_role(session.security.effective, "")
         return supplied(session, name)
 
 

@@ -87,6 +87,9 @@ def test_a_view_is_read_as_its_definer(story: Story) -> None:
         CREATE ROLE admins
         SET ROLE admins
         SELECT * FROM ww.who => [('w@%', None, 'root@localhost')]
+        CREATE VIEW own AS SELECT CURRENT_ROLE()
+        SELECT *, CURRENT_ROLE() FROM own => [(None, 'admins')]
+        DROP VIEW own
         SELECT *, CURRENT_USER() FROM ww.reader, ww.outside => [('root@%', 'w@%', 'root@%')]
         w: CREATE VIEW ww.names AS SELECT table_name FROM information_schema.tables WHERE table_schema = 'd'
         SELECT * FROM ww.names => []
