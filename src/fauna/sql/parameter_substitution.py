@@ -13,6 +13,7 @@ from fauna.sql.convert.timestamp import as_local_time
 from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 
 _Tree = TypeVar("_Tree")
+CLOCK_FUNCTIONS: Final = ("NOW", "SYSDATE", "CURTIME", "UTC_TIME", "UTC_TIMESTAMP")
 _ROUNDING: Final = ("ROUND", "TRUNCATE")
 _KEEPING_FRACTIONS: Final = ("TIME", "TIMESTAMP", "TIMEDIFF", "TIME_TO_SEC", "UNIX_TIMESTAMP", "CONVERT_TZ")
 _TEMPORAL: Final = {
@@ -68,9 +69,9 @@ def literal(sql_type: SqlType, value: Stored) -> ast.Expr:
 def deciding(tree: object) -> frozenset[int]:
     """Return the markers whose values a plan depends on.
 
-    An integer alone in ORDER BY or GROUP BY is the position of a column, unless a variable holds it.  The digits of ROUND, the
-    format of STR_TO_DATE and the fraction of a selected time decide a type.  RETURNING and an aggregate's LIMIT take no
-    parameters."""
+    An integer alone in ORDER BY or GROUP BY is the position of a column, unless a variable holds it.  The digits of ROUND and
+    NOW, the format of STR_TO_DATE and the fraction of a selected time decide a type.  RETURNING and an aggregate's LIMIT take
+    no parameters."""
     found: set[int] = set()
 
     def visit(node: object) -> None:
@@ -80,6 +81,8 @@ def deciding(tree: object) -> frozenset[int]:
             found.update(_below(node.limit))
         elif isinstance(node, ast.Call) and (node.name == "STR_TO_DATE" or node.name.upper() in _ROUNDING):
             found.update(index for arg in node.args[1:] for index in _of_constant(arg))
+        elif isinstance(node, ast.Call) and node.name in CLOCK_FUNCTIONS:
+            found.update(_of_constant(node))
         elif isinstance(node, (ast.Insert, ast.Delete)) and node.returning:
             found.update(_below(node.returning))
         elif isinstance(node, ast.SelectItem):

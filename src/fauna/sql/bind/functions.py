@@ -15,7 +15,7 @@ from fauna.catalog.charsets import must_charset as charset_named
 from fauna.catalog.charsets import must_collation as collation_named
 from fauna.catalog.collation_revisions import current_revision, public_name
 from fauna.catalog.literals import NAME_MAX, quote_name
-from fauna.errors import error, unsupported
+from fauna.errors import SqlError, error, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Slot, Typed, extra_scale, is_volatile_call, runtime_scale
 from fauna.ir.operations import (
     SAME,
@@ -98,6 +98,7 @@ from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.results import fraction_of, width
 from fauna.sql.functions.settings import DEFAULT_SETTINGS
+from fauna.sql.parameter_substitution import CLOCK_FUNCTIONS
 from fauna.sql.runtime.declared import DECLARED
 from fauna.sqltypes import (
     BIGINT_TYPE,
@@ -188,6 +189,11 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         if node.name == "CHAR" and isinstance(arg, ast.UnitArg):
             charset_named(arg.name)  # of USING: error 1115 for an unknown one
         args.append(Const(varchar(len(arg.name)), False, arg.name) if isinstance(arg, ast.UnitArg) else binder.scalar(arg))
+    if entry.name in CLOCK_FUNCTIONS and args:
+        digits = constant_digits(binder, node.args[0], args[0])
+        if digits is None:  # it decides the type, so it cannot differ between rows
+            raise SqlError(1064, "42000", f"The precision of {node.written or node.name}() must be a constant from 0 to 6")
+        args = [Const(BIGINT_TYPE, False, digits)]
     if entry.of_shapes:
         _must_be_shapes(entry, args)
         if entry.null_aware and any(arg.type.kind is Kind.NULL for arg in args):  # a geometry constructed from others

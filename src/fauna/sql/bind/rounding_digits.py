@@ -1,4 +1,4 @@
-"""The digit count of ROUND and TRUNCATE.  A constant one is the scale of the result, so it is computed while binding."""
+"""The digit count of ROUND, TRUNCATE and NOW.  A constant one is the scale of the result, so it is computed while binding."""
 
 from __future__ import annotations
 

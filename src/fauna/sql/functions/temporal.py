@@ -937,10 +937,10 @@ register(
 
 
 def _str_to_date_rule(args: Sequence[ArgInfo]) -> SqlType:
-    pattern = args[1].constant() if args[1].type.kind in STRINGS else None
-    if not isinstance(pattern, str):
+    pattern = args[1].constant()
+    if pattern is None:
         return datetime_type(FRACTION_MAX)
-    has_date, has_time, fraction = format_parts(pattern)
+    has_date, has_time, fraction = format_parts(pattern.decode("latin-1") if isinstance(pattern, bytes) else str(pattern))
     scale = FRACTION_MAX if fraction else 0
     if has_date and has_time:
         return datetime_type(scale)

@@ -1,0 +1,26 @@
+"""Arguments that decide the type of a temporal function's result."""
+
+import pytest
+
+from fauna.errors import SqlError
+from fauna.sqltypes import BIGINT_TYPE, Kind
+from tests.unit.session.conftest import rows
+from tests.unit.session.running import run_on
+
+
+@pytest.mark.parametrize(
+    ("name", "width"), [("NOW", 19), ("SYSDATE", 19), ("UTC_TIMESTAMP", 19), ("CURTIME", 8), ("UTC_TIME", 8)]
+)
+def test_the_precision_of_a_clock_takes_effect(session, name, width):
+    for digits in (6, 2, 4):
+        expected = [(width + 1 + digits,)]
+        assert rows(session, f"SELECT LENGTH({name}(1 + {digits - 1}))") == expected
+        assert list(run_on(session, f"SELECT LENGTH({name}(?))", [(BIGINT_TYPE, digits)]).rows) == expected
+    with pytest.raises(SqlError) as refused:
+        rows(session, f"SELECT {name}(seq) FROM seq_1_to_3")
+    assert refused.value.errno == 1064
+
+
+def test_a_number_is_a_constant_format(session):
+    result = session.execute("SELECT STR_TO_DATE('2020', 2020)", inline=False)
+    assert result.columns[0].sql_type.kind is Kind.DATE
