@@ -40,6 +40,8 @@ class Error(FaunaError):
     `args` is (errno, message), as with PyMySQL.
     """
 
+    retryable: bool = False
+
     def __init__(self, errno: int = 0, message: str = "", sqlstate: str = "HY000") -> None:
         super().__init__(errno, message)
         self.errno = errno
