@@ -451,6 +451,10 @@ class Catalog:
     def database(self, name: str) -> Database | None:
         return self.databases.get(name)
 
+    def system_schema(self, name: str) -> str:
+        """Return the key for looking up system tables and procedures: the name in lower case, unless a database has this name."""
+        return name if name in self.databases else name.lower()
+
     def relation(self, schema: str, name: str) -> Relation | None:
         database = self.databases.get(schema)
         return database.relations.get(name) if database else None

@@ -253,7 +253,7 @@ def _existing(session: State, level: Level, privileges: Granted) -> Granted:
         if not (is_ours or found):
             raise error("SP_DOES_NOT_EXIST", "FUNCTION or PROCEDURE", level.table)
         return privileges
-    if not level.table or (level.database.lower(), level.table.lower()) in SYSTEM_TABLES:
+    if not level.table or (session.catalog.system_schema(level.database), level.table.lower()) in SYSTEM_TABLES:
         return privileges
     relation = session.storage.catalog.relation(level.database, level.table)
     if relation is None and "CREATE" not in privileges:

@@ -42,7 +42,7 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
         raise MustMove
     from fauna.session.call import system_procedures  # on first use, which keeps it out of an idle server's memory
 
-    if len(statement.name) > 1 and statement.name[0].lower() == system_procedures.SCHEMA:
+    if len(statement.name) > 1 and session.catalog.system_schema(statement.name[0]) == system_procedures.SCHEMA:
         session.new_context(storing=False)
         return system_procedures.call(session, statement.name[-1], [argument_value(session, arg) for arg in statement.args])
     pending = _pending(session, params)

@@ -97,7 +97,7 @@ def called(session: State, name: tuple[str, ...], values: Sequence[Value], targe
         raise error("NO_DB")
     if len(name[-1]) > NAME_MAX or len(schema) > NAME_MAX:
         raise error("WRONG_DB_NAME", schema) if len(schema) > NAME_MAX else error("TOO_LONG_IDENT", name[-1])
-    if schema.lower() == "fauna" and len(name) > 1:
+    if session.catalog.system_schema(schema) == "fauna" and len(name) > 1:
         raise unsupported(f"CALL fauna.{name[-1]} inside a routine or compound statement")
     must_hold(session, (RequiredPrivilege("EXECUTE", schema, name[-1].lower(), None, "PROCEDURE"),))
     procedure = session.catalog.procedure(schema, name[-1])

@@ -105,7 +105,8 @@ def _named_tables(session: State, statement: ast.LockTables) -> dict[TableKey, b
         if (schema, named.alias or name) in aliases:
             raise error("NONUNIQ_TABLE", named.alias or name)
         aliases.add((schema, named.alias or name))
-        is_system = (schema.lower(), name.lower()) in SYSTEM_TABLES or schema == "mysql" and name in session.dump.columns
+        system = session.catalog.system_schema(schema)
+        is_system = (system, name.lower()) in SYSTEM_TABLES or schema == "mysql" and name in session.dump.columns
         relation = None if is_system else find_relation(session.catalog, schema, name)
         if isinstance(relation, Table) and relation.temporary:
             continue

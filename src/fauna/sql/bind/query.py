@@ -557,8 +557,9 @@ class QueryBinder:
         temporary = self._is_temporary(schema, name)
         if not temporary:
             self.context.needed.table(privilege, schema, name, *instead)
-        info = self.context.info_tables.get((schema.lower(), name.lower()))
-        if info is not None and self.context.catalog.relation(schema.lower(), name.lower()) is None:
+        system = self.context.catalog.system_schema(schema)
+        info = self.context.info_tables.get((system, name.lower()))
+        if info is not None and self.context.catalog.relation(system, name.lower()) is None:
             if ref.system_time is not None:
                 raise error("VERS_NOT_VERSIONED", name.lower())
             if (schema.lower(), name.lower()) == CHANGES:
@@ -582,7 +583,7 @@ class QueryBinder:
             if ref.system_time is not None:
                 raise error("VERS_NOT_VERSIONED", name)
             return self._add_columns(scope, ref.alias or name, schema, numbers.outputs, partial(DerivedSource, numbers))
-        if (nothing := no_rows(schema, name)) is not None:
+        if (nothing := no_rows(system, name.lower())) is not None:
             return self._add_columns(scope, ref.alias or name, schema, nothing.outputs, partial(DerivedSource, nothing))
         relation = find_relation(catalog, schema, name)
         if isinstance(relation, View):

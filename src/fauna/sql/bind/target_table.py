@@ -23,7 +23,7 @@ class SystemTableWritten(SqlError):
 
 def reject_system_table(context: BindContext, table: ast.TableName, verb: str) -> None:
     """Raise SystemTableWritten for a table of `mysql`."""
-    schema, name = (table.schema or context.scope.database or "").lower(), table.name.lower()
+    schema, name = context.catalog.system_schema(table.schema or context.scope.database or ""), table.name.lower()
     if schema == "mysql" and (schema, name) in context.info_tables:
         context.needed.table(verb, schema, table.name)
         raise SystemTableWritten(error("NON_UPDATABLE_TABLE", table.name, verb), schema, name)
@@ -38,7 +38,7 @@ def target_relation(context: BindContext, name: ast.TableName, verb: str, *privi
     if not (isinstance(found, Table) and found.temporary):
         for privilege in privileges:
             context.needed.table(privilege, schema, name.name)
-    if (schema.lower(), name.name.lower()) in context.info_tables:
+    if (context.catalog.system_schema(schema), name.name.lower()) in context.info_tables:
         refused = error("DBACCESS_DENIED", "root", "localhost", schema)
         raise SystemTableWritten(refused, schema.lower(), name.name.lower())
     if schema == mysql_tables.SCHEMA and name.name in mysql_tables.ONLY_IN_DUMPS and "INSERT" in privileges and found is None:

@@ -94,14 +94,16 @@ def in_database(catalog: Catalog, schema: str, test: Callable[[str], bool] = eve
     database = catalog.database(schema) if schema != FAUNA else None
     databases = [database] if database is not None else []
     relations = [each.relations[name] for each in databases for name in sorted(each.relations) if test(name)]
-    return Wanted(databases, relations, schema.lower() == SCHEMA, test, schema.lower() == FAUNA, schema.lower() == MYSQL)
+    system = catalog.system_schema(schema)
+    return Wanted(databases, relations, system == SCHEMA, test, system == FAUNA, system == MYSQL)
 
 
 def one_table(catalog: Catalog, schema: str, name: str) -> Wanted:
     """Select the table with exactly this name, if it exists."""
     relation = catalog.relation(schema, name)
     relations = [relation] if relation is not None else []
-    return Wanted([], relations, schema.lower() == SCHEMA, name.__eq__, schema.lower() == FAUNA, schema.lower() == MYSQL)
+    system = catalog.system_schema(schema)
+    return Wanted([], relations, system == SCHEMA, name.__eq__, system == FAUNA, system == MYSQL)
 
 
 @lru_cache(maxsize=1 << 16)
@@ -127,7 +129,7 @@ class Names:
                 test = _test(each)
                 databases = [database for database in databases if test(database.name)]
                 own = own and _own_test(each)(SCHEMA)
-                mysql = each.how != "like" and each.text.lower() == MYSQL  # in no other list
+                mysql = each.how != "like" and self.catalog.system_schema(each.text) == MYSQL  # in no other list
             else:
                 narrowing.append(each)
                 if each.what == "table":

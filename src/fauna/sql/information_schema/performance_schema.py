@@ -25,7 +25,6 @@ def _tables() -> dict[str, tuple[ResultColumn, ...]]:
 
 def no_rows(schema: str, name: str) -> BoundSelect | None:
     """Return an empty query with the columns of this system table, or None if there is no such table."""
-    schema, name = schema.lower(), name.lower()
     columns = _tables().get(name) if schema == SCHEMA else _UNLISTED.get((schema, name))
     if columns is None:
         return None

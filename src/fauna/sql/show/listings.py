@@ -433,12 +433,13 @@ def _must_get_relation(table: ast.TableName, info: InfoContext) -> tuple[str, Re
         if own is None:
             raise error("UNKNOWN_TABLE", table.name, SCHEMA)
         return SCHEMA, own
-    if schema.lower() == fauna_schema.SCHEMA:
+    system = schema if info.is_hidden(schema) else schema.lower()
+    if system == fauna_schema.SCHEMA:
         columns = fauna_schema.COLUMNS.get(table.name.lower())
         if columns is None:
             raise error("NO_SUCH_TABLE", fauna_schema.SCHEMA, table.name)
         return fauna_schema.SCHEMA, InfoTable(table.name.lower(), columns, lambda context: ())
-    if schema.lower() == mysql_tables.SCHEMA and table.name.lower() in MYSQL_TABLES:
+    if system == mysql_tables.SCHEMA and table.name.lower() in MYSQL_TABLES:
         return mysql_tables.SCHEMA, MYSQL_TABLES[table.name.lower()]
     relation = info.catalog.relation(schema, table.name) or number_table(schema, table.name)
     if relation is None:
