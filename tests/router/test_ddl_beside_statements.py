@@ -149,10 +149,13 @@ def test_clauses_that_a_cluster_cannot_follow_are_refused(client):
     assert errno(client, "ALTER ONLINE TABLE t ADD PARTITION PARTITIONS 1") == 1235
 
 
-def test_alter_table_nowait_does_not_wait(group, client):
+@pytest.mark.parametrize(
+    "ddl", ["ALTER TABLE t NOWAIT ADD c INT", "DROP TABLE t NOWAIT", "TRUNCATE t NOWAIT", "RENAME TABLE t NOWAIT TO u"]
+)
+def test_nowait_does_not_wait(group, client, ddl):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", "SELECT * FROM t")
     with group.node.connect(database="relay") as other:
-        assert errno(other, "ALTER TABLE t NOWAIT ADD c INT") == 1205
+        assert errno(other, ddl) == 1205
 
 
 def test_rollback_to_a_savepoint_releases_the_table_of_a_planned_read(group, client):

@@ -615,27 +615,29 @@ def drop_table(p: Stream, temporary: bool) -> DropTable:
     """Parse the rest of DROP [TEMPORARY] TABLE."""
     if_exists = p.if_exists()
     tables = p.list_of(lambda: table_name(p))
-    _lock_options(p)
+    _, wait_s = _lock_options(p)
     p.accept_any("RESTRICT", "CASCADE")
-    return DropTable(tables, if_exists, temporary)
+    return DropTable(tables, if_exists, temporary, wait_s)
 
 
 def truncate(p: Stream) -> TruncateTable:
     p.advance()
     p.accept("TABLE")
     table = table_name(p)
-    _lock_options(p)
-    return TruncateTable(table)
+    return TruncateTable(table, _lock_options(p)[1])
 
 
 def rename_table(p: Stream) -> RenameTable:
     """Parse the rest of RENAME TABLE."""
     if_exists = p.if_exists()
-    return RenameTable(p.list_of(lambda: _renaming(p)), if_exists)
+    waits: list[int] = []
+    renames = p.list_of(lambda: _renaming(p, waits))
+    return RenameTable(renames, if_exists, waits[-1] if waits else None)
 
 
-def _renaming(p: Stream) -> tuple[TableName, TableName]:
+def _renaming(p: Stream, waits: list[int]) -> tuple[TableName, TableName]:
     old = table_name(p)
-    _lock_options(p)
+    if (wait_s := _lock_options(p)[1]) is not None:
+        waits.append(wait_s)
     p.expect("TO")
     return old, table_name(p)

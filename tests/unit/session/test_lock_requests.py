@@ -116,3 +116,18 @@ def test_a_wait_for_a_temporary_table_keeps_earlier_writes(sessions):
     run_on(holder, "ROLLBACK")
     run_on(waiter, create)
     assert run_on(waiter, "DELETE FROM t").affected_rows == 20
+
+
+@pytest.mark.parametrize("holding", [("LOCK TABLES t READ",), ("BEGIN", "INSERT INTO t VALUES (1)")])
+@pytest.mark.parametrize(
+    "ddl", ["ALTER TABLE t NOWAIT FORCE", "DROP TABLE t NOWAIT", "TRUNCATE t WAIT 0", "RENAME TABLE t NOWAIT TO u"]
+)
+def test_nowait_replaces_the_lock_timeouts(sessions, holding, ddl):
+    holder, waiter = sessions
+    run_on(waiter, "SET innodb_lock_wait_timeout = 9999, lock_wait_timeout = 9999")
+    for statement in holding:
+        run_on(holder, statement)
+    with pytest.raises(SqlError) as refused:
+        run_on(waiter, ddl)
+    assert refused.value.errno == 1205
+    assert list(run_on(waiter, "SELECT @@innodb_lock_wait_timeout, @@lock_wait_timeout").rows) == [(9999, 9999)]

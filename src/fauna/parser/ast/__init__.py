@@ -914,7 +914,7 @@ AlterAction = (
 
 @dataclass(frozen=True, slots=True)
 class AlterTable(Statement):
-    """ALTER TABLE.  Only a cluster follows `algorithm`, `lock` and `wait_s`.
+    """ALTER TABLE.  Only a cluster follows `algorithm` and `lock`.
 
     of_index         it is CREATE INDEX (AddKey) or DROP INDEX (DropKey), which need another privilege
     algorithm, lock  in upper case; "" for DEFAULT.  ALTER ONLINE means LOCK=NONE
@@ -936,17 +936,20 @@ class DropTable(Statement):
     tables: tuple[TableName, ...]
     if_exists: bool = False
     temporary: bool = False
+    wait_s: int | None = None  # WAIT n, or 0 for NOWAIT
 
 
 @dataclass(frozen=True, slots=True)
 class TruncateTable(Statement):
     table: TableName
+    wait_s: int | None = None  # WAIT n, or 0 for NOWAIT
 
 
 @dataclass(frozen=True, slots=True)
 class RenameTable(Statement):
     renames: tuple[tuple[TableName, TableName], ...]
     if_exists: bool = False
+    wait_s: int | None = None  # WAIT n, or 0 for NOWAIT
 
 
 @dataclass(frozen=True, slots=True)

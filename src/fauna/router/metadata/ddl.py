@@ -49,7 +49,6 @@ _OF_VALUES: Final = STRICT_MODES | {
     "TIME_ROUND_FRACTIONAL", "NO_UNSIGNED_SUBTRACTION",
 }  # fmt: skip
 _AS_IN_SESSION: Final = ("foreign_key_checks", "auto_increment_increment", "auto_increment_offset")
-_LOCK_WAIT_S_MAX: Final = 31_536_000
 _SYNTAX: Final = 1064
 _METHOD_REFUSED: Final = (1845, 1846)
 
@@ -91,7 +90,7 @@ class ClusterDdl:
 
     def _define(self, session: State, statement: ast.Statement, plan: Planner, claim: Claim | None) -> DdlPlan:
         self._cache.refresh()
-        work, wait_s = None, _lock_wait_s(session, statement)
+        work, wait_s = None, _lock_wait_s(session)
         try:
             work = self._planned(session, statement, plan)
             if not work.plan.commits or work.intent.script.is_empty and not (work.intent.entries or work.plan.count_rows):
@@ -222,7 +221,7 @@ class ClusterDdl:
         intent = work.intent
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
-        wait_s = _lock_wait_s(session, statement)
+        wait_s = _lock_wait_s(session)
         settings = _settings(session, intent.script.time_zone) | {"lock_wait_timeout": str(wait_s)}
         has_locks = session.remote is not None and session.remote.holds_table_locks
         exclusion: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
@@ -272,9 +271,7 @@ class ClusterDdl:
         return self._intents.count_rows(runner, whole)
 
 
-def _lock_wait_s(session: State, statement: ast.Statement) -> int:
-    if isinstance(statement, ast.AlterTable) and statement.wait_s is not None:
-        return min(statement.wait_s, _LOCK_WAIT_S_MAX)
+def _lock_wait_s(session: State) -> int:
     return int(session.variables.values["lock_wait_timeout"])
 
 

@@ -43,6 +43,9 @@ from fauna.sql.parameter_substitution import filled
 from fauna.sqltypes import MustMove
 
 # Statements whose parameters are substituted: they inspect their expressions, and are too rare to need reusable plans.
+_WITH_WAIT: Final = (ast.AlterTable, ast.DropTable, ast.RenameTable, ast.TruncateTable)
+_LOCK_TIMEOUTS: Final = ("lock_wait_timeout", "innodb_lock_wait_timeout")  # WAIT n and NOWAIT replace both
+_LOCK_WAIT_S_MAX: Final = 31_536_000
 _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
 _WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.SetForStatement, ast.Do, ast.Use})
@@ -93,6 +96,18 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     kind = KINDS.get(type(statement))
     if kind is None:
         raise unsupported(type(statement).__name__)
+    if not isinstance(statement, _WITH_WAIT) or statement.wait_s is None:
+        return _run_in_turn(session, statement, kind)
+    values = session.variables.values
+    before = {name: values[name] for name in _LOCK_TIMEOUTS}
+    values.update(dict.fromkeys(_LOCK_TIMEOUTS, min(statement.wait_s, _LOCK_WAIT_S_MAX)))
+    try:
+        return _run_in_turn(session, statement, kind)
+    finally:
+        values.update(before)
+
+
+def _run_in_turn(session: State, statement: ast.Statement, kind: Kind) -> Result | LocalInfile:
     if kind.writes and table_access.retires_table(statement):
         return table_access.in_turn(session, partial(_run, session, statement, kind))
     return _run(session, statement, kind)
