@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import pymysql
@@ -110,3 +111,25 @@ def test_a_lost_value_stays_lost_until_it_is_replaced(group, client):
     listed = "SELECT variable_value FROM information_schema.session_variables WHERE variable_name = 'last_insert_id'"
     assert run(client, listed) == [(None,)]
     assert run(client, "INSERT INTO p VALUES (NULL, 2)", "SELECT LAST_INSERT_ID()") == [(2,)]
+
+
+@pytest.mark.parametrize("begin", ["BEGIN", "SET autocommit = 0"])
+@pytest.mark.parametrize("told_by", ["INSERT INTO p (v) VALUES (2)", "SELECT * FROM p", "SELECT v, @planned FROM p"])
+def test_savepoints_end_with_a_lost_transaction(group, client, begin, told_by):
+    run(client, PARENTS, begin, "INSERT INTO p (v) VALUES (1)", "SAVEPOINT a")
+    fail_over(group)
+    assert errno(client, told_by) == 1213
+    assert run(client, "SELECT @@in_transaction") == [(0,)]
+    assert errno(client, "ROLLBACK TO a") == 1305
+
+
+@pytest.mark.parametrize("value", ["v + SLEEP(2)", "slow()"])
+def test_a_failover_during_create_select_leaves_all_rows_or_no_table(group, client, value):
+    run(client, PARENTS, "INSERT INTO p (v) VALUES (1)")
+    run(client, "CREATE FUNCTION slow() RETURNS INT BEGIN DO SLEEP(2); RETURN (SELECT v FROM p); END")
+    with ThreadPoolExecutor(1) as pool:
+        created = pool.submit(answer, client, f"CREATE TABLE copy SELECT {value} AS v FROM p")
+        until(lambda: group.server.query("SELECT 1 FROM information_schema.tables WHERE table_name = 'copy'"))
+        fail_over(group)
+    expected = {1213: [1146], 1180: [1146, [(1,)]]}[created.result()] if created.result() else [[(1,)]]
+    assert answer(client, "SELECT * FROM copy") in expected

@@ -193,8 +193,7 @@ class RouterSession:
             return False
         if transactions.is_xa or self._shared.shards.coordination.xa.mode.is_on and not self._is_autocommit_read(route):
             return False
-        if transactions.current is not None and not transactions.current.is_open:  # a passed-through statement has aborted it
-            transactions.rollback()
+        self._forget_aborted()
         if transactions.explicit:
             if route.controls or transactions.read_only and (route.command.writes or route.locks):
                 return False
@@ -534,12 +533,19 @@ class RouterSession:
         if self._forwarded:
             self._forwarded = False
             self.adopt_transaction()
+        elif session.storage.catalog.slots.shards == 1 and not session.transactions.is_xa:
+            self._forget_aborted()  # the router's own commands, such as those of `sync`, also report a lost transaction
+
+    def _forget_aborted(self) -> None:
+        """End the local session's transaction if the client has been told that the server rolled it back."""
+        transactions = self.session.transactions
+        if transactions.current is not None and not transactions.current.is_open:
+            transactions.rollback()
 
     def adopt_transaction(self) -> None:
         """Let the local session continue, or forget, the transaction that passed-through statements have left."""
         transactions, server = self.session.transactions, self.server
-        if transactions.current is not None and not transactions.current.is_open:
-            transactions.rollback()
+        self._forget_aborted()
         if server.has_transaction and self.session.storage.catalog.slots.shards > 1 and transactions.current is None:
             server.abandon()
             transactions.rollback()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -392,7 +392,8 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except BaseException:
         session.transactions.rollback()
-        _drop_unfilled(session, statement.table, plan)
+        with nullcontext() if session.instance.cluster is None else suppress(SqlError):  # a cluster's recovery drops it too
+            _drop_unfilled(session, statement.table, plan)
         raise
     if durable is not None:
         durable.wait()  # the reservation lasts until the rows are visible
