@@ -380,3 +380,15 @@ def test_set_transaction_applies_to_one_autocommit_query(group: Cluster, client:
         assert run(client, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "SELECT v FROM t") == [(2,)]
         assert run(client, "SELECT v FROM t") == [(1,)]
         assert run(client, "SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "SELECT v, @x FROM t") == [(2, None)]
+
+
+@pytest.mark.parametrize("planned", ["SELECT v, @planned FROM t", "INSERT INTO t VALUES (2, @planned)"])
+@pytest.mark.parametrize("write", ["UPDATE t SET v = v + 1 WHERE id = 1", "UPDATE t SET v = v + @one WHERE id = 1"])
+@pytest.mark.parametrize(("setting", "expected"), [("OFF", []), ("ON", 1213)])
+def test_snapshot_isolation_is_kept_across_planned_statements(group, client, planned, write, setting, expected):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 1)")
+    run(client, f"SET innodb_snapshot_isolation = {setting}, @one = 1", "BEGIN", "SELECT * FROM t", planned)
+    with group.node.connect(database="relay") as other:
+        run(other, "UPDATE t SET v = 10 WHERE id = 1")
+    assert answer(client, write) == expected
+    run(client, "ROLLBACK")

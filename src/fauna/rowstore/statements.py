@@ -188,8 +188,9 @@ class Transaction(RemoteTransaction):
         values = {
             **{name: int(settings[name]) for name in _COPIED},
             "innodb_lock_wait_timeout": math.ceil(self.lock_wait_timeout_s),
-            # A single statement has read nothing before, so a newer row is no conflict.
-            "innodb_snapshot_isolation": int(settings["innodb_snapshot_isolation"] and not self.alone),
+            # A single statement has read nothing before, so a newer row is no conflict.  OFF is set for the whole connection,
+            # because MariaDB 10.11 replaces a session's OFF with the global value after SET STATEMENT.
+            **({"innodb_snapshot_isolation": int(not self.alone)} if settings["innodb_snapshot_isolation"] else {}),
             "max_statement_time": f"{max(deadline_s - time.monotonic(), 0.001):.3f}" if deadline_s else 0,
             "time_zone": _zone_value(self.host.zone(), layout.table) if layout.zoned else "'+00:00'",
             **(FIXED_AT_OPEN if layout.has_expressions or layout.has_default_expressions else {}),

@@ -65,6 +65,8 @@ class SharedSettings:
         is_utf8 = is_utf8 and ("collation_connection" not in names or "collation_connection=utf8mb4" in names)
         values = self._session.variables.values
         wanted = {} if in_transaction else _between_transactions(values["autocommit"], values["transaction_isolation"])
+        if not values["innodb_snapshot_isolation"]:
+            wanted = {**wanted, "innodb_snapshot_isolation": _assignment("innodb_snapshot_isolation", "0")}
         return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
 
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
