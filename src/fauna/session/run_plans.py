@@ -413,7 +413,7 @@ def inserted(session: State, plan: InsertPlan, context: StatementContext, counts
     keep_generated_id(session, context, counts)
     session.status_counters.inserted(plan, counts)
     # A statement that brings its own ids leaves it to the next one.
-    if (counts.generated_id or counts.duplicates) and _owns_insert_id(session):
+    if (counts.generated_id or counts.duplicates and plan.auto >= 0) and _owns_insert_id(session):
         session.variables.values["insert_id"] = 0
     info = ""
     if many or context.warnings_count and session.variables.values["sql_warnings"]:

@@ -23,3 +23,11 @@ def test_a_function_that_leaves_it_unused_is_refused(session):
         rows(session, "SELECT ids.f()")
     assert raised.value.errno == 1235
     assert rows(session, "SELECT @@insert_id") == [(0,)]
+
+
+def test_a_duplicate_in_a_table_without_generated_ids_leaves_it(session):
+    run_on(session, "CREATE DATABASE ids")
+    run_on(session, "CREATE TABLE ids.u (id INT PRIMARY KEY)")
+    run_on(session, "SET insert_id = 50")
+    run_on(session, "INSERT IGNORE INTO ids.u VALUES (1), (1)")
+    assert rows(session, "SELECT @@insert_id") == [(50,)]
