@@ -1,9 +1,9 @@
-"""Arguments that decide the type of a temporal function's result."""
+"""Arguments of temporal functions and comparisons whose type or value decides how they are read."""
 
 import pytest
 
 from fauna.errors import SqlError
-from fauna.sqltypes import BIGINT_TYPE, Kind
+from fauna.sqltypes import BIGINT_TYPE, Kind, decimal_type
 from tests.unit.session.conftest import rows
 from tests.unit.session.running import run_on
 
@@ -24,3 +24,13 @@ def test_the_precision_of_a_clock_takes_effect(session, name, width):
 def test_a_number_is_a_constant_format(session):
     result = session.execute("SELECT STR_TO_DATE('2020', 2020)", inline=False)
     assert result.columns[0].sql_type.kind is Kind.DATE
+
+
+@pytest.mark.parametrize(("condition", "years"), [("> {}", [2030]), ("= {}", [2024]), ("IN ({}, 99)", [1999, 2024])])
+def test_a_whole_number_of_any_type_is_a_two_digit_year(session, condition, years):
+    run_on(session, "CREATE TABLE d.t (y YEAR, KEY (y))")
+    run_on(session, "INSERT INTO d.t VALUES (1999), (2024), (2030)")
+    query, expected = f"SELECT y FROM d.t WHERE y {condition} ORDER BY y", [(year,) for year in years]
+    for literal in ("24", "24.0", "24e0", "2024.0"):
+        assert rows(session, query.format(literal)) == expected
+    assert list(run_on(session, query.format("?"), [(decimal_type(2, 0), 24)]).rows) == expected

@@ -7,7 +7,7 @@ from fauna.ir.operations import SAME, CallbackFunction, Generated
 from fauna.sql.bind.coerce import hex_number, is_hex, mapped, to_datetime, to_integer, to_real
 from fauna.sql.bind.forms import is_column
 from fauna.sql.runtime.value_callbacks import full_year, year_of_date
-from fauna.sqltypes import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, STRINGS, TEMPORAL, Kind, SqlType
+from fauna.sqltypes import BIGINT_TYPE, CHARS, DATETIMES, DOUBLE_TYPE, FLOATS, INTEGERS, STRINGS, TEMPORAL, Kind, SqlType
 
 
 def with_years(operands: list[Typed]) -> list[Typed]:
@@ -42,6 +42,8 @@ def _as_year(node: Typed) -> Typed:
         return mapped(node, BIGINT_TYPE, year_of_date, "YEAR", CallbackFunction("year_of_date"))
     if is_hex(node):
         node = hex_number(node)
+    if node.type.kind is Kind.DECIMAL or node.type.kind in FLOATS:
+        return mapped(to_real(node), DOUBLE_TYPE, full_year, "YEAR", CallbackFunction("full_year"))
     if node.type.kind in CHARS | INTEGERS:
         result = node.type if node.type.kind in CHARS or node.type.is_big_unsigned else BIGINT_TYPE
         return mapped(node, result, full_year, "YEAR", CallbackFunction("full_year"))

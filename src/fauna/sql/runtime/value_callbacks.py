@@ -67,6 +67,8 @@ def full_year(value: Any) -> Any:
     """Return a year of one or two digits with its century, and other values unchanged.  The number 0 is the year 0000."""
     if isinstance(value, str) and _SHORT_YEAR.fullmatch(value):
         return str(_with_century(int(value)))
+    if isinstance(value, float) and value.is_integer() and 0 < value < 100:
+        return float(_with_century(int(value)))
     return _with_century(value) if isinstance(value, int) and 0 < value < 100 else value
 
 
