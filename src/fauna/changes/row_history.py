@@ -130,9 +130,13 @@ def row_history(
         shown = ", ".join([str(value) for _, value in key])
         raise error("NO_SUCH_ROW", f"{schema}.{name}", shown)
     columns = _columns(latest, definitions)
-    return RowHistory(
-        tuple([(column.name, sql_type) for column, sql_type in columns]), _merged(shards, found, columns, names, zone)
-    )
+    # Rebuilt row versions all begin at the last pruned commit, whichever commit wrote them.
+    pruned = {time_us for table_id in {each.table.id for each in found} for time_us in past.kept_from_on_shards(table_id)}
+    versions = [
+        replace(each, transaction="", user="") if each.row_start_us in pruned and each.table is not None else each
+        for each in _merged(shards, found, columns, names, zone)
+    ]
+    return RowHistory(tuple([(column.name, sql_type) for column, sql_type in columns]), versions)
 
 
 def _since_unique(found: Sequence[_Found], names: Sequence[Column]) -> list[_Found]:

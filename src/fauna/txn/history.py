@@ -77,7 +77,11 @@ class Past:
 
     def kept_from(self, table_id: int) -> int:
         """Return the time before which retention has removed the table's history, or 0."""
-        return max([shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()])
+        return max(self.kept_from_on_shards(table_id))
+
+    def kept_from_on_shards(self, table_id: int) -> list[int]:
+        """Return the time of each shard's last pruned commit of the table, or 0."""
+        return [shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()]
 
     def check_kept(self, table_id: int, time_us: int) -> None:
         """Raise error 1525 if retention has removed the table's history at that time."""

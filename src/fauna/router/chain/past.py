@@ -95,8 +95,8 @@ class ClusterPast(Past):
     def must_be_complete(self, shard: int, time_us: int) -> None:
         self.shards()[shard].past.versions.coverage(INCOMPLETE_BLOCKS, time_us)
 
-    def kept_from(self, table_id: int) -> int:
-        return int(max([shard.ledgers.call("coverage", table_id, 0)[1] for shard in self.shards()]))
+    def kept_from_on_shards(self, table_id: int) -> list[int]:
+        return [int(shard.ledgers.call("coverage", table_id, 0)[1]) for shard in self.shards()]
 
     def check_kept(self, table_id: int, time_us: int) -> None:
         """Raise error 1525 unless every shard has the table's exact rows at that time, under the same definition."""

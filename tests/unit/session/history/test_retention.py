@@ -123,6 +123,25 @@ def test_it_survives_a_restart(tmp_path: Path) -> None:
     node.close()
 
 
+def test_rebuilt_versions_name_no_other_rows_author(tmp_path: Path) -> None:
+    node = opened(tmp_path / "data")
+    session = connect(node)
+    ask(session, "CREATE DATABASE shop")
+    ask(session, "CREATE TABLE shop.log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
+    for key in (1, 2):
+        ask(session, f"INSERT INTO shop.log VALUES ({key}, 0)")
+    later(node, 2)
+    assert pruned(session) == {"shop.log": 2}
+    ask(session, "UPDATE shop.log SET n = 1")
+    node.close()
+    for file in (tmp_path / "data").glob("*.history.db*"):
+        file.unlink()
+    node = opened(tmp_path / "data")
+    latest, oldest = ask(connect(node), "CALL fauna.history('shop.log', 1)")
+    node.close()
+    assert all(latest[3:5]) and oldest[3:5] == ("", "")
+
+
 # ── pruning ──
 
 
