@@ -133,3 +133,10 @@ def test_a_failover_during_create_select_leaves_all_rows_or_no_table(group, clie
         fail_over(group)
     expected = {1213: [1146], 1180: [1146, [(1,)]]}[created.result()] if created.result() else [[(1,)]]
     assert answer(client, "SELECT * FROM copy") in expected
+
+
+def test_a_transaction_that_mariadbs_procedure_commits_has_ended(client):
+    run(client, PARENTS, "CREATE PROCEDURE on_server() BEGIN DO COLUMN_CREATE('a', 1); COMMIT; END", "SET @zero = 0")
+    run(client, "BEGIN", "INSERT INTO p (v) VALUES (1 + @zero)", "CALL on_server()")
+    assert errno(client, "INSERT INTO p (v) VALUES (2 + @zero), (3), (1)") == 1062
+    assert run(client, "SELECT v, @@in_transaction FROM p") == [(1, 0)]

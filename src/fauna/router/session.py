@@ -105,7 +105,7 @@ class RouterSession:
         self._answered = server  # where the last statement passed through
         self._reading: asyncio.Task[None] | None = None
         self._refused: dict[str, str] = {}  # settings that the server does not accept
-        self._forwarded = False
+        self._forwarded = self._has_called = False
         self.is_synced = False
         server.capabilities = capabilities
         server.redact_reply = self._redacted_reply
@@ -335,6 +335,7 @@ class RouterSession:
         if not answered.running:  # a relay thread's finished statements are counted after the one that it has left running
             answered.latest = flags
         self._forwarded = True
+        self._has_called |= route.procedure is not None
 
     def _outcome_of_insert(self, route: Route) -> int:
         """Return the route's outcome flags, completed from the definition of its target."""
@@ -546,6 +547,11 @@ class RouterSession:
         """Let the local session continue, or forget, the transaction that passed-through statements have left."""
         transactions, server = self.session.transactions, self.server
         self._forget_aborted()
+        has_called, self._has_called = self._has_called, False
+        current = cast(Transaction | None, transactions.current)
+        if has_called and current is not None and current.begun and not server.has_transaction:
+            current.begun = False  # MariaDB's procedure has ended it
+            transactions.commit()
         if server.has_transaction and self.session.storage.catalog.slots.shards > 1 and transactions.current is None:
             server.abandon()
             transactions.rollback()
