@@ -172,3 +172,31 @@ def test_a_row_that_another_has_locked(client: RawClient, database: Server) -> N
         waiting.join(20)
     assert found == [(3, 0)]
     assert table(client, "a") == [[b"1"], [b"11"], [b"1"]]
+
+
+@pytest.mark.parametrize(
+    "write", ["UPDATE t SET a = ?", "DELETE FROM t WHERE id = ?", "INSERT INTO t (id) VALUES (1) ON DUPLICATE KEY UPDATE a = ?"]
+)
+def test_table_locks_apply(client: RawClient, database: Server, write: str) -> None:
+    client.query("INSERT INTO t (id) VALUES (1)")
+    client.query("SET lock_wait_timeout = 0")
+    with database.connect() as other:
+        other.cursor().execute("LOCK TABLES drivers.t READ")
+        with pytest.raises(ServerError, match="1205"):
+            bulk(client, write, INT, [number(1), number(2)])
+    client.query("SET lock_wait_timeout = 60")
+    client.query("LOCK TABLES t READ")
+    with pytest.raises(ServerError, match="1099"):
+        bulk(client, write, INT, [number(1), number(2)])
+    assert table(client, "id, a") == [[b"1", b"7"]]
+
+
+def test_insert_ids_and_ignore(client: RawClient) -> None:
+    client.query("SET insert_id = 50")
+    upsert = "INSERT INTO t (id) VALUES (?) ON DUPLICATE KEY UPDATE id = LAST_INSERT_ID(id), a = ?"
+    assert bulk(client, upsert, INT * 2, [NULL + number(1), NULL + number(2)]) == (2, 50)
+    assert bulk(client, upsert, INT * 2, [number(51) + number(3)]) == (2, 51)
+    assert client.query("SELECT CONCAT(LAST_INSERT_ID(), ' ', @@insert_id)") == [b"\x0451 0"]
+    assert bulk(client, "UPDATE t SET a = LAST_INSERT_ID(a + ?) WHERE id = 51", INT, [number(11)]) == (1, 14)
+    bulk(client, "UPDATE IGNORE t SET a = ?, b = REPEAT('x', 10) WHERE id = 50", INT, [NULL])
+    assert table(client) == [[b"0", b"x" * 9], [b"14", b"-"]]

@@ -93,3 +93,32 @@ def test_set_computes_large_quotients(faunadb_server: Server, tmp_path: Path) ->
             cursor.execute("LOAD DATA LOCAL INFILE %s INTO TABLE t (i) SET x = i / 8", (str(file),))
             cursor.execute("SELECT x FROM t")
             assert cursor.fetchall() == ((212_500_000_000,),)
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        ["SET STATEMENT time_zone = '+05:00', auto_increment_increment = 3 FOR {load}"],
+        ["SET insert_id = 50", "{load}", "REPLACE INTO t (note) VALUES ('later')"],
+        ["EXECUTE IMMEDIATE \"{load} SET note = CONCAT(?, ?, ?)\" USING 'x', 2, 'z'"],
+        ["PREPARE s FROM \"SET STATEMENT time_zone = '-01:00' FOR {load}\"", "USE load_other", "EXECUTE s"],
+    ],
+)
+def test_the_load_runs_in_its_statements_context(mariadb_server, faunadb_server, tmp_path, statements) -> None:
+    file = tmp_path / "rows.tsv"
+    file.write_text("2020-01-01 12:00:00\n2020-01-02 12:00:00\n")
+    found = []
+    for server in (mariadb_server, faunadb_server):
+        with server.connect(local_infile=True) as connection, connection.cursor() as cursor:
+            cursor.execute("SET time_zone = '+00:00'")
+            for database in ("load_other", "load_context"):
+                cursor.execute(f"CREATE OR REPLACE DATABASE {database}")
+                cursor.execute(f"USE {database}")
+                cursor.execute("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, at TIMESTAMP NULL, note TEXT)")
+            for statement in statements:
+                cursor.execute(statement.format(load=f"LOAD DATA LOCAL INFILE '{file}' INTO TABLE t (at)"))
+            cursor.execute("SELECT IF(at, id, 0), at, note, @@time_zone, DATABASE() FROM load_context.t ORDER BY id")
+            found.append(cursor.fetchall())
+            for database in ("load_other", "load_context"):
+                cursor.execute(f"DROP DATABASE {database}")
+    assert found[0] == found[1]

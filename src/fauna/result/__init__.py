@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Final
 
@@ -80,3 +81,12 @@ class LocalInfile:
 
     filename: str
     load: Callable[[Iterator[bytes]], Result]
+
+    def within(self, scope: Callable[[], AbstractContextManager[object]]) -> LocalInfile:
+        """Return the request with `scope` around the load, which runs after the statement's own scopes have ended."""
+
+        def load(pieces: Iterator[bytes]) -> Result:
+            with scope():
+                return self.load(pieces)
+
+        return LocalInfile(self.filename, load)

@@ -373,48 +373,55 @@ def locked(session: State, plan: InsertPlan) -> Transaction:
     return transaction
 
 
-def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Result:
-    """Insert the rows of plans that differ only in the digest of their rows."""
-    plan, first = plans[0]
+def admit(session: State, plan: InsertPlan | ChangePlan) -> None:
+    """Run the checks that precede every write: the audit trail, privileges, `read_only`, table locks and stored functions."""
     if session.security.audited:
         hooks.planned(session, plan)
-    for each, _ in plans:
-        if each.requirements.held_by is not session.security.granted_privileges:
-            must_hold_all(session, each.requirements)
+    if plan.requirements.held_by is not session.security.granted_privileges:
+        must_hold_all(session, plan.requirements)
     if table_access.is_restricted(session):
         table_access.check_plan(session, plan.requirements)
-    if session.statement.inline and plan.selected is not None:
+    if session.statement.inline and isinstance(plan, InsertPlan) and plan.selected is not None:
         raise MustMove
     if session.transactions.within:
         must_not_be_used(session, plan)
     if plan.requirements.calls:
         begin_calls(session, plan)
+
+
+def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Result:
+    """Insert the rows of plans that differ only in the digest of their rows."""
+    plan, first = plans[0]
+    admit(session, plan)
+    for each, _ in plans:
+        if each is not plan and each.requirements.held_by is not session.security.granted_privileges:
+            must_hold_all(session, each.requirements)
     listed = plan.selected is not None or len(plans) > 1 or len(plan.rows) > 1
     many = listed or not isinstance(first, (list, tuple)) or len(first) > 1
     tail = first[0] if isinstance(first, (list, tuple)) else ()
     counts = None
     if not many and _may_write_alone(session, plan):
-        counts = session.executor.write_alone(_insert_context(session, plan, many=False), plan, tail)
+        counts = session.executor.write_alone(insert_context(session, plan, many=False), plan, tail)
     if counts is None:
         counts = _insert_in_transaction(session, plans, tail, many=many)
     return inserted(session, plan, session.diagnostics.context, counts, many)
 
 
-def keep_generated_id(session: State, context: StatementContext, counts: Counts) -> None:
-    """Set LAST_INSERT_ID() after inserting.  A generated id takes precedence over LAST_INSERT_ID(n)."""
+def keep_generated_id(session: State, plan: InsertPlan, context: StatementContext, counts: Counts) -> None:
+    """Set LAST_INSERT_ID() and consume `insert_id` after inserting.  A generated id takes precedence over LAST_INSERT_ID(n)."""
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
     elif context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
+    # A statement that brings its own ids leaves `insert_id` to the next one.
+    if (counts.generated_id or counts.duplicates and plan.auto >= 0) and _owns_insert_id(session):
+        session.variables.values["insert_id"] = 0
 
 
 def inserted(session: State, plan: InsertPlan, context: StatementContext, counts: Counts, many: bool) -> Result:
     """Finish an INSERT whose rows are written.  many: it is not a single row of VALUES."""
-    keep_generated_id(session, context, counts)
+    keep_generated_id(session, plan, context, counts)
     session.status_counters.inserted(plan, counts)
-    # A statement that brings its own ids leaves it to the next one.
-    if (counts.generated_id or counts.duplicates and plan.auto >= 0) and _owns_insert_id(session):
-        session.variables.values["insert_id"] = 0
     info = ""
     if many or context.warnings_count and session.variables.values["sql_warnings"]:
         info = f"Records: {counts.records}  Duplicates: {counts.duplicates}  Warnings: {context.warnings_count}"
@@ -426,7 +433,8 @@ def _may_write_alone(session: State, plan: InsertPlan | ChangePlan) -> bool:
     return is_alone(session) and session.storage.gate is None and session.remote is None and is_one_statement(plan)
 
 
-def _insert_context(session: State, plan: InsertPlan, *, many: bool) -> StatementContext:
+def insert_context(session: State, plan: InsertPlan, *, many: bool) -> StatementContext:
+    """Begin the statement context of an INSERT.  many: it is not a single row of VALUES."""
     context = session.new_context(storing=True)
     if plan.ignore:
         context.strict = False
@@ -449,7 +457,7 @@ def _insert_in_transaction(
     spreads = bool(many or plan.triggered or plan.requirements.calls)  # what these write may be on any shard
     if not named and (spreads or plan.place is None or others or not plan.is_plain):
         _lock(session, transaction, plan, ())
-    context = _insert_context(session, plan, many=many)
+    context = insert_context(session, plan, many=many)
     counts = session.executor.write_row(transaction, context, plan, tail) if named else None
     if counts is None:
         if named:
@@ -477,21 +485,12 @@ def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]
 
 def change(session: State, plan: ChangePlan, args: Args) -> Result:
     """Run an UPDATE or DELETE."""
-    if session.security.audited:
-        hooks.planned(session, plan)
-    if plan.requirements.held_by is not session.security.granted_privileges:
-        must_hold_all(session, plan.requirements)
-    if table_access.is_restricted(session):
-        table_access.check_plan(session, plan.requirements)
-    if session.transactions.within:
-        must_not_be_used(session, plan)
-    if plan.requirements.calls:
-        begin_calls(session, plan)
+    admit(session, plan)
     counts = None
     if session.transactions.moved is not None:
         plan = _after_move(session, plan, args)
     elif isinstance(plan, (UpdatePlan, DeletePlan)) and _may_write_alone(session, plan):
-        counts = session.executor.write_alone(_change_context(session, plan), plan, args)
+        counts = session.executor.write_alone(change_context(session, plan), plan, args)
     if counts is None:
         counts = _change_in_transaction(session, plan, args)
     return changed(session, plan, session.diagnostics.context, counts)
@@ -510,7 +509,8 @@ def changed(session: State, plan: ChangePlan, context: StatementContext, counts:
     return finished(session, counts, info, None)
 
 
-def _change_context(session: State, plan: ChangePlan) -> StatementContext:
+def change_context(session: State, plan: ChangePlan) -> StatementContext:
+    """Begin the statement context of an UPDATE or DELETE."""
     if not isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)):
         return session.new_context(storing=False)
     context = session.new_context(storing=True)
@@ -527,7 +527,7 @@ def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Coun
     if plan.sequences:
         session.sequences_ready(plan.sequences)
     named = session.transactions.explicit and _names_one_row(plan)
-    context = _change_context(session, plan)  # its modes decide the value of a shard key
+    context = change_context(session, plan)  # its modes decide the value of a shard key
     step = None if named else _lock(session, transaction, plan, args)
     counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
     if counts is None:
@@ -552,7 +552,7 @@ def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:
         return plan
     from fauna.session.unlocked_search import narrowed
 
-    _change_context(session, plan)  # the search converts shard keys under this session's modes
+    change_context(session, plan)  # the search converts shard keys under this session's modes
     return narrowed(session, plan, args, lambda: _lock(session, writable(session, plan), plan, args))
 
 

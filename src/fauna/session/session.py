@@ -455,7 +455,8 @@ class Session(State):
                 with self.prepared.at_home(statement.home):
                     if type(statement.statement) in CACHED:
                         return self.run_cached(statement, params, self.packet_forms)
-                    return self.run_statement(statement.statement, params, inline)
+                    ran = self.run_statement(statement.statement, params, inline)
+                return ran.within(partial(self.prepared.at_home, statement.home)) if isinstance(ran, LocalInfile) else ran
             if type(statement.statement) in CACHED:
                 result = self._run_again(statement, params)
                 return result if result is not None else self.run_cached(statement, params, self.packet_forms)

@@ -508,7 +508,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: Onlin
     try:
         with session.hashes.at_once():
             counts = session.executor.insert(run, [(insert, ((),))], ())
-        run_plans.keep_generated_id(session, statement, counts)
+        run_plans.keep_generated_id(session, insert, statement, counts)
         return counts.affected, counts.insert_id
     except SqlError as problem:
         # A function has used the table that OR REPLACE has just dropped.

@@ -21,12 +21,11 @@ from fauna.parser.trees import replaced
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import WriteOnShards, to_write
-from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan
+from fauna.plan.writing import InsertPlan
 from fauna.result import Result
 from fauna.session import locking_reads, run_plans
 from fauna.session.arguments import Absent, BulkRow
 from fauna.session.privileges.check import must_hold_all
-from fauna.session.status.session_counters import change_of
 from fauna.sqltypes import Kind, MustMove, SqlType, Stored, decimal_type, scaled_of, to_wide
 
 if TYPE_CHECKING:
@@ -167,48 +166,43 @@ def _as(wanted: SqlType, given: tuple[SqlType, Stored] | Absent) -> tuple[SqlTyp
 
 
 def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
-    transaction = run_plans.writable(session, planned[0][0])
+    plans = list({id(plan): plan for plan, _ in planned if not isinstance(plan, QueryPlan)}.values())
+    first = plans[0]
+    run_plans.admit(session, first)
+    for each in plans[1:]:
+        must_hold_all(session, each.requirements)
+    transaction = run_plans.writable(session, first)
     session.executor.lock(transaction, WriteOnShards(range(session.scope.slots.shards)))
-    context = session.new_context(storing=True)
-    for plan in {id(plan): plan for plan, _ in planned}.values():
-        must_hold_all(session, plan.requirements)
-        if plan.sequences:
-            session.sequences_ready(plan.sequences)
+    if isinstance(first, InsertPlan):
+        context = run_plans.insert_context(session, first, many=True)
+    else:
+        context = run_plans.change_context(session, first)
+    for each in plans:
+        if each.sequences:
+            session.sequences_ready(each.sequences)
     run_ = run_plans.run_of(session, transaction, context)
     transaction.savepoint(_POINT)
     total = Counts()
     try:
-        with session.hashes.ahead() if any(plan.requirements.hashes for plan, _ in planned) else nullcontext():
+        with session.hashes.ahead() if any(each.requirements.hashes for each in plans) else nullcontext():
             for plan, args in planned:
                 change = partial(_change, session.executor, plan, args)
                 locked = locking_reads.with_parts_locked(session, run_, plan.locks, args) if plan.locks else run_
                 _add(total, run_plans.written(session, plan, locked, change))
+                if run_.forced_id and total.generated_id:
+                    run_ = replace(run_, forced_id=0)
     except BaseException:  # including MustWait: a row may be locked, and the whole bulk restarts
         if transaction.is_open:
             transaction.rollback_to(_POINT)
             transaction.release(_POINT)
         raise
     transaction.release(_POINT)
-    if total.generated_id:
-        session.diagnostics.last_insert_id = total.generated_id
-    returns = (InsertPlan, DeletePlan, RowwiseDeletePlan)
-    returning = next((plan.returning for plan, _ in planned if isinstance(plan, returns)), None)
-    if planned:
-        _count(session, planned[0][0], total)
-    return run_plans.finished(session, total, _info(planned, total, context.warnings_count), returning)
-
-
-def _count(session: State, plan: Plan, total: Counts) -> None:
-    if isinstance(plan, InsertPlan):
-        session.status_counters.inserted(plan, total)
-    else:
-        deletes = isinstance(plan, (DeletePlan, RowwiseDeletePlan))
-        session.status_counters.changed(change_of(plan), total.affected if deletes else total.changed)
+    if isinstance(first, InsertPlan):
+        return run_plans.inserted(session, first, context, total, total.records > 1)
+    return run_plans.changed(session, first, context, total)
 
 
 def _change(executor: Executor, plan: Plan, args: Args, run_: Run) -> Counts:
-    context = run_.context
-    context.null_fails = context.strict
     if isinstance(plan, InsertPlan):
         return executor.insert(run_, [(plan, (args,))], args)
     assert not isinstance(plan, QueryPlan)
@@ -224,12 +218,3 @@ def _add(total: Counts, counts: Counts) -> None:
     total.insert_id = total.insert_id or counts.insert_id
     total.generated_id = total.generated_id or counts.generated_id
     total.rows += counts.rows
-
-
-def _info(planned: list[tuple[Plan, Args]], total: Counts, warnings: int) -> str:
-    plan = planned[0][0] if planned else None
-    if isinstance(plan, InsertPlan):
-        return f"Records: {total.records}  Duplicates: {total.duplicates}  Warnings: {warnings}" if total.records > 1 else ""
-    if isinstance(plan, (DeletePlan, RowwiseDeletePlan, QueryPlan)):
-        return ""
-    return f"Rows matched: {total.matched}  Changed: {total.changed}  Warnings: {warnings}"

@@ -46,7 +46,7 @@ from fauna.sqltypes import MustMove
 _WITH_WAIT: Final = (ast.AlterTable, ast.DropTable, ast.RenameTable, ast.TruncateTable)
 _LOCK_TIMEOUTS: Final = ("lock_wait_timeout", "innodb_lock_wait_timeout")  # WAIT n and NOWAIT replace both
 _LOCK_WAIT_S_MAX: Final = 31_536_000
-_FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
+_FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain, ast.LoadData)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
 _WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.SetForStatement, ast.Do, ast.Use})
 # Statements that `read_only` stops if the transaction has written.  A prepared XA transaction can always be committed.

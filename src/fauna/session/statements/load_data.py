@@ -200,7 +200,7 @@ class _Load:
             except Postponed as postponed:
                 postponed.release_for_wait()
                 raise
-        run_plans.keep_generated_id(session, session.diagnostics.context, counts)
+        run_plans.keep_generated_id(session, plan, session.diagnostics.context, counts)
         session.status_counters.count("Innodb_rows_inserted", counts.records - (0 if replacing else counts.duplicates))
         counts.insert_id = 0
         deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)

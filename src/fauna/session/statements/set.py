@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.values import to_python
@@ -176,28 +177,38 @@ def _variable_value(session: State, expr: ast.Expr) -> Any:
 def set_for(session: State, statement: ast.SetForStatement) -> Result | LocalInfile:
     with holding(session, statement.settings) as held:
         result = session.run_inner(statement.statement)
-        return _held_for_later_results(session, held, result) if isinstance(result, Result) else result
+        inside = {name: session.variables.values[name] for name in held}
+    if isinstance(result, LocalInfile):
+        return result.within(partial(_held_again, session, inside))
+    return _held_for_later_results(session, inside, result)
 
 
-def _held_for_later_results(session: State, held: set[str], result: Result) -> Result:
-    """Apply the current values of the `held` variables again when a CALL continues after this result."""
+def _held_for_later_results(session: State, inside: dict[str, Any], result: Result) -> Result:
+    """Apply the statement's settings again when a CALL continues after this result."""
     if result.then is None:
         return result
-    then, inside = result.then, {name: session.variables.values[name] for name in held}
+    then = result.then
 
     def proceed(*, inline: bool) -> Result:
-        outside = {name: session.variables.values[name] for name in held}
-        session.variables.values.update(inside)
-        session.scope_changed()
-        try:
-            return _held_for_later_results(session, held, then(inline=inline))
-        finally:
-            inside.update({name: session.variables.values[name] for name in held})  # a wait repeats this call
-            session.variables.values.update(outside)
-            session.scope_changed()
+        with _held_again(session, inside):
+            return _held_for_later_results(session, inside, then(inline=inline))
 
     result.then = proceed
     return result
+
+
+@contextmanager
+def _held_again(session: State, inside: dict[str, Any]) -> Iterator[None]:
+    """Apply the values in `inside` within the context, and update them for the statement's next part."""
+    outside = {name: session.variables.values[name] for name in inside}
+    session.variables.values.update(inside)
+    session.scope_changed()
+    try:
+        yield
+    finally:
+        inside.update({name: session.variables.values[name] for name in outside})
+        session.variables.values.update(outside)
+        session.scope_changed()
 
 
 @contextmanager
