@@ -200,3 +200,28 @@ def test_insert_ids_and_ignore(client: RawClient) -> None:
     assert bulk(client, "UPDATE t SET a = LAST_INSERT_ID(a + ?) WHERE id = 51", INT, [number(11)]) == (1, 14)
     bulk(client, "UPDATE IGNORE t SET a = ?, b = REPEAT('x', 10) WHERE id = 50", INT, [NULL])
     assert table(client) == [[b"0", b"x" * 9], [b"14", b"-"]]
+
+
+def test_decimals_keep_their_own_scale(client: RawClient) -> None:
+    values = ["1.5", "2.250", "100", "77.5", "0.25"]
+    bulk(client, "INSERT INTO t (b) VALUES (?)", DECIMAL, [text(each) for each in values])
+    assert table(client, "b") == [[each.encode()] for each in values]
+    assert bulk(client, "DELETE FROM t WHERE b = CONCAT(?)", DECIMAL, [text("100"), text("2.25")]) == (1, 0)
+
+
+def test_an_upsert_reports_the_generated_id_or_the_last_row(client: RawClient) -> None:
+    client.query("INSERT INTO t (id) VALUES (1), (2)")
+    upsert = "INSERT INTO t (id) VALUES (?) ON DUPLICATE KEY UPDATE a = a + ?"
+    assert bulk(client, upsert, INT * 2, [number(1) + number(5), NULL + number(5)]) == (3, 3)
+    assert bulk(client, upsert, INT * 2, [number(1) + number(5), number(2) + number(5)]) == (4, 2)
+
+
+def test_returning_takes_each_sets_arguments(client: RawClient) -> None:
+    def returned(types: bytes, rows: list[bytes]) -> list[bytes]:
+        statement = client.prepare("INSERT INTO t (a) VALUES (1) RETURNING ?")
+        head = client.ask(COM_STMT_BULK_EXECUTE, struct.pack("<IH", statement, 128) + types + b"".join(rows))
+        return [row[3:] for row in client.rows(head)]
+
+    assert returned(TEXT, [text("a"), text("bb")]) == [b"a", b"bb"]
+    with pytest.raises(ServerError, match="1235"):
+        returned(DECIMAL, [text("1.5"), text("1.25")])

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.errors import error
+from fauna.errors import error, unsupported
 from fauna.execute.executor import Executor
 from fauna.execute.run import Counts, Run
 from fauna.parser import ast
@@ -21,12 +21,12 @@ from fauna.parser.trees import replaced
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import WriteOnShards, to_write
-from fauna.plan.writing import InsertPlan
+from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan
 from fauna.result import Result
 from fauna.session import locking_reads, run_plans
 from fauna.session.arguments import Absent, BulkRow
 from fauna.session.privileges.check import must_hold_all
-from fauna.sqltypes import Kind, MustMove, SqlType, Stored, decimal_type, scaled_of, to_wide
+from fauna.sqltypes import CHARS, Kind, MustMove, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.prepared_statement import PreparedStatement
@@ -45,7 +45,8 @@ def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -
     if session.statement.inline and len(rows) > INLINE_ROWS_MAX:
         raise MustMove
     planned = _planned(session, statement, _alike(rows))
-    if isinstance(tree, ast.Insert) and not _has_markers(tree.on_duplicate) and not any(plan.locks for plan, _ in planned):
+    only_rows_vary = isinstance(tree, ast.Insert) and not _has_markers((tree.on_duplicate, tree.returning))
+    if only_rows_vary and not any(plan.locks for plan, _ in planned):
         return run_plans.insert(session, _grouped(planned))
     if session.statement.inline:
         raise MustMove
@@ -133,33 +134,25 @@ def _has_markers(tree: object) -> bool:
 
 
 def _alike(rows: Sequence[BulkRow]) -> Sequence[BulkRow]:
-    """Give each parameter's DECIMAL arguments one type, because each distinct precision would need its own plan."""
-    lengths: dict[int, set[tuple[int, int]]] = {}
+    """Give a parameter's DECIMAL arguments of one scale the same precision, so that they share a plan.
+
+    The scale stays, because it shows in text."""
+    widest: dict[tuple[int, int, bool], SqlType] = {}
     for row in rows:
         for i, given in enumerate(row):
-            if not isinstance(given, Absent) and given[0].kind is Kind.DECIMAL:
-                lengths.setdefault(i, set()).add((given[0].length, given[0].scale))
-    common = {i: _common(found) for i, found in lengths.items() if len(found) > 1}
-    if not common:
+            if not isinstance(given, Absent) and (own := given[0]).kind is Kind.DECIMAL:
+                key = i, own.scale, own.wide
+                if key not in widest or widest[key].length < own.length:
+                    widest[key] = own
+    if not widest:
         return rows
-    return [[_as(common[i], given) if i in common else given for i, given in enumerate(row)] for row in rows]
 
+    def widened(i: int, given: tuple[SqlType, Stored] | Absent) -> tuple[SqlType, Stored] | Absent:
+        if isinstance(given, Absent) or given[0].kind is not Kind.DECIMAL:
+            return given
+        return widest[i, given[0].scale, given[0].wide], given[1]
 
-def _common(lengths: set[tuple[int, int]]) -> SqlType:
-    scale = max(scale for _, scale in lengths)
-    return decimal_type(max(length - scale for length, scale in lengths) + scale, scale)
-
-
-def _as(wanted: SqlType, given: tuple[SqlType, Stored] | Absent) -> tuple[SqlType, Stored] | Absent:
-    """Convert a DECIMAL argument to `wanted`; leave other types, and values that do not fit, unchanged."""
-    if isinstance(given, Absent) or given[0].kind is not Kind.DECIMAL or given[1] is None:
-        return given
-    own, value = given
-    if own.length - own.scale > wanted.length - wanted.scale:
-        return given
-    assert isinstance(value, (int, bytes))
-    scaled = scaled_of(value) * 10 ** (wanted.scale - own.scale)
-    return wanted, to_wide(scaled) if wanted.wide else scaled
+    return [[widened(i, given) for i, given in enumerate(row)] for row in rows]
 
 
 # ── set by set ──
@@ -168,6 +161,8 @@ def _as(wanted: SqlType, given: tuple[SqlType, Stored] | Absent) -> tuple[SqlTyp
 def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
     plans = list({id(plan): plan for plan, _ in planned if not isinstance(plan, QueryPlan)}.values())
     first = plans[0]
+    if len({_returned_forms(each) for each in plans}) > 1:
+        raise unsupported("a bulk execution whose RETURNING clause has different types for different sets of arguments")
     run_plans.admit(session, first)
     for each in plans[1:]:
         must_hold_all(session, each.requirements)
@@ -202,6 +197,13 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
     return run_plans.changed(session, first, context, total)
 
 
+def _returned_forms(plan: Plan) -> tuple[tuple[object, ...], ...]:
+    """Return the properties of the RETURNING columns that decide how their values are sent."""
+    columns = plan.returning if isinstance(plan, (InsertPlan, DeletePlan, RowwiseDeletePlan)) else None
+    types = [column.sql_type for column in columns or ()]
+    return tuple([(each.kind in CHARS or each.kind, each.scale, each.is_big_unsigned) for each in types])
+
+
 def _change(executor: Executor, plan: Plan, args: Args, run_: Run) -> Counts:
     if isinstance(plan, InsertPlan):
         return executor.insert(run_, [(plan, (args,))], args)
@@ -215,6 +217,6 @@ def _add(total: Counts, counts: Counts) -> None:
     total.changed += counts.changed
     total.records += counts.records
     total.duplicates += counts.duplicates
-    total.insert_id = total.insert_id or counts.insert_id
     total.generated_id = total.generated_id or counts.generated_id
+    total.insert_id = total.generated_id or counts.insert_id or total.insert_id
     total.rows += counts.rows
