@@ -34,3 +34,10 @@ def test_a_whole_number_of_any_type_is_a_two_digit_year(session, condition, year
     for literal in ("24", "24.0", "24e0", "2024.0"):
         assert rows(session, query.format(literal)) == expected
     assert list(run_on(session, query.format("?"), [(decimal_type(2, 0), 24)]).rows) == expected
+
+
+@pytest.mark.parametrize("value", ["50", "FLOOR(1.5)"])
+def test_a_year_as_a_bound_converts_no_constant(session, value):
+    run_on(session, "CREATE TABLE d.t (y YEAR)")
+    run_on(session, "INSERT INTO d.t VALUES (1999), (2020)")
+    assert rows(session, f"SELECT y FROM d.t WHERE {value} BETWEEN 1 AND y ORDER BY y") == [(1999,), (2020,)]

@@ -331,7 +331,7 @@ def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[l
     must_not_have(operation, operands)
     must_not_meet_numbers(operands, operation)
     operands = as_json_values(operands, operation)
-    operands = compared_by(with_years(in_declared_form(operands)), compared_word(operands), operation)
+    operands = compared_by(with_years(in_declared_form(operands), operation), compared_word(operands), operation)
     if operation not in ("greatest", "least"):  # they return an operand, as a local time
         operands = all_instants(b, operands) or operands
     kinds = [n.type.kind for n in operands if n.type.kind is not Kind.NULL]
