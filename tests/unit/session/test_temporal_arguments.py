@@ -41,3 +41,4 @@ def test_a_year_as_a_bound_converts_no_constant(session, value):
     run_on(session, "CREATE TABLE d.t (y YEAR)")
     run_on(session, "INSERT INTO d.t VALUES (1999), (2020)")
     assert rows(session, f"SELECT y FROM d.t WHERE {value} BETWEEN 1 AND y ORDER BY y") == [(1999,), (2020,)]
+    assert rows(session, "SELECT y FROM d.t WHERE 20 IN (y, 7)") == []

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.errors import error
-from fauna.ir.expressions import ColumnRef, Const, Convert, Op, Slot, Typed, ValueList, all_of, runtime_scale
+from fauna.ir.expressions import ColumnRef, Const, Convert, Op, Slot, Typed, ValueList, all_of, is_fixed, runtime_scale
 from fauna.ir.operations import (
     NOT,
     OR,
@@ -66,7 +66,7 @@ from fauna.sql.bind.instants import all_instants, instant_of
 from fauna.sql.bind.json_comparison import as_json_values
 from fauna.sql.bind.merge import aggregate_collation, operand_length, operand_precision, precision_of
 from fauna.sql.bind.ordering import compared_by
-from fauna.sql.bind.years import with_years
+from fauna.sql.bind.years import as_plain_number, with_years
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.convert.temporal import zero_datetime
 from fauna.sqltypes import (
@@ -536,6 +536,8 @@ def between(b: BindContext, operand: Typed, low: Typed, high: Typed, negate: boo
 
 
 def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) -> Typed:
+    if len(items) > 1 and is_fixed(operand):  # only a YEAR on the left gives constants a century
+        items = [as_plain_number(item) for item in items]
     word = "NOT IN" if negate else "IN"
     if not is_comparable(operand) and (members := _among_equal_members(operand, items, negate)) is not None:
         return members
