@@ -122,3 +122,34 @@ def test_the_load_runs_in_its_statements_context(mariadb_server, faunadb_server,
             for database in ("load_other", "load_context"):
                 cursor.execute(f"DROP DATABASE {database}")
     assert found[0] == found[1]
+
+
+@pytest.mark.parametrize("highest", [1, 100])
+@pytest.mark.parametrize(
+    "write",
+    [
+        "INSERT INTO t (a) VALUES (1), (2), (3)",
+        "INSERT INTO t VALUES (60, 1), (NULL, 2), (70, 3), (NULL, 4)",
+        "INSERT IGNORE INTO t (a) SELECT 1 UNION ALL SELECT 2 UNION ALL SELECT 1 UNION ALL SELECT 3",
+        "LOAD DATA LOCAL INFILE '{file}' INTO TABLE t (a)",
+    ],
+)
+def test_all_rows_count_from_insert_id(mariadb_server, faunadb_server, tmp_path, highest, write) -> None:
+    file = tmp_path / "rows.tsv"
+    file.write_text("1\n1\n2\n")
+    found = []
+    for server in (mariadb_server, faunadb_server):
+        with server.connect(local_infile=True) as connection, connection.cursor() as cursor:
+            for statement in (
+                "CREATE OR REPLACE DATABASE forced_ids",
+                "USE forced_ids",
+                "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT UNIQUE)",
+                f"INSERT INTO t VALUES ({highest}, 0)",
+                "SET insert_id = 50",
+                write.format(file=file),
+                "SELECT id, a, LAST_INSERT_ID() FROM t ORDER BY a",
+            ):
+                cursor.execute(statement)
+            found.append(cursor.fetchall())
+            cursor.execute("DROP DATABASE forced_ids")
+    assert found[0] == found[1]

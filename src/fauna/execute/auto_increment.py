@@ -98,11 +98,11 @@ class Numbers:
 
     def take(self, row: int = 1) -> int:
         """Return the next value; raise error 167, or 1467 for BIGINT UNSIGNED, if the column's type is exhausted."""
-        if self._forced:
-            number, self._forced = self._forced, 0
+        if self._forced:  # one endless interval, wherever the counter stands
+            number, self._intervals = self.upcoming if self._intervals else self._forced, 1
             self._check_range(number, row)
             self._counter.seen(number)
-            self.upcoming = max(self.upcoming, number + 1)  # a cluster's counter continues from here
+            self.upcoming = self._after(number)
             return number
         if self.upcoming >= self._end:
             self._reserve()
@@ -110,6 +110,9 @@ class Numbers:
         self._check_range(number, row)
         self.upcoming = number + self._increment
         return number
+
+    def _after(self, number: int) -> int:
+        return number + 1 + (self._offset - number - 1) % self._increment
 
     def _check_range(self, number: int, row: int) -> None:
         if number > self._counter.limit:
@@ -151,7 +154,9 @@ class Numbers:
         """Release the values taken since `mark` for reuse, unless other statements have taken values since."""
         counter = self._counter
         with counter.lock:
-            if counter.next == self._left and self._moved_by_others == mark[-1]:
+            if self._forced:
+                _, self.upcoming, _, self._intervals, _, _ = mark
+            elif counter.next == self._left and self._moved_by_others == mark[-1]:
                 counter.next, self.upcoming, self._end, self._intervals, self._rows_left, _ = mark
                 self._left = counter.next
 
@@ -159,14 +164,14 @@ class Numbers:
         """Release the interval if the first row fails a check that MariaDB makes before InnoDB assigns a value."""
         counter = self._counter
         with counter.lock:
-            if self._intervals == 1 and counter.next == self._left:
+            if self._intervals == 1 and not self._forced and counter.next == self._left:
                 counter.next = self._left = self._before
 
     def given(self, number: int) -> None:
         """Record that a row supplied its own value."""
         counter = self._counter
         if number >= self.upcoming:
-            self.upcoming = number + 1 + (self._offset - number - 1) % self._increment
+            self.upcoming = self._after(number)
         with counter.lock:
             self._moved_by_others += counter.next != self._left
             used = counter.after_generated if number < 0 else number  # InnoDB skips one value, and only after a generated one

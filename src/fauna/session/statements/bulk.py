@@ -183,9 +183,10 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
             for plan, args in planned:
                 change = partial(_change, session.executor, plan, args)
                 locked = locking_reads.with_parts_locked(session, run_, plan.locks, args) if plan.locks else run_
-                _add(total, run_plans.written(session, plan, locked, change))
-                if run_.forced_id and total.generated_id:
-                    run_ = replace(run_, forced_id=0)
+                counts = run_plans.written(session, plan, locked, change)
+                _add(total, counts)
+                if run_.forced_id and counts.generated_id:
+                    run_ = replace(run_, forced_id=max(counts.generated_id, counts.insert_id) + run_.auto_increment_increment)
     except BaseException:  # including MustWait: a row may be locked, and the whole bulk restarts
         if transaction.is_open:
             transaction.rollback_to(_POINT)
