@@ -105,7 +105,8 @@ class RouterSession:
         self._answered = server  # where the last statement passed through
         self._reading: asyncio.Task[None] | None = None
         self._refused: dict[str, str] = {}  # settings that the server does not accept
-        self._forwarded = self._has_called = False
+        self._forwarded = False
+        self._has_called = False  # a CALL has passed through, so its procedure may have ended the transaction
         self.is_synced = False
         server.capabilities = capabilities
         server.redact_reply = self._redacted_reply

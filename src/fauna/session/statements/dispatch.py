@@ -42,10 +42,10 @@ from fauna.session.status.session_counters import counted
 from fauna.sql.parameter_substitution import filled
 from fauna.sqltypes import MustMove
 
-# Statements whose parameters are substituted: they inspect their expressions, and are too rare to need reusable plans.
 _WITH_WAIT: Final = (ast.AlterTable, ast.DropTable, ast.RenameTable, ast.TruncateTable)
 _LOCK_TIMEOUTS: Final = ("lock_wait_timeout", "innodb_lock_wait_timeout")  # WAIT n and NOWAIT replace both
 _LOCK_WAIT_S_MAX: Final = 31_536_000
+# Statements whose parameters are substituted: they inspect their expressions, and are too rare to need reusable plans.
 _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain, ast.LoadData)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
 _WITHOUT_TABLES: Final = frozenset({ast.SetStatement, ast.SetForStatement, ast.Do, ast.Use})

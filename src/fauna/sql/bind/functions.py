@@ -191,7 +191,7 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         args.append(Const(varchar(len(arg.name)), False, arg.name) if isinstance(arg, ast.UnitArg) else binder.scalar(arg))
     if entry.name in CLOCK_FUNCTIONS and args:
         digits = constant_digits(binder, node.args[0], args[0])
-        if digits is None:  # it decides the type, so it cannot differ between rows
+        if digits is None:  # the precision decides the type, so it cannot differ between rows
             raise SqlError(1064, "42000", f"The precision of {node.written or node.name}() must be a constant from 0 to 6")
         args = [Const(BIGINT_TYPE, False, digits)]
     if entry.of_shapes:
