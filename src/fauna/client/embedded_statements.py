@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.values import text_of
-from fauna.errors import SqlError, unsupported
+from fauna.errors import SqlError
 from fauna.link.exceptions import error_of, from_sql_error
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.placeholders import arrange, statement_of
@@ -147,7 +147,7 @@ class EmbeddedStatements:
             again = partial(self._session.run_prepared, statement, values, inline=False)
             result = self._calls.waited(wait.ticket, again)
         if isinstance(result, LocalInfile):
-            raise unsupported("LOAD DATA LOCAL in an embedded database")
+            return self._result(partial(self._load_file, result))
         if result.durable is not None:
             result.durable.wait()
             result.durable = None

@@ -235,7 +235,7 @@ class ServerLink:
         # May be left over from a statement that ended in an error
         connection.server_status &= ~SERVER_STATUS.SERVER_MORE_RESULTS_EXISTS
         packet = connection._read_packet()
-        if packet.is_ok_packet():
+        if packet.is_ok_packet() or packet.is_load_local_packet():
             answer = self._ok_answer(packet)
             return answer.followed_by(self._binary_results()) if self._more else answer
         form = prepared.form = self._read_form(packet, prepared.form)
@@ -264,8 +264,12 @@ class ServerLink:
         return Answer(form.shape, rows, len(rows), 0, self._warnings, out=out)
 
     def _ok_answer(self, packet: Any) -> Answer:
+        """Return the result of an OK packet, or of a LOAD DATA LOCAL after sending the file that the packet requests."""
         result = pymysql.connections.MySQLResult(self._connection)
-        result._read_ok_packet(packet)
+        if packet.is_load_local_packet():
+            result._read_load_local_packet(packet)
+        else:
+            result._read_ok_packet(packet)
         self._connection.server_status = result.server_status
         return Answer(None, [], result.affected_rows or 0, result.insert_id or 0, result.warning_count, _text(result.message))
 

@@ -447,3 +447,14 @@ def test_a_subquery_of_execute_many_sees_the_earlier_rows(db: database.Database)
     db.execute("CREATE TABLE t (id INT PRIMARY KEY, place INT)")
     db.execute_many("INSERT INTO t VALUES (%s, (SELECT COUNT(*) FROM t AS earlier))", [(1,), (2,), (3,)])
     assert db.query("SELECT place FROM t ORDER BY id") == [(0,), (1,), (2,)]
+
+
+def test_load_data_takes_parameters(connect_args: dict[str, Any], tmp_path: Path) -> None:
+    (tmp_path / "rows").write_text("1\n2\n")
+    load = f"LOAD DATA LOCAL INFILE '{tmp_path / 'rows'}' INTO TABLE t (id) SET origin = %s"
+    with database.connect(**connect_args, local_infile=True) as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, origin VARCHAR(9))")
+        assert db.execute(load, ("file",)) == 2
+        assert db.query("SELECT * FROM t ORDER BY id") == [(1, "file"), (2, "file")]
+    with database.connect(**connect_args) as db, pytest.raises(fauna.Error):
+        db.execute(load, ("refused",))

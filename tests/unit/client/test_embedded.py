@@ -71,17 +71,6 @@ def test_ctrl_c_ends_a_wait(two: tuple[database.Database, database.Database]) ->
     assert other.query("SELECT n FROM t").scalar() == 2
 
 
-def test_a_file_is_not_loaded_by_a_statement_with_parameters(tmp_path: Path) -> None:
-    with database.connect(path=tmp_path, database="d", local_infile=True) as db:
-        db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
-        (tmp_path / "rows").write_text("1\n")
-        load = f"LOAD DATA LOCAL INFILE '{tmp_path / 'rows'}' INTO TABLE t"
-        with pytest.raises(database.Error, match="in an embedded database"):
-            db.execute(load, ())
-        db.execute(load)
-        assert db.query("SELECT id FROM t").scalar() == 1
-
-
 @pytest.mark.parametrize("sql, params", [("SELECT SLEEP(0.1)", None), ("SELECT SLEEP(%s)", (0.1,)), ("DO SLEEP(0.1)", None)])
 def test_sleep_inside_a_running_event_loop(tmp_path: Path, sql: str, params: tuple[float] | None) -> None:
     async def ask() -> int:
