@@ -17,7 +17,7 @@ from fauna.plan.query import QueryPlan
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.result.packets import PacketForms, Packets, PacketSource
-from fauna.rowstore.table_names import TABLE_NAME
+from fauna.rowstore.table_names import TABLE_NAME, calls_routines, names_tables
 from fauna.session import system_time
 from fauna.session.read_ahead import read_packets_ahead
 from fauna.shard.engine_errors import NoSuchObject
@@ -66,7 +66,7 @@ class EmbeddedShards:
             rows = transaction.reader(step.shard).query(statement.sql, values, reads, inline=inline)
         else:
             rows = storage.shards[step.shard].autocommit_query(statement.sql, values, inline=inline, watch=session.watch)
-        if storage.gate is not None and _slots_read(session, transaction) is not session.scope.slots:
+        if self._used_other_slots(transaction, statement.sql):
             rows.close()
             raise RowsMoved
         states = session.statement.past_states
@@ -101,7 +101,8 @@ class EmbeddedShards:
         else:
             reads = plan.reads(args, session.supply)
             packets = transaction.reader(step.shard).packets(statement.sql, values, reads, form)
-        self._check_slot_map(transaction)
+        if self._used_other_slots(transaction, statement.sql):
+            raise RowsMoved
         return packets
 
     def packet_source(
@@ -118,12 +119,10 @@ class EmbeddedShards:
             source = session.storage.shards[step.shard].packet_source(sql, values, form, session.watch)
         else:
             source = transaction.reader(step.shard).packet_source(sql, values, plan.reads(args, session.supply), form)
-        try:
-            self._check_slot_map(transaction)
-        except RowsMoved:
+        if self._used_other_slots(transaction, sql):
             if source is not None:
                 source.close()
-            raise
+            raise RowsMoved
         if source is not None:
             read_packets_ahead(source, plan)
         return source
@@ -133,11 +132,12 @@ class EmbeddedShards:
         if gate is not None and (transaction is None or transaction.reads_latest):
             gate.pass_through(inline=inline)
 
-    def _check_slot_map(self, transaction: Transaction | None) -> None:
-        """Raise RowsMoved if the read used another slot map than the plan."""
+    def _used_other_slots(self, transaction: Transaction | None, sql: str) -> bool:
+        """Tell whether a query has read tables under another slot map than that of its plan."""
         session = self._session
-        if session.storage.gate is not None and _slots_read(session, transaction) is not session.scope.slots:
-            raise RowsMoved
+        if session.storage.gate is None or _slots_read(session, transaction) is session.scope.slots:
+            return False
+        return names_tables(sql) or calls_routines(sql)
 
     def read_past(self, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool) -> Rows:
         session = self._session
