@@ -225,3 +225,14 @@ def test_returning_takes_each_sets_arguments(client: RawClient) -> None:
     assert returned(TEXT, [text("a"), text("bb")]) == [b"a", b"bb"]
     with pytest.raises(ServerError, match="1235"):
         returned(DECIMAL, [text("1.5"), text("1.25")])
+
+
+def test_set_statement_applies_to_all_sets(client: RawClient) -> None:
+    """Connector/J sends a batch with a query timeout in this form."""
+    lenient = "SET STATEMENT sql_mode = '', max_statement_time = 60 FOR "
+    assert bulk(client, lenient + "INSERT INTO t (b) VALUES (?)", TEXT, [text("x" * 12), text("y" * 12)]) == (2, 1)
+    rows = [text("z" * 12) + number(2), DEFAULT + number(9)]
+    assert bulk(client, lenient + "UPDATE t SET b = ? WHERE id = ?", TEXT + INT, rows) == (1, 0)
+    assert table(client, "b") == [[b"x" * 9], [b"z" * 9]]
+    with pytest.raises(ServerError, match="1406"):
+        bulk(client, "INSERT INTO t (b) VALUES (?)", TEXT, [text("x" * 12)])

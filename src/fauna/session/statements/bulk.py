@@ -26,6 +26,7 @@ from fauna.result import Result
 from fauna.session import locking_reads, run_plans
 from fauna.session.arguments import Absent, BulkRow
 from fauna.session.privileges.check import must_hold_all
+from fauna.session.statements.set import holding
 from fauna.sqltypes import CHARS, Kind, MustMove, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -40,6 +41,10 @@ Args = Sequence[Stored]
 def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -> Result:
     """Run `statement` once for each of `rows`."""
     tree = statement.statement
+    if isinstance(tree, ast.SetForStatement) and not _has_markers(tree.settings):
+        session.new_context(storing=False)
+        with holding(session, tree.settings):
+            return run(session, session.prepared.inner(tree.statement), rows)
     if not isinstance(tree, (ast.Insert, ast.Update, ast.Delete)) or isinstance(tree, ast.Insert) and tree.query is not None:
         raise error("UNSUPPORTED_PS")
     if session.statement.inline and len(rows) > INLINE_ROWS_MAX:
