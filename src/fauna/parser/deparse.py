@@ -426,6 +426,13 @@ def _get_format(expr: Call) -> tuple[str, int]:
     return f"get_format({_print(expr.args[0], _OR)}, {_print(expr.args[1], _OR)})", _ATOM
 
 
+def _weight_string(expr: Call) -> tuple[str, int] | None:
+    match expr.args:
+        case (text, Literal(kind=LiteralKind.INTEGER, value=length)):
+            return f"weight_string({_print(text, _OR)} as char({length!s}))", _ATOM
+    return None
+
+
 def _isnull(expr: Call) -> tuple[str, int] | None:
     return _is_test(IsTest(expr.args[0], "NULL")) if len(expr.args) == 1 else None
 
@@ -469,6 +476,7 @@ _CALLS: Final[dict[str, Callable[[Call], tuple[str, int] | None]]] = {
     "TRIM_TRAILING": _trim,
     "CHAR": _char,
     "GET_FORMAT": _get_format,
+    "WEIGHT_STRING": _weight_string,
     "ISNULL": _isnull,
     "JSON_MEMBER_OF": _member_of,
     "JSON_VALUE": _json_value,

@@ -479,7 +479,7 @@ def _interval_function(p: Stream) -> Expr:
 
 
 def _weight_string(p: Stream) -> Expr:
-    """Parse WEIGHT_STRING(s [AS CHAR(n) | AS BINARY(n)]); a definition is stored with `, n` for AS CHAR(n)."""
+    """Parse WEIGHT_STRING(s [AS CHAR(n) | AS BINARY(n)]); a stored definition may have `, n` for AS CHAR(n)."""
     p.enter()
     p.advance()
     p.expect("(")
