@@ -392,3 +392,26 @@ def test_snapshot_isolation_is_kept_across_planned_statements(group, client, pla
         run(other, "UPDATE t SET v = 10 WHERE id = 1")
     assert answer(client, write) == expected
     run(client, "ROLLBACK")
+
+
+def test_regular_expressions_keep_the_case_of_a_0900_collation(client: pymysql.Connection) -> None:
+    cased = "COLLATE utf8mb4_0900_as_cs"
+    rows(client, f"CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9) {cased}, plain VARCHAR(9) CHARSET utf8mb4)")
+    rows(client, "INSERT INTO t VALUES (1, 'a', 'a'), (2, 'A', 'A')", "CREATE TABLE u (id INT PRIMARY KEY, plain TEXT)")
+    rows(client, "INSERT INTO u SELECT id, plain FROM t", "CREATE VIEW matching AS SELECT id FROM t WHERE s REGEXP 'a'")
+    rows(client, f"CREATE VIEW cased AS SELECT id, plain {cased} AS s FROM u")
+    for source in (
+        "t WHERE s REGEXP 'a'", "t WHERE s NOT RLIKE 'A'", "t WHERE REGEXP_INSTR(s, 'a')", "t WHERE REGEXP_SUBSTR(s, 'a') <> ''",
+        f"u WHERE plain {cased} REGEXP 'a'", "matching", "cased WHERE s REGEXP 'a'",
+    ):  # fmt: skip
+        assert [rows(client, f"SELECT id FROM {source}") for _ in range(3)] == [((1,),)] * 3, source
+    rows(client, "CREATE VIEW short AS SELECT id, plain COLLATE uca1400_ai_ci AS s FROM u")
+    assert rows(client, "SELECT COUNT(*) FROM short WHERE (id, s) IN ((1, 'a'), (2, 'a'))") == ((2,),)
+    assert rows(client, "DELETE FROM t WHERE s REGEXP 'a'", "SELECT id FROM t") == ((2,),)
+    assert rows(client, "SELECT 'A' REGEXP 'a'") == ((1,),)
+    assert rows(client, f"SET NAMES utf8mb4 {cased}", "SELECT 'A' REGEXP 'a'") == ((0,),)
+
+
+def test_definitions_spell_weight_string_as_mariadb_does(client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE t (s CHAR(3) CHARSET latin1, w VARBINARY(9) DEFAULT (WEIGHT_STRING(s AS CHAR(2))))")
+    assert rows(client, "INSERT INTO t (s) VALUES ('a')", "SELECT w FROM t") == ((b"A ",),)

@@ -38,6 +38,8 @@ class Route:
     lists_text_rows   an IN list in it has several rows that may hold strings
     searches       the lower-case columns of each full-text search
     reads_defaults it has DEFAULT(column)
+    has_regex      it matches a regular expression
+    collations     the lower-case names in its COLLATE clauses
     hazards        what in it could crash or stall MariaDB
     digest         its key in the plan cache, if it has one
     shard          the shard that it passes through to, if the cluster has several; otherwise -1
@@ -65,6 +67,8 @@ class Route:
     hazards: Hazard = Hazard.NONE
     lists_text_rows: bool = False
     reads_defaults: bool = False
+    has_regex: bool = False
+    collations: frozenset[str] = frozenset()
     searches: frozenset[frozenset[str]] = frozenset()
 
 
@@ -111,6 +115,8 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         hazards=used.hazards,
         lists_text_rows=used.lists_text_rows,
         reads_defaults=used.reads_defaults,
+        has_regex=used.has_regex,
+        collations=frozenset(used.collations),
         searches=frozenset(used.searches),
     )
     if not route.passes:

@@ -8,6 +8,7 @@ from operator import or_
 from typing import Final, NamedTuple
 
 from fauna.catalog.charsets import charset_of
+from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
 from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
 from fauna.ddl.mariadb.definitions import has_long_float_default
@@ -28,6 +29,8 @@ from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
+# MariaDB's regular expressions ignore case under its substitute for this collation.
+_CASE_SENSITIVE: Final = "utf8mb4_0900_as_cs"
 # The functions of MariaDB's `sys` that depend neither on the session nor on performance_schema.
 _SYS_FUNCTIONS: Final = frozenset({
     "extract_schema_from_file_name", "extract_table_from_file_name", "format_bytes", "format_path", "format_time", "list_add",
@@ -42,7 +45,7 @@ class _Verdict(NamedTuple):
     below    the relation and all that it reads
     zoned    a statement on it can turn a local time into an instant
     hazards  those of a view's expressions
-    charsets the character sets of the columns in `below`, without the tables that cannot be planned
+    collations those of the columns and COLLATE clauses in `below`, without the tables that cannot be planned
     """
 
     reads: bool = False
@@ -51,7 +54,7 @@ class _Verdict(NamedTuple):
     below: frozenset[Key] = frozenset()
     zoned: bool = False
     hazards: Hazard = Hazard.NONE
-    charsets: frozenset[str] = frozenset()
+    collations: frozenset[str] = frozenset()
 
 
 class PassThrough:
@@ -71,6 +74,9 @@ class PassThrough:
         hazards = route.hazards
         if hazards and has_too_many_groups(hazards, text):
             return False
+        collation = str(session.variables.values["collation_connection"])
+        if route.has_regex and (collation == _CASE_SENSITIVE or _CASE_SENSITIVE in route.collations):
+            return False
         for schema, name in route.relations:
             key = schema or database, name
             if session.temporaries.by_name and key in session.temporaries.by_name:
@@ -84,7 +90,9 @@ class PassThrough:
                 return False
             if is_ambiguous and verdict.zoned:
                 return False
-            if route.lists_text_rows and _mixes_charsets(verdict.charsets, str(session.variables.values["collation_connection"])):
+            if route.lists_text_rows and _mixes_charsets(verdict.collations, collation):
+                return False
+            if route.has_regex and _CASE_SENSITIVE in verdict.collations:
                 return False
             if verdict.hazards:
                 hazards |= verdict.hazards
@@ -154,11 +162,12 @@ class PassThrough:
         reads = reads and not (used.uses_session or used.functions)
         reads = reads and (not used.searches or _server_can_search(used.searches, _tables_among(catalog, below)))
         reads = reads and (not used.reads_defaults or _have_same_defaults(_tables_among(catalog, below)))
-        charsets = frozenset([name for each in verdicts for name in each.charsets])
-        reads = reads and not (used.lists_text_rows and _mixes_charsets(charsets, "utf8mb4_bin"))
+        collations = frozenset(used.collations).union(*[each.collations for each in verdicts])
+        reads = reads and not (used.lists_text_rows and _mixes_charsets(collations, "utf8mb4_bin"))
+        reads = reads and not (used.has_regex and _CASE_SENSITIVE in collations)
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
         hazards = reduce(or_, [each.hazards for each in verdicts], used.hazards)
-        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards, charsets)
+        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards, collations)
 
 
 def _of_table(table: Table) -> _Verdict:
@@ -168,9 +177,9 @@ def _of_table(table: Table) -> _Verdict:
     needs_server = bool(table.native) or any(trigger.native for trigger in table.triggers)
     zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
     secured = table if table.row_security.enabled else None
-    collations = [] if table.native else [column.sql_type.collation for column in table.columns]
-    charsets = frozenset([charset_of(each).name for each in collations if each])
-    return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, charsets=charsets)
+    types = [] if table.native else [column.sql_type for column in table.columns]
+    collations = frozenset([public_name(each.collation) for each in types if each.collation])
+    return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, collations=collations)
 
 
 def _depends_on(settings: list[str], table: Table) -> bool:
@@ -208,11 +217,11 @@ def _server_can_search(searches: Set[frozenset[str]], tables: list[Table]) -> bo
 
 
 def _mixes_charsets(of_columns: frozenset[str], collation: str) -> bool:
-    """Tell whether literals of this collation are encoded differently from columns of these character sets.
+    """Tell whether literals of this collation are encoded differently from columns of these collations.
 
     MariaDB does not convert the strings in an IN list of rows to a common character set, and so misses rows.
     """
-    charsets = {*of_columns, charset_of(collation).name} - {"binary", "ascii"}
+    charsets = {charset_of(each).name for each in (*of_columns, collation)} - {"binary", "ascii"}
     return len(charsets) > 1 and not charsets.issubset(UTF8_SETS)
 
 

@@ -24,6 +24,7 @@ _OF_THE_SERVER: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
     "WSREP_SYNC_WAIT_UPTO_GTID", "LOAD_FILE",
 })  # fmt: skip
+_REGEX_FUNCTIONS: Final = frozenset({"REGEXP_INSTR", "REGEXP_SUBSTR"})  # the others never pass through
 _STATE_NODES: Final = (ast.SystemVariable, ast.UserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue, ast.SystemTime)
 
 
@@ -40,6 +41,8 @@ class StatementReferences:
     lists_text_rows   an IN list has several rows that may hold strings
     searches    the lower-case columns of each full-text search
     reads_defaults    it has DEFAULT(column)
+    has_regex   it matches a regular expression
+    collations  the lower-case names in its COLLATE clauses
     refused     what it uses that a cluster does not have, or ""
     """
 
@@ -52,7 +55,9 @@ class StatementReferences:
         self.refused = ""
         self.hazards = Hazard.NONE
         self.searches: set[frozenset[str]] = set()
-        self.locks = self.reads_defaults = self.reads_local_time = self.lists_text_rows = self._has_state = self._differs = False
+        self.collations: set[str] = set()
+        self.locks = self.reads_defaults = self.reads_local_time = self.lists_text_rows = self.has_regex = False
+        self._has_state = self._differs = False
         for node in walk(tree):
             self._use(node)
             if hazard := hazard_of(node):
@@ -73,12 +78,17 @@ class StatementReferences:
                 self.reads_local_time |= node.name == "UNIX_TIMESTAMP" and bool(node.args)
                 self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
                 self._differs |= node.name in NOT_IN_MARIADB
+                self.has_regex |= node.name in _REGEX_FUNCTIONS
             else:
                 self.functions[node.schema, node.name] = None
         elif isinstance(node, ast.Name):
             self._differs |= node.parts[-1].lower() == ROW_KEY  # MariaDB could resolve it to the hidden column
         elif isinstance(node, ast.InList) and len(node.items) > 1 and isinstance(node.items[0], ast.RowExpr):
             self.lists_text_rows |= not all(map(_has_only_integers, node.items))
+        elif isinstance(node, ast.Binary):
+            self.has_regex |= node.op == "REGEXP"
+        elif isinstance(node, ast.Collate):
+            self.collations.add(node.collation.lower())
         elif isinstance(node, ast.Locking):
             self.locks = True
         elif isinstance(node, ast.DefaultValue):
