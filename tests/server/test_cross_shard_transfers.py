@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import operator
 import random
 import time
 from dataclasses import dataclass, field
@@ -12,6 +13,7 @@ import pymysql
 import pytest
 
 from tests.harness import Server, faunadb
+from tests.harness.local_cluster import until
 from tests.server import bank
 from tests.server.test_crash_recovery import integrity
 from tests.server.worker import Worker
@@ -46,6 +48,15 @@ class Reader(Worker):
                 connection.commit()
 
 
+def progress(clients, readers):
+    """Return the numbers of acknowledged transfers and of sums."""
+    return sum(len(client.moved) for client in clients), sum(len(reader.sums) for reader in readers)
+
+
+def wait_for_progress(clients, readers, moved, sums):
+    until(lambda: all(map(operator.ge, progress(clients, readers), (moved, sums))), "the clients make no progress", 120)
+
+
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("kills", "seconds"), [(2, 4.0), pytest.param(20, 60.0, marks=pytest.mark.long)], ids=["short", "long"])
 def test_no_money_comes_or_goes(kills: int, seconds: float, tmp_path: Path) -> None:
@@ -60,9 +71,11 @@ def test_no_money_comes_or_goes(kills: int, seconds: float, tmp_path: Path) -> N
         clients = [bank.Client(server, number, seed + number) for number in range(CLIENTS)]
         readers = [Reader(server) for _ in range(READERS)]
         for _ in range(kills):
+            moved, sums = progress(clients, readers)
             for actor in (*clients, *readers):
                 actor.start()
             time.sleep(seconds / kills * dice.uniform(0.5, 1.5))
+            wait_for_progress(clients, readers, moved + 21, sums + 2)
             server.kill()
             for actor in (*clients, *readers):
                 actor.join()
@@ -71,7 +84,7 @@ def test_no_money_comes_or_goes(kills: int, seconds: float, tmp_path: Path) -> N
             bank.audit(server, clients)
     finally:
         server.close()
-    moved, sums = sum(len(client.moved) for client in clients), sum(len(reader.sums) for reader in readers)
+    moved, sums = progress(clients, readers)
     print(f"{moved} transfers acknowledged, {sum(client.refused for client in clients)} refused, {sums} sums")
     assert moved > 20 * kills
     assert sums > kills
