@@ -98,7 +98,7 @@ class PreparedStatement:
         self.last_types: tuple[SqlType, ...] = ()
         # The plans of a statement that reads past states.
         self.past_plans: BoundedCache[tuple[int, tuple[SqlType, ...]], list[CachedPlan]] = BoundedCache(PLANS_MAX)
-        # The forms of a bulk statement, by the parameters that are absent.
+        # The forms of a bulk statement, by the parameters that are absent; with none, the statement inside SET STATEMENT.
         self.variants: BoundedCache[frozenset[tuple[int, Absent]], PreparedStatement] = BoundedCache(VARIANTS_MAX)
 
     def like(self, statement: ast.Statement) -> PreparedStatement:

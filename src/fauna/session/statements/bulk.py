@@ -43,8 +43,9 @@ def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -
     tree = statement.statement
     if isinstance(tree, ast.SetForStatement) and not _has_markers(tree.settings):
         session.new_context(storing=False)
+        inner = statement.variants.get(frozenset()) or statement.variants.put(frozenset(), statement.like(tree.statement))
         with holding(session, tree.settings):
-            return run(session, session.prepared.inner(tree.statement), rows)
+            return run(session, inner, rows)
     if not isinstance(tree, (ast.Insert, ast.Update, ast.Delete)) or isinstance(tree, ast.Insert) and tree.query is not None:
         raise error("UNSUPPORTED_PS")
     if session.statement.inline and len(rows) > INLINE_ROWS_MAX:
