@@ -284,3 +284,15 @@ def test_set_names_applies_to_the_rest_of_a_multi_statement_text(database: Serve
         while cursor.nextset():
             found += cursor.fetchall()
     assert found == [("C383",), ("C3A9",), ("C383",)]
+
+
+@pytest.mark.parametrize("setting", ["NAMES utf8mb4", "character_set_results = utf8mb4", "character_set_results = NULL"])
+def test_later_results_of_a_multi_statement_text_follow_its_set(database: Server, setting: str) -> None:
+    options = database.connect_options() | {"client_flag": CLIENT.MULTI_STATEMENTS, "charset": "latin1", "use_unicode": False}
+    shown = "SELECT _utf8mb4 x'C3A9'"
+    with contextlib.closing(pymysql.connect(**options)) as connection, connection.cursor() as cursor:
+        cursor.execute(f"{shown}; SET {setting}; {shown}; SET NAMES latin1; {shown}")
+        found = [*cursor.fetchall()]
+        while cursor.nextset():
+            found += cursor.fetchall()
+    assert found == [(b"\xe9",), ("é".encode(),), (b"\xe9",)]

@@ -99,10 +99,11 @@ class TextStatements:
         self.run(texts[0])
 
     def _run_later(self, payload: bytes, decoded: dict[str, list[str]], flags: int, at: int) -> None:
-        """Run a further statement, read in the character set and the sql_mode that the earlier ones have chosen.
+        """Run a further statement, with the character sets and the sql_mode that the earlier ones have chosen.
 
         decoded: the payload's statements, by character set.  flags: the lexer flags under which they were split."""
-        charset = self._charsets.client
+        self._charsets.refresh()
+        charset, self._execution.formats = self._charsets.client, self._charsets.text
 
         def read() -> list[str]:
             return split_statements(extract_long_literals(payload, 1, flags, charset), flags)
