@@ -15,12 +15,17 @@ from fauna.encryption import keyring
 from fauna.errors import InUse, StartError
 
 LOCK_FILE: Final = "LOCK"
+_PID_BYTES_MAX: Final = 32
 FOLLOWER_FILE: Final = "follower.db"
 """The file whose presence marks a follower's directory; see `fauna.follow.inbox`."""
 
 
 class DataDirectory:
-    """An open data directory.  `LOCK` holds the pid of the process that has it, which also holds an flock on it."""
+    """An open data directory.  `LOCK` holds the pid of the process that has it, which also holds an flock on it.
+
+    Earlier versions end the pid with a newline, and leave no other trace of having opened an upgraded directory.  The newline
+    stays until `mark_upgraded`, so that an interrupted upgrade is repeated.
+    """
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
         self.path = Path(path)
@@ -28,6 +33,20 @@ class DataDirectory:
         must_hold_no_other_database(self.path)
         must_not_be_restoring(self.path)
         self._descriptor = _lock(self.path)
+        self.is_from_earlier_version = os.pread(self._descriptor, _PID_BYTES_MAX, 0).endswith(b"\n")
+        self._write_pid()
+
+    def mark_upgraded(self) -> None:
+        """Record that this version has opened all shards."""
+        if self.is_from_earlier_version:
+            self.is_from_earlier_version = False
+            self._write_pid()
+
+    def _write_pid(self) -> None:
+        text = f"{os.getpid()}\n" if self.is_from_earlier_version else str(os.getpid())
+        with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
+            os.pwrite(self._descriptor, text.encode("ascii"), 0)
+            os.ftruncate(self._descriptor, len(text))
 
     def shard_file(self, number: int) -> Path:
         return self.path / f"shard-{number}.db"
@@ -81,7 +100,7 @@ def _lock(path: Path) -> int:
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError:
-        pid = os.pread(descriptor, 32, 0).decode("ascii", "replace").strip() or "unknown"
+        pid = os.pread(descriptor, _PID_BYTES_MAX, 0).decode("ascii", "replace").strip() or "unknown"
         verifying = _is_shared(descriptor)
         os.close(descriptor)
         if verifying:
@@ -89,9 +108,6 @@ def _lock(path: Path) -> int:
         raise InUse(
             f"data directory '{path}' is in use by process {pid}", "stop that process, or give another data directory"
         ) from None
-    with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
-        os.ftruncate(descriptor, 0)
-        os.pwrite(descriptor, f"{os.getpid()}\n".encode("ascii"), 0)
     return descriptor
 
 

@@ -73,6 +73,7 @@ class Store:
             opened.callback(directory.close)
             self.shard = shard = shard_opener(directory, Settings(data=path), clock)(number)
             opened.callback(shard.close)
+            directory.mark_upgraded()
             identify(shard, cluster, number)
             self.state = State(**json.loads(shard.meta_or_default("ledger", json.dumps(vars(State(start, start))))))
             self.catalog = Catalog()

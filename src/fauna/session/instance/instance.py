@@ -120,6 +120,7 @@ class Instance:
             wanted=settings.shards, chain=settings.chain, read_only=follows,
         )  # fmt: skip
         storage = self.storage
+        directory.mark_upgraded()
         try:
             if not follows:  # a follower gets them from its source
                 self.secrets.must_exist(storage.catalog)

@@ -32,12 +32,14 @@ _CANDIDATES: Final = """
 """
 
 
-def rebuild_outdated(connection: apsw.Connection, path: Path) -> None:
+def rebuild_outdated(connection: apsw.Connection, path: Path, *, always: bool = False) -> None:
     """Rebuild the indexes on virtual columns, unless this revision of the functions computed them.
 
+    always: a version that does not record its revision may have written to the file.
     An index that cannot be rebuilt, for example on a full disk, is logged and tried again at the next start.
     """
-    if connection.execute("PRAGMA user_version").get == FUNCTIONS_REVISION:
+    is_recorded = connection.execute("PRAGMA user_version").get == FUNCTIONS_REVISION
+    if is_recorded and not always:
         return
     indexes = list(indexes_on_virtual_columns(connection))
     is_complete = True
@@ -48,9 +50,9 @@ def rebuild_outdated(connection: apsw.Connection, path: Path) -> None:
         except (apsw.Error, SqlError) as problem:
             is_complete = False
             log.warning("Index %s in '%s' cannot be rebuilt and may miss rows: %s. Run faunadb verify", name, path, problem)
-    if is_complete:
+    if is_complete != is_recorded:
         try:
-            connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION}")
+            connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION if is_complete else 0}")
         except (apsw.FullError, apsw.IOError):
             log.warning("The disk of '%s' is full; its indexes are checked again at the next start", path)
 
