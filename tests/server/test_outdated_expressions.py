@@ -4,7 +4,7 @@ import pytest
 
 from fauna import database
 from fauna.catalog.policies import Policy
-from fauna.ddl import policies
+from fauna.ddl import partitions, policies
 from fauna.ddl.sqlite import tables
 from tests.harness import faunadb
 
@@ -56,3 +56,17 @@ def test_an_old_policy_at_risk_is_reported(tmp_path, monkeypatch, condition):
         assert [row[2] for row in server.query("CHECK TABLE d.p FOR UPGRADE")] == ["warning", "status"]
         server.query(f"ALTER POLICY risky ON d.p USING ({condition})")
         assert [row[2] for row in server.query("CHECK TABLE d.p FOR UPGRADE")] == ["status"]
+
+
+def test_ranges_that_were_checked_as_text_are_reported(tmp_path, monkeypatch):
+    ranges = "PARTITION BY RANGE COLUMNS (a) (PARTITION p0 VALUES LESS THAN ('64.0.0.0'), PARTITION p1 VALUES LESS THAN ({}))"
+    with monkeypatch.context() as patch, database.connect(path=tmp_path, database="d") as db:
+        patch.setattr(partitions, "has_uuid_or_inet_ranges", lambda *arguments: False)
+        db.execute(f"CREATE TABLE t (a INET4) {ranges.format('MAXVALUE')}")
+    with faunadb.start(data=tmp_path) as server:
+        assert "ALTER TABLE `d`.`t` PARTITION BY" in "".join(server.output)
+        assert [row[2] for row in server.query("CHECK TABLE d.t FOR UPGRADE")] == ["warning", "status"]
+        server.query("ALTER TABLE d.t " + ranges.format("'128.0.0.0'"))
+        server.query("ALTER TABLE d.t ADD PARTITION (PARTITION p2 VALUES LESS THAN ('200.0.0.0'))")
+    with database.connect(path=tmp_path, database="d") as db:
+        assert [row[2] for row in db.query("CHECK TABLE t FOR UPGRADE")] == ["status"]

@@ -67,6 +67,7 @@ class Partitioning:
     columns     the columns that the partitioning uses
     named       the partitions were listed individually
     sub         the text of the `Subpartitioning`
+    by_value    its RANGE bounds on UUID or INET columns were checked in the order of their values, not of their text
     """
 
     method: str
@@ -76,6 +77,7 @@ class Partitioning:
     linear: bool = False
     named: bool = True
     sub: str = ""
+    by_value: bool = False
 
     def find(self, name: str) -> int | None:
         folded = name.lower()
@@ -113,7 +115,9 @@ def saved(by: Partitioning | None) -> dict[str, Any]:
     if by is None:
         return {}
     partitions = [[each.name, each.values, each.rest, each.comment, *each.subs] for each in by.partitions]
-    fields = {"method": by.method, "expression": by.expression, "columns": by.columns, "partitions": partitions}
+    fields: dict[str, Any] = {"method": by.method, "expression": by.expression, "columns": by.columns, "partitions": partitions}
+    if by.by_value:  # stored only when set, because earlier versions refuse the field
+        fields["by_value"] = True
     return {"partitioning": {**fields, "linear": by.linear, "named": by.named, "sub": by.sub}}
 
 

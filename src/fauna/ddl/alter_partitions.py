@@ -11,7 +11,7 @@ from fauna.catalog.partitions import condition, condition_of_places
 from fauna.catalog.schema import Table
 from fauna.ddl.create_table import like
 from fauna.ddl.ddl_work import DdlWork
-from fauna.ddl.partitions import check_names, check_values, defined, numbered, types_of
+from fauna.ddl.partitions import check_names, check_values, defined, numbered
 from fauna.ddl.sqlite import partition_rows, tables
 from fauna.ddl.sqlite.partitions import compiled, must_have_partitions
 from fauna.errors import error, unsupported
@@ -90,7 +90,7 @@ def _with(work: DdlWork, table: Table, by: Partitioning, made: Sequence[Partitio
         named = tuple([replace(each, subs=by.subs_of(each)) for each in by.partitions])
         by = replace(by, partitions=named, sub=sub._replace(each=0).text())
     check_names(by)
-    check_values(by.method, by.partitions, types_of(table, by.expression, by.columns), work.context)
+    check_values(table, by, work.context)
     return replace(table, partitioning=by)
 
 

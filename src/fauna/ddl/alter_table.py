@@ -426,8 +426,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     policies.check_columns(new, work.context)
     policies.check_meanings(old, new, work.catalog, work.context)
     partitions.check(new, work.context)
-    if alteration.placement is None and not alteration.partitions:
-        partitions.check_types(old, new, work.context)
+    if alteration.placement is None and not alteration.partitions and partitions.retyped_columns(old, new):
+        new = partitions.with_checked_types(new, work.context)
     check_shard_key(new.by_name, new.shard_key)
     check_keeps_places(work.catalog, old, new, renamed=alteration.new_name not in (None, (old.schema, old.name)))
     if work.context.foreign_key_checks:
@@ -458,6 +458,9 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
     if alteration.partitions or alteration.placement is not None:
         work.online = None
     new = _partitioned(work, alteration, new)
+    if partitions.may_lose_partitions(old, new):
+        work.online = None
+        work.late_script += must_have_partitions(new, work.context)
     if alteration.renames and not old.temporary:
         here = (old.schema, old.name)
         work.catalog = foreign_keys.rename_in_references(work.catalog, here, here, alteration.renames)

@@ -18,6 +18,7 @@ from fauna.parser import ast
 from fauna.parser.ast.partitions import Method, PartitionBy, PartitionDef, SubpartitionBy
 from fauna.parser.trees import walk
 from fauna.sql.runtime.collation import sort_key
+from fauna.sql.runtime.declared import TEXTUAL, compared, order_key
 from fauna.sqltypes import BLOBS, CHARS, INTEGERS, TEXTS, Kind, SqlType
 
 _TEMPORAL: Final = (Kind.DATE, Kind.DATETIME, Kind.TIME)
@@ -38,11 +39,18 @@ def partitioned(table: Table, by: PartitionBy, context: DdlContext) -> Table:
     if not by.definitions:
         partitions = numbered(0, by.count or 1)
     made = Partitioning(by.method, expression, columns, partitions, by.linear, bool(by.definitions))
+    made = replace(made, by_value=has_uuid_or_inet_ranges(table, made))
     if by.sub is not None or any(each.subs for each in partitions):
         made = _subparted(table, made, by.sub, context)
     table = replace(table, partitioning=made)
     check(table, context)
     return table
+
+
+def has_uuid_or_inet_ranges(table: Table, by: Partitioning) -> bool:
+    """Tell whether RANGE COLUMNS compares a type whose values sort differently from their text."""
+    is_range_columns = by.method == "RANGE" and not by.expression
+    return is_range_columns and any(table.by_name[name.lower()].declared in TEXTUAL for name in by.columns)
 
 
 def _subparted(table: Table, by: Partitioning, sub: SubpartitionBy | None, context: DdlContext) -> Partitioning:
@@ -161,19 +169,38 @@ def check_names(by: Partitioning) -> None:
         names.add(name.lower())
 
 
-def check_types(old: Table, new: Table, context: DdlContext) -> None:
-    """Check that partitioning columns whose type changed still fit the expression and the partition values."""
-    by, before = new.partitioning, {column.number: column.sql_type for column in old.columns}
-    if by is None or all(before.get(column.number) == column.sql_type for column in [_column(new, name) for name in by.columns]):
-        return
+def retyped_columns(old: Table, new: Table) -> list[Column]:
+    """Return the partitioning columns of the new table that have changed their type."""
+    before = {column.number: (column.sql_type, column.declared) for column in old.columns}
+    columns = [_column(new, name) for name in new.partitioning.columns] if new.partitioning is not None else []
+    return [column for column in columns if before.get(column.number) != (column.sql_type, column.declared)]
+
+
+def may_lose_partitions(old: Table, new: Table) -> bool:
+    """Tell whether a new type may round or reorder values so that a row belongs to no partition."""
+    before = {column.number: column.sql_type for column in old.columns}
+    changes = [(before.get(column.number), column.sql_type) for column in retyped_columns(old, new)]
+    return new.partitioning is not None and new.partitioning.refuses and not all(_only_widens(*each) for each in changes)
+
+
+def _only_widens(old: SqlType | None, new: SqlType) -> bool:
+    return old is not None and old.kind in INTEGERS and new.kind is Kind.BIGINT and old.unsigned == new.unsigned
+
+
+def with_checked_types(new: Table, context: DdlContext) -> Table:
+    """Check that the types of the partitioning columns fit the expression and the partition values, and record that."""
+    by = new.partitioning
+    assert by is not None
     if by.expression:
         _check_expression(new, context.parse_expression(by.expression), context)
-        return
+        return new
     for name in by.columns:
         _check_column(_column(new, name), by.method)
     for row in [row for each in by.partitions for row in each.values]:
         for value, sql_type in zip(row, types_of(new, by.expression, by.columns), strict=True):
             _shown(None if value == MAXVALUE else context.parse_expression(value), sql_type, context)
+    check_values(new, by, context)
+    return replace(new, partitioning=replace(by, by_value=has_uuid_or_inet_ranges(new, by)))
 
 
 def renamed(table: Table, names: dict[str, str], context: DdlContext) -> Table:
@@ -213,8 +240,9 @@ def defined(
     types = types_of(table, expression, columns)
     partitions = [_partition(each, method, types, expression, context) for each in definitions]
     if partitions:
-        check_names(Partitioning(method, expression, tuple(columns), tuple(partitions)))
-    check_values(method, partitions, types, context)
+        by = Partitioning(method, expression, tuple(columns), tuple(partitions))
+        check_names(by)
+        check_values(table, by, context)
     return tuple(partitions)
 
 
@@ -270,12 +298,14 @@ def _shown(expr: ast.Expr | None, sql_type: SqlType, context: DdlContext) -> str
     return context.deparse(expr)
 
 
-def check_values(method: str, partitions: Sequence[Partition], types: Sequence[SqlType], context: DdlContext) -> None:
+def check_values(table: Table, by: Partitioning, context: DdlContext) -> None:
     """Check that RANGE bounds increase and that LIST values are unique."""
-    keys = [[_key(row, types, context) for row in each.values] for each in partitions]
+    method, partitions = by.method, by.partitions
+    columns: Sequence[Column | None] = [None] if by.expression else [_column(table, name) for name in by.columns]
+    keys = [[_key(row, columns, context) for row in each.values] for each in partitions]
     if method == "RANGE":
         for at, (each, following) in enumerate(zip(keys, keys[1:], strict=False)):
-            if types[0] is _BIGINT and partitions[at].values[0] == (MAXVALUE,):
+            if by.expression and partitions[at].values[0] == (MAXVALUE,):
                 raise error("PARTITION_MAXVALUE")
             if not each[0] < following[0]:
                 raise error("RANGE_NOT_INCREASING")
@@ -285,16 +315,24 @@ def check_values(method: str, partitions: Sequence[Partition], types: Sequence[S
             raise error("MULTIPLE_DEF_CONST_IN_LIST_PART")
 
 
-def _key(row: Sequence[str], types: Sequence[SqlType], context: DdlContext) -> tuple[tuple[int, Any], ...]:
-    """Return a sort key for partition values, with NULL first and MAXVALUE last."""
+def _key(row: Sequence[str], columns: Sequence[Column | None], context: DdlContext) -> tuple[tuple[int, Any], ...]:
+    """Return a sort key for partition values, with NULL first and MAXVALUE last.  The column of an expression is None."""
     found: list[tuple[int, Any]] = []
-    for value, sql_type in zip(row, types, strict=True):
+    for value, column in zip(row, columns, strict=True):
         if value in ("NULL", MAXVALUE):
             found.append((0 if value == "NULL" else 2, 0))
-        elif sql_type is _BIGINT:
-            found.append((1, int(value)))
         else:
-            stored = context.convert_constant(context.parse_expression(value), sql_type, "c")
-            is_text = isinstance(stored, str) and sql_type.kind in CHARS
-            found.append((1, sort_key(sql_type.collation)(str(stored)) if is_text else stored))
+            found.append((1, int(value) if column is None else _value_key(value, column, context)))
     return tuple(found)
+
+
+def _value_key(value: str, column: Column, context: DdlContext) -> object:
+    """Return the sort key of a partition value in a column's order."""
+    expr, sql_type = context.parse_expression(value), column.sql_type
+    if column.declared in TEXTUAL:
+        normalized = compared(column.declared, quiet=True)(context.evaluate(expr)[1])
+        if normalized is None:
+            raise error("WRONG_VALUE", column.declared, value.strip("'"))
+        return order_key(normalized, column.declared)
+    stored = context.convert_constant(expr, sql_type, "c")
+    return sort_key(sql_type.collation)(stored) if isinstance(stored, str) and sql_type.kind in CHARS else stored

@@ -40,7 +40,7 @@ from fauna.server.secret_files import check_secret_files, environment_warnings
 from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
-from fauna.session.ddl.outdated_expressions import rebuild_advice
+from fauna.session.ddl.outdated_expressions import partition_advice, rebuild_advice
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
 from fauna.session.lifecycle import OBSERVERS
@@ -179,7 +179,7 @@ def serve(settings: Settings) -> int:
 
 
 def _log_outdated_tables(instance: Instance) -> None:
-    for advice in policy_advice(instance.storage.catalog.tables()):
+    for advice in (*policy_advice(instance.storage.catalog.tables()), *partition_advice(instance.storage.catalog.tables())):
         log.warning("%s", advice)
     tables = [each for each in instance.storage.catalog.tables() if each.checks or any(c.generated for c in each.columns)]
     if tables:

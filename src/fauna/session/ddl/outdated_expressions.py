@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Table
+from fauna.ddl.partitions import has_uuid_or_inet_ranges
 from fauna.ddl.sqlite.stored_expressions import compiled_expressions
 from fauna.errors import SqlError
 from fauna.session.ddl.ddl_context import ddl_context
@@ -33,6 +34,17 @@ def rebuild_advice(session: State, tables: Iterable[Table]) -> Iterator[str]:
             yield (
                 "An earlier release compiled this table's generated columns, functional indexes or checks, which may give "
                 f"wrong results; run ALTER TABLE {quote_name(table.schema, table.name)} FORCE"
+            )
+
+
+def partition_advice(tables: Iterable[Table]) -> Iterator[str]:
+    """Yield a message for each of the embedded tables that an earlier release partitioned by the text of UUID or INET values."""
+    for table in tables:
+        by = table.partitioning
+        if by is not None and not by.by_value and has_uuid_or_inet_ranges(table, by):
+            yield (
+                "An earlier release compared this table's partition bounds as text, so its rows may now belong to other "
+                f"partitions; check the bounds and run ALTER TABLE {quote_name(table.schema, table.name)} PARTITION BY … again"
             )
 
 

@@ -15,7 +15,7 @@ from fauna.parser.deparse import quote_name
 from fauna.result import Result
 from fauna.rowstore.store import RowStore
 from fauna.session.accounts.changed_accounts import change
-from fauna.session.ddl.outdated_expressions import rebuild_advice
+from fauna.session.ddl.outdated_expressions import partition_advice, rebuild_advice
 from fauna.session.ddl.view_columns import present_columns
 from fauna.session.state import State
 from fauna.session.statements.lock_tables import lock_for_flush
@@ -96,7 +96,7 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         if by is None and statement.partitions is not None:
             raise error("PARTITION_MGMT_ON_NONPARTITIONED")
         if "UPGRADE" in statement.options and isinstance(relation, Table):
-            rebuilds = rebuild_advice(session, [relation]) if session.remote is None else ()
+            rebuilds = (*rebuild_advice(session, [relation]), *partition_advice([relation])) if session.remote is None else ()
             rows += [(label, verb, "warning", advice) for advice in (*rebuilds, *policy_advice([relation]))]
         if by is not None and (found := _of_partitions(by, statement)):
             rows += [(label, verb, *each) for each in found]
