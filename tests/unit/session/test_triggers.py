@@ -174,6 +174,21 @@ def test_events(tmp_path: Path) -> None:
         assert db.query("SELECT COUNT(*) FROM information_schema.events")[0][0] == 0
 
 
+def test_an_event_that_alters_itself_runs_once(tmp_path: Path) -> None:
+    with opened(tmp_path / "data") as db:
+        db.execute("CREATE TABLE t (name CHAR(9))")
+        db.execute("SET GLOBAL event_scheduler = ON")
+        for name, schedule in (("daily", "EVERY 1 DAY"), ("once", "AT NOW() + INTERVAL 1 SECOND")):
+            body = f"BEGIN INSERT INTO t VALUES ('{name}'); ALTER EVENT {name} COMMENT 'ran'; END"
+            db.execute(f"CREATE EVENT {name} ON SCHEDULE {schedule} DO {body}")
+        until(lambda: [row[1] for row in db.query("SHOW EVENTS")] == ["daily"])
+        db.execute("SET GLOBAL event_scheduler = OFF")
+        db.execute("SET GLOBAL event_scheduler = ON")
+        db.execute("CREATE EVENT later ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO DO 1")
+        until(lambda: len(db.query("SHOW EVENTS")) == 1)
+        assert db.query("SELECT name FROM t ORDER BY name") == [("daily",), ("once",)]
+
+
 def test_an_event_runs_in_its_own_time_zone(tmp_path: Path) -> None:
     with opened(tmp_path / "data") as db:
         db.execute("CREATE TABLE t (ts TIMESTAMP NULL, zone VARCHAR(40))")

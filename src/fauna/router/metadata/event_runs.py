@@ -14,7 +14,8 @@ from fauna.router.metadata.catalog_cache import CatalogCache
 from fauna.router.metadata.intents import Ask
 
 _RUNS: Final = f"{SHARED}.event_runs"
-_IS_NEW: Final = "due < VALUES(due) OR due <> VALUES(due) AND altered < VALUES(altered)"
+_IS_LATER: Final = "due < VALUES(due)"
+_IS_RESCHEDULED: Final = "due <> VALUES(due) AND altered < VALUES(altered)"
 
 
 def claim_run(cache: CatalogCache, ask: Ask, event: Event, due: str) -> bool:
@@ -23,10 +24,11 @@ def claim_run(cache: CatalogCache, ask: Ask, event: Event, due: str) -> bool:
     if cache.loaded.catalog.event(event.schema, event.name) != event:
         return False
     token = secrets.randbits(62)
+    is_new = f"{_IS_LATER} OR {_IS_RESCHEDULED}" if event.execute_at else _IS_LATER  # only a one-time event runs late
     values = ", ".join([quote_text(each) for each in (event.schema, event.name.lower(), event.altered, due)])
     try:
         [[winner]] = ask(
-            f"INSERT INTO {_RUNS} VALUES ({values}, {token}) ON DUPLICATE KEY UPDATE token = IF({_IS_NEW}, {token}, token), "
+            f"INSERT INTO {_RUNS} VALUES ({values}, {token}) ON DUPLICATE KEY UPDATE token = IF({is_new}, {token}, token), "
             f"due = IF(token = {token}, VALUES(due), due), altered = IF(token = {token}, VALUES(altered), altered) "
             "RETURNING token"
         )

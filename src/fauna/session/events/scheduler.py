@@ -10,7 +10,7 @@ import itertools
 import logging
 import threading
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from typing import Final
 
 from fauna.access.privileges import RequiredPrivilege
@@ -23,6 +23,7 @@ from fauna.parser import ast, parse_body, parse_flags_of
 from fauna.parser.ast.events import AlterEvent, DropEvent
 from fauna.printable import printable
 from fauna.session.client_info import ClientInfo
+from fauna.session.events.timetable import Entry, Timetable, key_of
 from fauna.session.instance.instance import Instance
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
@@ -37,7 +38,6 @@ from fauna.sqltypes import MustWait
 RUNNING_MAX: Final = 16
 """The maximum number of concurrent events; further ones wait."""
 _FORM: Final = "%Y-%m-%d %H:%M:%S"
-_SECOND: Final = timedelta(seconds=1)
 _QUOTES_NO_VALUE: Final = frozenset({
     1044, 1048, 1049, 1054, 1136, 1142, 1143, 1146, 1172, 1205, 1213, 1227, 1242, 1305, 1317, 1356, 1364, 1370, 1406, 1449, 1451,
     1452, 1969, 3185, 4025,
@@ -45,8 +45,6 @@ _QUOTES_NO_VALUE: Final = frozenset({
 """Errors whose messages name only objects and accounts."""
 _LOG: Final = logging.getLogger(__name__)
 _connection_ids: Final = itertools.count(1 << 31)
-
-Key = tuple[str, str]
 
 
 class EventScheduler:
@@ -57,7 +55,7 @@ class EventScheduler:
         self._changed = threading.Condition()
         self._thread: threading.Thread | None = None
         self._closing = False
-        self._due: dict[Key, tuple[Event, str]] = {}
+        self._timetable = Timetable()
         self._running: dict[int, Session] = {}
         self._room = threading.Semaphore(RUNNING_MAX)
         instance.event_runs.changed, instance.event_runs.close = self.changed, self.close
@@ -73,6 +71,8 @@ class EventScheduler:
             if self._thread is None and self._is_on and not self._closing:
                 self._thread = threading.Thread(target=self._schedule, name="fauna-event-scheduler", daemon=True)
                 self._thread.start()
+            if self._thread is not None:
+                self._next()  # the thread may not wake before the next change
             self._changed.notify_all()
 
     def close(self) -> None:
@@ -91,70 +91,57 @@ class EventScheduler:
     # ── scheduling ──
 
     def _schedule(self) -> None:
-        began = _now() - _SECOND
         while True:
             with self._changed:
-                due = self._next(began)
-                while not (self._closing or due is not None and due[1] <= _now()):
-                    self._changed.wait((due[1] - _now()).total_seconds() if due is not None else None)
-                    due = self._next(began)
+                entry = self._next()
+                while not (self._closing or entry is not None and entry.due <= _now()):
+                    self._changed.wait(_seconds_until(entry.due) if entry is not None else None)
+                    entry = self._next()
                 if self._closing:
                     return
-                if not self._is_on:
-                    began = _now()
-            assert due is not None
-            self._begin(due[0], due[1])
+                assert entry is not None
+                event, due = entry.event, entry.due
+                self._timetable.start(entry, _now())
+            self._begin(entry, event, due)
 
-    def _next(self, began: datetime) -> tuple[Event, datetime] | None:
-        """Return the next event that is due, and its time."""
-        if not self._is_on:
-            self._due = {}
-            return None
-        found: dict[Key, tuple[Event, str]] = {}
-        for database in self._instance.storage.catalog.databases.values():
-            for key, event in database.events.items():
-                if event.status != "ENABLED":
-                    continue
-                known = self._due.get((database.name, key))
-                if known is not None and known[0] is event:
-                    found[database.name, key] = known
-                    continue
-                made = datetime.strptime(event.altered, _FORM) - _SECOND
-                found[database.name, key] = event, next_time(event, max(made, began).strftime(_FORM))
-        self._due = found
-        waiting = [(moment, event) for event, moment in found.values() if moment]
-        if not waiting:
-            return None
-        moment, event = min(waiting, key=lambda each: each[0])
-        return event, datetime.strptime(moment, _FORM)
+    def _next(self) -> Entry | None:
+        """Return the entry that is due next under the current catalog.  Requires the lock."""
+        databases = self._instance.storage.catalog.databases.values()
+        self._timetable.update([event for each in databases for event in each.events.values()], is_on=self._is_on, now=_now())
+        return self._timetable.first()
 
-    def _begin(self, event: Event, moment: datetime) -> None:
-        key, now = (event.schema, event.name.lower()), _now().strftime(_FORM)
-        following = "" if event.execute_at else next_time(event, max(now, moment.strftime(_FORM)))
-        self._due[key] = event, following
-        self._instance.event_runs.last[key] = now
+    def _begin(self, entry: Entry, event: Event, due: str) -> None:
+        self._instance.event_runs.last[key_of(event)] = _now()
         self._room.acquire()
         if self._closing:
             self._room.release()
             return
-        arguments = event, moment.strftime(_FORM), not following
-        threading.Thread(target=self._run, args=arguments, name=f"fauna-event-{event.name}", daemon=True).start()
+        threading.Thread(target=self._run, args=(entry, event, due), name=f"fauna-event-{event.name}", daemon=True).start()
+
+    def _reschedule_if_altered(self, entry: Entry, event: Event, due: str) -> None:
+        """Repeat a refused claim for the new definition.  A renamed event may have run under its old name on another node."""
+        with self._changed:
+            self._next()
+            if entry.event != event and key_of(entry.event) == key_of(event):
+                self._timetable.cancel(entry, due)
+                self._changed.notify_all()
 
     # ── execution ──
 
-    def _run(self, event: Event, due: str, is_last: bool) -> None:
+    def _run(self, entry: Entry, event: Event, due: str) -> None:
         number = next(_connection_ids)
         user, _, host = event.definer.rpartition("@")
         try:
             if not self._instance.event_runs.claim(event, due):
+                self._reschedule_if_altered(entry, event, due)
                 return
             session = Session(self._instance, ClientInfo(number, user, host, event.schema))
             self._running[number] = session
             try:
                 with suppress(_Stopped):
                     self._carry_out(session, event)
-                if is_last and not self._closing:
-                    self._complete(session, event)
+                if not self._closing:
+                    self._complete(session, entry, due)
             finally:
                 del self._running[number]
                 session.close()
@@ -198,9 +185,14 @@ class EventScheduler:
             message = f"error {problem.errno} ({problem.sqlstate}); the message is withheld because it may quote a secret value"
         _LOG.warning("event %s failed: %s", printable(f"{event.schema}.{event.name}"), printable(message))
 
-    def _complete(self, session: Session, event: Event) -> None:
+    def _complete(self, session: Session, entry: Entry, due: str) -> None:
         """Drop an event after its last run, or disable it if it is preserved."""
-        if self._instance.storage.catalog.event(event.schema, event.name) is not event:
+        with self._changed:
+            self._next()
+            event = entry.event
+            is_over = entry.last == due and not entry.due and event.status == "ENABLED"
+            is_over = is_over and next_time(event, _now()) in ("", due)  # a stopped scheduler has no due times either
+        if not is_over or self._instance.storage.catalog.event(event.schema, event.name) != event:
             return
         name = ast.TableName(event.name, event.schema)
         statement = AlterEvent(name, status="DISABLED", definer=_account(event)) if event.preserve else DropEvent(name, True)
@@ -217,8 +209,12 @@ class _Stopped(Exception):
     """A signal that the server is shutting down."""
 
 
-def _now() -> datetime:
-    return datetime.now(UTC).replace(tzinfo=None)
+def _now() -> str:
+    return datetime.now(UTC).strftime(_FORM)
+
+
+def _seconds_until(moment: str) -> float:
+    return (datetime.fromisoformat(moment).replace(tzinfo=UTC) - datetime.now(UTC)).total_seconds()
 
 
 def _account(event: Event) -> tuple[str, str]:
