@@ -415,3 +415,20 @@ def test_regular_expressions_keep_the_case_of_a_0900_collation(client: pymysql.C
 def test_definitions_spell_weight_string_as_mariadb_does(client: pymysql.Connection) -> None:
     rows(client, "CREATE TABLE t (s CHAR(3) CHARSET latin1, w VARBINARY(9) DEFAULT (WEIGHT_STRING(s AS CHAR(2))))")
     assert rows(client, "INSERT INTO t (s) VALUES ('a')", "SELECT w FROM t") == ((b"A ",),)
+
+
+def test_a_negative_fraction_of_a_second_bounds_a_time_key(client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE u (a TIME PRIMARY KEY)", "INSERT INTO u VALUES ('00:00:00'), ('-00:00:01')")
+    rows(client, "CREATE TABLE b (b TIME(1))", "INSERT INTO b VALUES ('-00:00:00.5')", "SET plan_all_statements = ON")
+    for operator in ("<", "<=", ">", ">="):
+        assert rows(client, f"SELECT (SELECT COUNT(*) FROM u WHERE a {operator} b) FROM b") == ((1,),)
+
+
+def test_an_unsupported_collation_is_refused(client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9) CHARSET utf8mb4)", "SET plan_all_statements = ON")
+    assert errno(client, "SELECT id FROM t WHERE s COLLATE utf8mb4_czech_ci > 'd'") == 1235
+
+
+def test_a_read_only_transaction_reads_a_temporary_table_whose_creation_was_rolled_back(client: pymysql.Connection) -> None:
+    rows(client, "BEGIN", "CREATE TEMPORARY TABLE k (id INT PRIMARY KEY)", "ROLLBACK", "START TRANSACTION READ ONLY")
+    assert rows(client, "SELECT * FROM k") == ()

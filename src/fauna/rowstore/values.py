@@ -263,8 +263,8 @@ def _is_in_calendar(found: re.Match[str]) -> bool:
 def _is_integer_of(value: int, held: SqlType) -> bool:
     if held.kind is Kind.YEAR:  # MariaDB reads a smaller number as a two-digit year
         return value in _YEARS
-    if held.kind is Kind.TIME:
-        return abs(value) <= TIME_MAX_US
+    if held.kind is Kind.TIME:  # MariaDB's index range cuts -00:00:00.5 to a zero that it excludes
+        return abs(value) <= TIME_MAX_US and (value >= 0 or value % 10 ** (6 - held.scale) == 0)
     if held.kind is Kind.SET:  # MariaDB compares the highest of 64 members as a sign
         return value >= 0 and len(held.members) < 53
     return not held.wide and (value >= 0 or held.kind not in _NUMBERED)

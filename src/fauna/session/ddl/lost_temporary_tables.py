@@ -25,7 +25,7 @@ def restore(session: State) -> bool:
     if not session.temporaries.by_name:
         return False
     session.temporaries.missed = True
-    writer = session.transactions.for_writing().writer(SINGLE_SHARD)
+    writer = session.transactions.for_writing(read_only_ok=True).writer(SINGLE_SHARD)
     writer.branch.lock()
     found = make_missing(session, writer)
     session.transactions.end_statement()

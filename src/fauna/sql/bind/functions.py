@@ -99,6 +99,7 @@ from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.results import fraction_of, width
 from fauna.sql.functions.settings import DEFAULT_SETTINGS
 from fauna.sql.parameter_substitution import CLOCK_FUNCTIONS
+from fauna.sql.runtime.collation import compare as comparison_of
 from fauna.sql.runtime.declared import DECLARED
 from fauna.sqltypes import (
     BIGINT_TYPE,
@@ -958,6 +959,8 @@ def collate(context: BindContext, operand: Typed, collation: str) -> Typed:
     own = (text.type.collation or context.scope.collation).partition("_")[0]
     if name.partition("_")[0] != own and coercibility(text) <= 4 and name.partition("_")[0] not in ("utf8mb4", "utf8mb3"):
         raise error("COLLATION_CHARSET_MISMATCH", collation, own)
+    if context.remote:  # SQLite would report an unsupported collation inside a callback of the row store, where it is lost
+        comparison_of(name)
     return Op(text.type.with_(collation=name), text.nullable, "COLLATE", (text,), Collated(name))
 
 
