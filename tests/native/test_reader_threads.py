@@ -156,6 +156,39 @@ def test_texts_of_an_ordinary_driver(server, end):
         assert cursor.fetchall() == (("5",),)
 
 
+ODD_KEYS = ["007", "", " 5", "5 ", "5x", "-5", "5.0", "5.5", "1e1", "2147483648", "99999999999", "5''", "٥"]
+ODD_COMMENTS = ["", "/", "! AND 0", "M! AND 0", "+ x", "*", "é", "\n", " */ AND 0 /* ", ";'"]
+
+
+@pytest.mark.parametrize(
+    ("template", "odd"),
+    [
+        ("SELECT id FROM t WHERE id = '{}'", ODD_KEYS),
+        ("SELECT COUNT(*) FROM t WHERE id BETWEEN '3' AND '{}' AND id < 20", ODD_KEYS),
+        ("SELECT 1, 'é' AS b, id FROM t WHERE id = {} LIMIT 1", ["0", "NULL", "1 + 1"]),
+        ("SELECT id FROM t WHERE id = 5 /*{}*/", ODD_COMMENTS),
+        ("/*{}*/ SELECT id FROM t WHERE id = 5", ["", "/", "*", "é"]),
+    ],
+)
+def test_quoted_ids_constants_and_comments_are_offloaded(server, template, odd):
+    with Asker(server) as asker, Asker(server) as fresh:
+        for client in (asker, fresh):
+            client.text("USE offload")
+        before = status(server, OFFLOADED)
+        for value in [value for each in odd for value in (*range(1, 60), each)]:
+            fresh.text("DO 0")  # ends its streak
+            assert asker.text(template.format(value)) == fresh.text(template.format(value)), value
+        assert status(server, OFFLOADED) > before + 30
+
+
+@pytest.mark.parametrize("template", ["SELECT {}, id FROM t WHERE id = 5", "SELECT id /*{}*/ + 1 FROM t WHERE id = 5"])
+def test_a_column_is_named_after_its_own_text(server, template):
+    with server.connect(database="offload", autocommit=True) as connection, connection.cursor() as cursor:
+        for value in [1] * 100 + [2, 12]:
+            cursor.execute(template.format(value))
+            assert str(value) in cursor.description[0][0].replace("+ 1", "")
+
+
 def test_found_rows_are_those_of_the_last_statement(server):
     with Asker(server, "SELECT id FROM offload.t WHERE id <= ?").offloaded() as asker:
         assert len(asker.run(123)) == 123

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final, Literal
 
 from fauna.catalog.schema import Column, Table
@@ -25,6 +26,10 @@ class Typed:
 
     type: SqlType
     nullable: bool
+
+
+class IntegerOfDigits(partial[Stored]):
+    """A conversion of text that turns the digits of an integer below 2^31 into that integer, without a warning."""
 
 
 @dataclass(frozen=True, slots=True)

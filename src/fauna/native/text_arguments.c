@@ -1,6 +1,6 @@
 #include "text_arguments.h"
 
-enum { NUMBER = 1, STRING = 7, DIGITS_MAX = 10 };
+enum { NUMBER = 1, STRING = 7, FIXED_NUMBER = 0x12, FIXED_STRING = 0x13, COMMENT = 0x14, DIGITS_MAX = 10 };
 
 static TextOutcome read_number(TextArguments *self, Argument *argument) {
   const char *first = self->text;
@@ -22,12 +22,26 @@ static TextOutcome read_string(TextArguments *self, Argument *argument) {
   return HAS_ARGUMENT;
 }
 
+/* Read the template's own literal. The caller then compares it with the text like any other bytes. */
+static TextOutcome read_fixed(const TextArguments *self, char mark, Argument *argument) {
+  TextArguments own = {.text = self->template, .text_end = self->template_end};
+  return mark == FIXED_NUMBER ? read_number(&own, argument) : read_string(&own, argument);
+}
+
+/* Advance to the first character that may end a comment. Return 0 for a comment that may be executable or a hint. */
+static int skip_comment(TextArguments *self) {
+  if (self->text < self->text_end && (*self->text == '!' || *self->text == 'M' || *self->text == '+')) return 0;
+  while (self->text < self->text_end && *self->text != '*' && *self->text >= ' ' && *self->text <= '~') self->text++;
+  return 1;
+}
+
 TextOutcome next_text_argument(TextArguments *self, Argument *argument) {
   while (self->template < self->template_end) {
     char wanted = *self->template++;
     if (wanted == NUMBER) return read_number(self, argument);
     if (wanted == STRING) return read_string(self, argument);
-    if (self->text == self->text_end || *self->text++ != wanted) return DIFFERS;
+    if (wanted == FIXED_NUMBER || wanted == FIXED_STRING) return read_fixed(self, wanted, argument);
+    if (wanted == COMMENT ? !skip_comment(self) : self->text == self->text_end || *self->text++ != wanted) return DIFFERS;
   }
   return self->text == self->text_end ? ENDS : DIFFERS;
 }

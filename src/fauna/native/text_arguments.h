@@ -1,7 +1,8 @@
 /* Extraction of the literals from a text that matches a template, which `fauna.parser.text_template` builds.
 
    Only unambiguous literals of the same class are accepted: integers up to 2^31 - 1, and single-quoted strings without a
-   quote, a backslash, a control character or the start of a comment. */
+   quote, a backslash, a control character or the start of a comment. A comment that may vary has only printable ASCII, and no
+   asterisk. */
 #ifndef FAUNA_TEXT_ARGUMENTS_H
 #define FAUNA_TEXT_ARGUMENTS_H
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.slot_map import SlotMap
 from fauna.parser.normalize import normalize
-from fauna.parser.text_template import text_template
+from fauna.parser.text_template import Hole, text_template
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.session import READ, BackendSession
 from fauna.router.classify import Route
@@ -161,7 +161,7 @@ def _template(text: str, flags: int, holes: int = -1) -> str | None:
     normalized = normalize(text, flags)
     if normalized is None or not normalized.digest or ";" in normalized.digest or normalized.rows > 1 or normalized.more:
         return None
-    return text_template(text, normalized, holes if holes >= 0 else len(normalized.literals), flags)
+    return text_template(text, normalized, [Hole.ANY] * (holes if holes >= 0 else len(normalized.literals)), flags)
 
 
 def _owners(slots: SlotMap) -> bytes:

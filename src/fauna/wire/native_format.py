@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna import native
 from fauna.parser.normalize import INT32, STRING
+from fauna.parser.text_template import FIXED_INT32, FIXED_STRING
 from fauna.session.charset import Charset
 from fauna.sqltypes import INTEGERS, Kind, SqlType
 from fauna.wire.protocol import (
@@ -86,7 +87,7 @@ def template_codes(template: str, charset: Charset) -> bytes | None:
     text = _text_code(charset)
     if text is None:
         return None
-    codes = {INT32: "i", STRING: text}
+    codes = {INT32: "i", FIXED_INT32: "i", STRING: text, FIXED_STRING: text}
     return "".join([codes[character] for character in template if character in codes]).encode()
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fauna.parser.normalize import normalize
-from fauna.parser.text_template import text_template
+from fauna.parser.text_template import Hole, text_template
 
 
 @pytest.mark.parametrize(
@@ -25,4 +25,4 @@ from fauna.parser.text_template import text_template
     ],
 )
 def test_templates(text, holes, template):
-    assert text_template(text, normalize(text), holes) == template
+    assert text_template(text, normalize(text), [Hole.ANY] * holes) == template

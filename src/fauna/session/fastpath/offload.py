@@ -7,9 +7,12 @@ from time import time
 from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
+from fauna.ir.expressions import DIRECT_MAX, IntegerOfDigits, Slot
 from fauna.metrics.engine_counters import StatementStats
 from fauna.parser.normalize import normalize
-from fauna.parser.text_template import text_template
+from fauna.parser.text_template import Hole, text_template
+from fauna.plan.parameters import Parameters
+from fauna.plan.plan import CachedPlan
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketQuery
 from fauna.session.fastpath.guard import may_run, plain_query
@@ -25,7 +28,7 @@ if TYPE_CHECKING:
 def text_read(
     session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery
 ) -> tuple[FastPathSelect, str] | None:
-    """Return a fast path and its template, for texts that differ from this one only in literals that need no conversion."""
+    """Return a fast path and its template, for texts that differ from this one only in comments and plain literals."""
     scope = session.scope
     normalized = normalize(text, scope.flags)
     cached = session.instance.plans.kept(normalized.digest, scope.key, normalized) if normalized is not None else None
@@ -34,11 +37,28 @@ def text_read(
     plan = plain_query(session, cached.plan)
     if plan is None or plan.columns is not columns:
         return None
-    holes = run_by(plan, query)
-    if holes < 0 or any(cached.depends_on(place) for place in range(holes)):
+    holes = _holes(cached, run_by(plan, query))
+    if holes is None:
         return None
-    template = text_template(text, normalized, holes, scope.flags)
+    template = text_template(text, normalized, holes, scope.flags, any_comments=cached.spelling is None)
     return (FastPathSelect(text, plan, scope.key, query), template) if template is not None else None
+
+
+def _holes(cached: CachedPlan, params: Parameters) -> list[Hole] | None:
+    """Return the hole for each parameter, or None unless the parameters are the text's first literals, in order."""
+    if len(params.sources) > DIRECT_MAX:
+        return None
+    holes = []
+    for place, source in enumerate(params.sources):
+        if not isinstance(source, Slot) or source.index != place:
+            return None
+        if not source.convert:
+            holes.append(Hole.FIXED if cached.depends_on(place) else Hole.ANY)
+        elif len(source.convert) == 1 and isinstance(source.convert[0], IntegerOfDigits) and not cached.depends_on(place):
+            holes.append(Hole.DIGITS)
+        else:
+            return None
+    return holes
 
 
 def offload_socket(

@@ -13,6 +13,7 @@ from time import time
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.placement import SINGLE_SHARD
+from fauna.plan.parameters import Parameters
 from fauna.plan.query import QueryPlan
 from fauna.result.packets import PacketQuery, Packets
 from fauna.session.failures import failed
@@ -62,19 +63,19 @@ def fastpath_select(
     for code, sql_type in zip(query.codes, statement.last_types, strict=False):
         if code in _TEXT_CODES and sql_type.kind not in CHARS:  # the value was NULL or binary, but C would bind text
             return None
-    if run_by(plan, query) not in (0, statement.param_count):
+    if run_by(plan, query).as_given not in (0, statement.param_count):
         return None
     query.reads = partial(_reads, session, plan, arguments_of)
     return FastPathSelect(statement.text, plan, statement.last_scope, query)
 
 
-def run_by(plan: QueryPlan, query: PacketQuery) -> int:
-    """Set up `query` to run the plan in C.  Return the number of leading arguments that it takes unconverted, or -1."""
+def run_by(plan: QueryPlan, query: PacketQuery) -> Parameters:
+    """Set up `query` to run the plan in C, and return the parameters that it takes."""
     runs, sort = plan.statement, plan.short_sort
     if sort is not None and sort.in_c is not None:
         runs, query.form.sort = sort.statement, sort.in_c
     query.sql = runs.sql
-    return runs.params.as_given
+    return runs.params
 
 
 def _reads(session: State, plan: QueryPlan, arguments_of: ArgumentsOf, packet: bytes) -> Sequence[TableAccess]:

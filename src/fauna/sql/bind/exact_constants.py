@@ -6,7 +6,7 @@ from collections.abc import Callable
 from fractions import Fraction
 from typing import Final
 
-from fauna.ir.expressions import Convert, Typed, runtime_scale
+from fauna.ir.expressions import Convert, IntegerOfDigits, Typed, runtime_scale
 from fauna.ir.operations import SAME
 from fauna.sql.bind.coerce import mapped
 from fauna.sql.convert import Mode, conversion
@@ -64,7 +64,8 @@ def _converted(node: Typed, column: Typed, rounding: Rounding) -> Typed | None:
         numerator, denominator = read(value)
         return stored_number(numerator * factor, denominator, form, rounding)
 
-    return mapped(node, column.type, convert, "SCALE", SAME)
+    keeps_digits = node.type.kind in CHARS and not scale and form != "WIDE"
+    return mapped(node, column.type, IntegerOfDigits(convert) if keeps_digits else convert, "SCALE", SAME)
 
 
 def _reader(source: SqlType, column: Typed) -> Callable[[Stored], tuple[int, int]] | None:
