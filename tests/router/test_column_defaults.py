@@ -145,3 +145,30 @@ def test_converting_to_the_default_character_set_takes_its_default_collation(cli
     run(client, "ALTER DATABASE relay COLLATE latin1_bin", "CREATE TABLE u (z VARCHAR(3)) CHARSET utf8mb4")
     run(client, "INSERT INTO u VALUES ('x')", "ALTER TABLE u CONVERT TO CHARACTER SET DEFAULT")
     assert run(client, "SELECT COLLATION(z), z = 'X' FROM u") == [("latin1_swedish_ci", 1)]
+
+
+@pytest.mark.parametrize(
+    ("default", "value"),
+    [
+        ("HOUR(CONVERT_TZ(d, '+00:00', z))", "1"),
+        ("REGEXP_REPLACE(z, '(Eu).*', '<$1>')", "<Eu>"),
+        ("LENGTH(AES_ENCRYPT(z, 'k', '1234567890123456'))", "16"),
+        ("cased REGEXP '^a'", "0"),
+        ("REGEXP_LIKE(z, 'x')", "0"),
+    ],
+)
+def test_a_default_that_mariadb_computes_differently_fills_no_rows(client, default, value):
+    run(client, "ALTER TABLE t ADD z VARCHAR(30) DEFAULT 'Europe/Berlin', ADD cased TEXT COLLATE utf8mb4_0900_as_cs DEFAULT 'A'")
+    if "AES" in default:
+        run(client, "SET block_encryption_mode = 'aes-256-cbc'")
+    assert errno(client, f"ALTER TABLE t ADD x VARCHAR(30) DEFAULT ({default})") == 1235
+    assert run(client, "ALTER TABLE t ADD x VARCHAR(30)", f"UPDATE t SET x = {default}", "SELECT x FROM t") == [(value,)]
+
+
+def test_a_default_keeps_the_case_of_a_0900_collation(client):
+    run(client, "CREATE TABLE u (s VARCHAR(9) COLLATE utf8mb4_0900_as_cs, x INT DEFAULT (s REGEXP '^a'))")
+    assert run(client, "INSERT INTO u (s) VALUES ('A')", "SELECT x FROM u") == [(0,)]
+
+
+def test_a_generated_column_cannot_compute_the_name_of_a_zone(client):
+    assert errno(client, "ALTER TABLE t ADD g DATETIME AS (CONVERT_TZ(d, '+00:00', CONCAT('Europe/', 'Berlin')))") == 1235

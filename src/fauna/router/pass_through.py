@@ -12,7 +12,7 @@ from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
 from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
 from fauna.ddl.mariadb.definitions import has_long_float_default
-from fauna.ddl.mariadb.server_expressions import SETTINGS
+from fauna.ddl.mariadb.server_expressions import CASE_SENSITIVE, SETTINGS, ignores_case
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression, parse_flags_of
 from fauna.parser.lexer import QUOTED, WORD, tokenize
@@ -29,8 +29,6 @@ from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
-# MariaDB's regular expressions ignore case under its substitute for this collation.
-_CASE_SENSITIVE: Final = "utf8mb4_0900_as_cs"
 # The functions of MariaDB's `sys` that depend neither on the session nor on performance_schema.
 _SYS_FUNCTIONS: Final = frozenset({
     "extract_schema_from_file_name", "extract_table_from_file_name", "format_bytes", "format_path", "format_time", "list_add",
@@ -75,7 +73,7 @@ class PassThrough:
         if hazards and has_too_many_groups(hazards, text):
             return False
         collation = str(session.variables.values["collation_connection"])
-        if route.has_regex and (collation == _CASE_SENSITIVE or _CASE_SENSITIVE in route.collations):
+        if route.has_regex and (collation == CASE_SENSITIVE or CASE_SENSITIVE in route.collations):
             return False
         for schema, name in route.relations:
             key = schema or database, name
@@ -92,7 +90,7 @@ class PassThrough:
                 return False
             if route.lists_text_rows and _mixes_charsets(verdict.collations, collation):
                 return False
-            if route.has_regex and _CASE_SENSITIVE in verdict.collations:
+            if route.has_regex and CASE_SENSITIVE in verdict.collations:
                 return False
             if verdict.hazards:
                 hazards |= verdict.hazards
@@ -164,7 +162,7 @@ class PassThrough:
         reads = reads and (not used.reads_defaults or _have_same_defaults(_tables_among(catalog, below)))
         collations = frozenset(used.collations).union(*[each.collations for each in verdicts])
         reads = reads and not (used.lists_text_rows and _mixes_charsets(collations, "utf8mb4_bin"))
-        reads = reads and not (used.has_regex and _CASE_SENSITIVE in collations)
+        reads = reads and not (used.has_regex and CASE_SENSITIVE in collations)
         zoned = used.reads_local_time or any(each.zoned for each in verdicts)
         hazards = reduce(or_, [each.hazards for each in verdicts], used.hazards)
         return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned, hazards, collations)
@@ -190,12 +188,14 @@ def _depends_on(settings: list[str], table: Table) -> bool:
 
 
 def _have_same_defaults(tables: list[Table]) -> bool:
-    return all(_has_same_default(column) for table in tables if not table.native for column in table.columns)
+    return all(_has_same_default(table, column) for table in tables if not table.native for column in table.columns)
 
 
-def _has_same_default(column: Column) -> bool:
+def _has_same_default(table: Table, column: Column) -> bool:
     """Tell whether MariaDB treats an omitted column as the local session does. There, ON UPDATE implies a default."""
     if column.on_update_now and not (column.nullable or column.has_default or column.default_expr):
+        return False
+    if column.default_expr and ignores_case(table, column.default_expr):
         return False
     return not (_uses_session(column.default_expr) or has_long_float_default(column))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final, NamedTuple, TypeGuard
 
+from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.schema import Table
 from fauna.ddl.mariadb.definitions import charset_clause
 from fauna.errors import unsupported
@@ -12,6 +13,7 @@ from fauna.parser import ast, parse_expression
 from fauna.parser.deparse import deparse
 from fauna.parser.lexer import tokenize
 from fauna.parser.trees import replaced, walk
+from fauna.sql.bind.functions import NOT_IN_MARIADB
 from fauna.sql.parameter_substitution import literal
 from fauna.sqltypes import CHARS, INTEGERS, SqlType, Stored
 
@@ -22,6 +24,8 @@ SETTINGS: Final = {
     "default_regex_flags": frozenset({"REGEXP", "RLIKE", "REGEXP_INSTR", "REGEXP_REPLACE", "REGEXP_SUBSTR"}),
 }
 """The variables that a replicated ALTER TABLE does not carry, with the tokens of the expressions that depend on each."""
+CASE_SENSITIVE: Final = "utf8mb4_0900_as_cs"
+"""The collation under whose substitute MariaDB's regular expressions wrongly ignore case."""
 _SIGNED_SHORT_UUID: Final = f"UUID_SHORT() & {(1 << 63) - 1}"  # the highest bit comes from the data node's server_id
 Evaluate = Callable[[ast.Expr], tuple[SqlType, Stored]]
 
@@ -53,6 +57,39 @@ def session_fills(old: Table, new: Table, changed_settings: Mapping[str, str], e
             assert isinstance(filled, ast.Expr)
             fills[column.number] = Fill(deparse(filled), settings)
     return fills
+
+
+def differing_fill(old: Table, new: Table, *, has_default_cipher: bool) -> str:
+    """Return the construct with which a data node would fill an added column differently from an INSERT, or "".
+
+    has_default_cipher: the session's block_encryption_mode is the only one that MariaDB has."""
+    known = {column.number for column in old.columns}
+    for column in [each for each in new.columns if each.default_expr and each.number not in known]:
+        if ignores_case(new, column.default_expr):
+            return f"a regular expression under {CASE_SENSITIVE}"
+        for node in [each for each in walk(parse_expression(column.default_expr)) if isinstance(each, ast.Call)]:
+            if _differs(node, has_default_cipher):
+                return "->" if node.written == "->" else node.name
+    return ""
+
+
+def _differs(call: ast.Call, has_default_cipher: bool) -> bool:
+    """Tell whether MariaDB lacks the function, or may compute another result from these arguments."""
+    if call.name in ("AES_ENCRYPT", "AES_DECRYPT"):
+        return not has_default_cipher or len(call.args) > 2
+    if call.name == "CONVERT_TZ":  # a computed zone may be a name
+        return not all(isinstance(zone, ast.Literal) for zone in call.args[1:])
+    if call.name == "REGEXP_REPLACE":  # MariaDB does not expand $1
+        return len(call.args) != 3 or not isinstance(call.args[2], ast.Literal) or "$" in str(call.args[2].value)
+    return call.written == "->" or call.name in NOT_IN_MARIADB
+
+
+def ignores_case(table: Table, expression: str) -> bool:
+    """Tell whether a table's expression may match a regular expression under `CASE_SENSITIVE`."""
+    if not SETTINGS["default_regex_flags"] & {token.key for token in tokenize(expression)}:
+        return False
+    collations = [public_name(each) for each in (table.collation, *[column.sql_type.collation for column in table.columns])]
+    return CASE_SENSITIVE in collations or CASE_SENSITIVE in expression.lower()
 
 
 def _constant(sql_type: SqlType, value: Stored) -> ast.Expr:
@@ -93,5 +130,6 @@ def _is_stateful(node: object) -> bool:
 def _named_zones(texts: Iterable[str]) -> set[str]:
     nodes = [node for text in texts if "convert_tz" in text.lower() for node in walk(parse_expression(text))]
     zones = [zone for node in nodes if isinstance(node, ast.Call) and node.name == "CONVERT_TZ" for zone in node.args[1:]]
-    names = {zone.value.upper() for zone in zones if isinstance(zone, ast.Literal) and isinstance(zone.value, str)}
+    literals = [each for zone in zones for each in walk(zone) if isinstance(each, ast.Literal)]
+    names = {each.value.upper() for each in literals if each.kind is ast.LiteralKind.STRING and isinstance(each.value, str)}
     return {name for name in names if name[:1].isalpha()} - {"SYSTEM"}

@@ -168,6 +168,7 @@ class ClusterDdl:
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
             change.fills = server_expressions.session_fills(*tables, _changed_settings(session), partial(evaluate, session))
             must_keep_secrets(*tables, self._intents.has_rows)
+            self._must_fill_alike(session, *tables)
             if zone != named and not timestamp.is_utc(named) and converts_timestamps(*tables):
                 raise unsupported(
                     f"converting stored times in the time zone {named} on a cluster; set time_zone to an offset, such as +01:00"
@@ -184,6 +185,16 @@ class ClusterDdl:
         if sent.algorithm == statement.algorithm:
             return _Work(seen, planned, intent, None, alteration)
         return _Work(seen, planned, replace(intent, script=server_plan(sent, change)), None, alteration, must_close(statement))
+
+    def _must_fill_alike(self, session: State, old: Table, new: Table) -> None:
+        """Refuse an added column whose existing rows MariaDB would give other values than new rows get."""
+        is_default = session.variables.values["block_encryption_mode"] == VARIABLES["block_encryption_mode"].default
+        construct = server_expressions.differing_fill(old, new, has_default_cipher=is_default)
+        if construct and self._intents.has_rows(old.schema, old.name):
+            raise unsupported(
+                f"adding a column whose default uses {construct} in this way to a table with rows, on a cluster; "
+                "add the column, set its default, then fill it with UPDATE"
+            )
 
     def _needs_server(self, statement: ast.Statement) -> bool:
         if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
