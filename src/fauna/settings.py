@@ -470,7 +470,9 @@ def _password(text: str, file: str, name: str, file_name: str) -> str:
     except UnicodeDecodeError:
         found = ""
     if not found or len(line) > _PASSWORD_BYTES_MAX:
-        raise SettingsError(f"{file_name}: '{file}' is empty, or its first line is not 1 to {_PASSWORD_BYTES_MAX} bytes of text")
+        raise SettingsError(
+            f"{file_name}: the first line of '{file}' must hold the password, as text of at most {_PASSWORD_BYTES_MAX} bytes"
+        )
     return found
 
 

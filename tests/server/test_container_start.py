@@ -73,7 +73,7 @@ def test_passwords_come_from_files(tmp_path: Path) -> None:
         load(environment={"FAUNADB_ROOT_PASSWORD_FILE": str(file), "FAUNADB_ROOT_PASSWORD": "other"})
     for content in (b"", b"\n", b"\xff", b"x" * 5000):
         file.write_bytes(content)
-        with pytest.raises(SettingsError, match="is empty, or its first line"):
+        with pytest.raises(SettingsError, match="must hold the password"):
             load(environment={"FAUNADB_ROOT_PASSWORD_FILE": str(file)})
 
 

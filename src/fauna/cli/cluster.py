@@ -67,7 +67,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     for name, (_, about) in _ACTIONS.items():
         action = actions.add_parser(name, help=about, description=about)
         directory = _DATA if name != "certificates" else _CERTIFICATES
-        action.add_argument("--data", type=Path, default=Path(directory), metavar="DIR", help=f"directory to use [./{directory}]")
+        holds = "the local cluster's data" if name != "certificates" else "the certificates"
+        action.add_argument(
+            "--data", type=Path, default=Path(directory), metavar="DIR", help=f"directory for {holds} [./{directory}]"
+        )
         if name == "up":
             _configure_up(action)
         if name in _ANYWHERE:
@@ -138,7 +141,9 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
         "--nodes", type=int, default=3, metavar="N", help="number of data nodes per shard, each with a MariaDB server [3]"
     )
     action.add_argument(
-        "--chain", choices=("on", "off"), help="keep the history of all commits; the choice is saved for later starts [on]"
+        "--chain",
+        choices=("on", "off"),
+        help="record every commit in a hash chain, for time travel and proofs [on; later starts keep the choice]",
     )
     action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
     action.add_argument("--port", type=int, default=0, metavar="P", help="client port of a new cluster [any free port]")

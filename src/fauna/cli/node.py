@@ -92,7 +92,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--chain",
         choices=("on", "off"),
         default=os.environ.get("FAUNADB_CLUSTER_CHAIN", "on"),
-        help="keep the history of all commits; use one value on all data nodes [FAUNADB_CLUSTER_CHAIN, or on]",
+        help="record every commit in a hash chain; use the same value on all data nodes [FAUNADB_CLUSTER_CHAIN, or on]",
     )
     parser.add_argument(
         "--log-format",

@@ -154,7 +154,11 @@ def add_connection(parser: argparse.ArgumentParser, *, path: bool = True) -> Non
     parser.add_argument("--password", "-p", nargs="?", const="", help="-pSECRET gives the password; -p alone prompts for it")
     parser.add_argument("--word-after-p", help=argparse.SUPPRESS)
     parser.add_argument("--database", "-D", help="database to use")
-    parser.add_argument("--tls", choices=("off", "prefer", "require", "verify"), help="TLS mode of the connection")
+    parser.add_argument(
+        "--tls",
+        choices=("off", "prefer", "require", "verify"),
+        help="use TLS never (off), if the server offers it (prefer), always (require), or with a checked certificate (verify)",
+    )
     parser.add_argument("--tls-ca", metavar="FILE", help="certificate authority to check the server against")
     parser.add_argument("--tls-cert", metavar="FILE", help="client certificate, if the account requires one")
     parser.add_argument("--tls-key", metavar="FILE", help="private key of the client certificate, if it is in a separate file")

@@ -58,7 +58,9 @@ def _subparted(table: Table, by: Partitioning, sub: SubpartitionBy | None, conte
         raise error("SUBPARTITION")
     counts = {len(each.subs) for each in by.partitions}
     if len(counts) > 1 or counts != {0} and sub.count not in (None, *counts):
-        raise SqlError(1064, "42000", "Wrong number of subpartitions defined, mismatch with previous setting")
+        raise SqlError(
+            1064, "42000", "Wrong number of subpartitions: each partition needs the same number, as given by SUBPARTITIONS"
+        )
     method: Method = "KEY" if sub.expression is None else "HASH"
     expression, columns = _subject(table, PartitionBy(method, sub.linear, sub.expression, sub.columns), context)
     count = sub.count or 0 if counts == {0} else 0

@@ -53,7 +53,7 @@ class RemoteBlocks:
     def must_get_header(self, height: int) -> Header:
         header = self.header(height)
         if header is None:
-            raise Malformed(f"block {height} is missing from the hash chain")
+            raise Malformed(f"block {height} is missing from the hash chain of commits; run faunadb verify")
         return decode_header(header)
 
     def headers(self, first: int, last: int) -> Iterator[bytes]:
@@ -75,7 +75,7 @@ class RemoteBlocks:
         if height not in self._changes:
             self._changes = self._ahead("changes", self._changes, height)
         if height not in self._changes:
-            raise Malformed(f"block {height} is missing from the hash chain")
+            raise Malformed(f"block {height} is missing from the hash chain of commits; run faunadb verify")
         changes = self._changes[height]
         return iter(changes) if changes is not None else self._in_parts(height)
 

@@ -77,14 +77,14 @@ class BlockReader:
         """Return a block's header. Raise Malformed if there is no such block."""
         header = self.header(height)
         if header is None:
-            raise Malformed(f"block {height} is missing from the hash chain")
+            raise Malformed(f"block {height} is missing from the hash chain of commits; run faunadb verify")
         return decode_header(header)
 
     def must_get_block(self, height: int) -> Block:
         """Return a block. Raise Malformed if there is no such block."""
         for _, header, payload in self._rows(_RANGE, height, height, 1):
             return Block(height, bytes(header), bytes(payload))
-        raise Malformed(f"block {height} is missing from the hash chain")
+        raise Malformed(f"block {height} is missing from the hash chain of commits; run faunadb verify")
 
     def headers(self, first: int, last: int) -> Iterator[bytes]:
         """Yield the encoded headers of the existing blocks from `first` to `last`, inclusive."""

@@ -344,7 +344,7 @@ class _Table:
         """Check that the row has the change's old values."""
         found = self._run(self._select, self._key(change, change.row_before)).fetchall()
         if not found:
-            raise _Misfit(f"table {self._name}, row {change.key}: expected {change.row_before}, but the row does not exist")
+            raise _Misfit(f"table {self._name}, row {change.key}: the row to change, {change.row_before}, does not exist")
         if encode_row(found[0]) != change.before:
             raise _Misfit(f"table {self._name}, row {change.key}: expected {change.row_before}, found {found[0]}")
 
