@@ -10,9 +10,10 @@
   faunadb backup verify /backups/shop --restore --scratch /tmp     also do a trial restore and check every row
 
 To encrypt a backup, give --passphrase-file or --key-file, or set FAUNADB_BACKUP_PASSPHRASE, for the first backup to a
-directory. A running server reads the secret itself, so a file must be on its disk, and that variable in its environment.
+directory. A running server reads the passphrase or key itself, so the file must be on the server's disk, or the variable
+must be set in the server's environment.
 
-Exit code of verify: 0 the backup is intact; 1 it is damaged; 2 it is not a backup, or the secret is wrong.
+Exit code of verify: 0 the backup is intact; 1 it is damaged; 2 it is not a backup, or the passphrase or key is wrong.
 """
 
 from __future__ import annotations
@@ -49,7 +50,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--cluster", metavar="URI", help="back up a cluster: zookeeper://host:port,…/name or etcd://…")
     parser.add_argument(
-        "--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem and key.pem for TLS between nodes"
+        "--certificates",
+        type=Path,
+        metavar="DIR",
+        help="with --cluster: directory with a node's TLS files (ca.pem, cert.pem and key.pem)",
     )
     parser.add_argument("--full", action="store_true", help="take a full backup instead of an incremental one")
     parser.add_argument(
@@ -61,7 +65,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--restore", action="store_true", help="with verify: also restore into --scratch and check every row")
     add_secret(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document when done")
-    parser.add_argument("what", metavar="DEST | verify SRC", nargs="+", help="the backup directory")
+    parser.add_argument(
+        "what",
+        metavar="DEST | verify SRC",
+        nargs="+",
+        help="the directory to back up to (DEST), or 'verify' and the backup directory to check (SRC)",
+    )
 
 
 def run(args: argparse.Namespace) -> int:

@@ -27,7 +27,11 @@ def add_secret(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--passphrase-file", metavar="FILE", help=f"file whose first line is the backup's passphrase [{PASSPHRASE}]"
     )
-    parser.add_argument("--key-file", metavar="FILE", help="file with at least 32 random bytes, instead of a passphrase")
+    parser.add_argument(
+        "--key-file",
+        metavar="FILE",
+        help="file with the backup's encryption key (at least 32 random bytes), instead of a passphrase",
+    )
     add_key(parser)
 
 

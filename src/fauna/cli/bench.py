@@ -12,7 +12,7 @@ import sys
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("arguments", nargs=argparse.REMAINDER, help="arguments for the benchmark")
+    parser.add_argument("arguments", nargs=argparse.REMAINDER, help="arguments that are passed on to the benchmark program")
 
 
 def run(args: argparse.Namespace) -> int:

@@ -5,7 +5,7 @@
   faunadb changes --json --follow --from 1796098190815125.3 | ./consumer
 
 --json prints one event per line, in Debezium's envelope format. To resume after an event, pass its source.sequence to --from.
-Without --from, output starts at the beginning, or at the current position with --follow.
+Without --from, output starts at the database's first commit; with --follow, it starts at the next new commit instead.
 """
 
 from __future__ import annotations
@@ -28,9 +28,11 @@ _VALUES: Final = ("c", "u", "r")
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     parser.add_argument("--from", dest="begin", metavar="WHERE",
-                        help="where to start: a change's position, a history block as SHARD:NUMBER, "
+                        help="where to start: a change's position (its source.sequence), a commit as SHARD:BLOCK, "
                         "a UTC time, 'start' or 'now'")  # fmt: skip
-    parser.add_argument("--table", metavar="DB.TABLE", action="append", default=[], help="show only this table (repeatable)")
+    parser.add_argument(
+        "--table", metavar="DB.TABLE", action="append", default=[], help="show only the changes to this table (repeatable)"
+    )
     parser.add_argument("--follow", "-f", action="store_true", help="keep waiting for new changes")
     parser.add_argument("--json", action="store_true", help="print one JSON document per line")
 

@@ -1,6 +1,6 @@
-"""Create a checkpoint: a signed record of the latest block of every chain.
+"""Create a checkpoint: a signed record of the latest commit in every shard's history.
 
-Keep it outside the server. It lets you prove later that the history was not rewritten.
+Keep the checkpoint outside the server. It lets you prove later that the history was not rewritten.
 
   faunadb checkpoint                          print it as one line of JSON
   faunadb checkpoint --out 2026-11-01.json    write it to a file; keep that where database users cannot change it
@@ -20,7 +20,9 @@ from fauna.link.interface import Link
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     add_out(parser)
-    parser.add_argument("--key", action="store_true", help="print the public key in PEM format instead of creating a checkpoint")
+    parser.add_argument(
+        "--key", action="store_true", help="print the public key that verifies checkpoints (PEM) instead of creating a checkpoint"
+    )
 
 
 def run(args: argparse.Namespace) -> int:

@@ -17,7 +17,7 @@
   faunadb cluster down                 stop the cluster; `up` restarts it with the same data
   faunadb cluster certificates a b c   generate TLS certificates for nodes on several machines
 
-All actions accept --data. With several shards, --shard K selects the one for `kill primary`, `pause primary`, `switchover` and
+All actions accept --data. With several shards, --shard K selects the shard for `kill primary`, `pause primary`, `switchover` and
 `add-node`; the default is 0. Root's password is FAUNADB_ROOT_PASSWORD; if that is unset, the first `up` generates a password and
 prints it once.
 
@@ -75,13 +75,15 @@ def configure(parser: argparse.ArgumentParser) -> None:
             _configure_up(action)
         if name in _ANYWHERE:
             action.add_argument(
-                "--cluster", metavar="URI", help="a cluster on several machines: zookeeper://host:port,…/name or etcd://…"
+                "--cluster",
+                metavar="URI",
+                help="act on a cluster on several machines, given as zookeeper://host:port,…/name or etcd://…",
             )
             action.add_argument(
                 "--certificates",
                 type=Path,
                 metavar="DIR",
-                help="with --cluster: ca.pem, cert.pem and key.pem for TLS between nodes",
+                help="with --cluster: directory with a node's TLS files (ca.pem, cert.pem and key.pem)",
             )
         if name in cluster_shards.ACTIONS:
             cluster_shards.configure(action, name)
@@ -99,7 +101,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
                 type=int,
                 default=60,
                 metavar="N",
-                help="time limit for comparing the nodes' rows, smallest tables first; 0 skips the comparison of the nodes [60]",
+                help="time limit for checking that the nodes have the same rows, smallest tables first; 0 skips it [60]",
             )
         if name in ("kill", "pause"):
             action.add_argument("name", metavar="NAME", help="node name as shown by status, or `primary`")
@@ -111,7 +113,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         if name in ("switchover", "resume"):
             action.add_argument("name", metavar="NAME", nargs="?", help=_OPTIONAL[name])
         if name == "upgrade":
-            action.add_argument("names", nargs="*", metavar="NAME", help="data nodes to restart [all, the primary last]")
+            action.add_argument(
+                "names", nargs="*", metavar="NAME", help="data nodes to restart [all of them, with the primary last]"
+            )
         if name == "add-node":
             action.add_argument(
                 "--reader", action="store_true", help="add a non-voting replica, which serves reads and never becomes primary"
@@ -145,8 +149,14 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
         choices=("on", "off"),
         help="record every commit in a hash chain, for time travel and proofs [on; later starts keep the choice]",
     )
-    action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
-    action.add_argument("--port", type=int, default=0, metavar="P", help="client port of a new cluster [any free port]")
+    action.add_argument(
+        "--coordinator",
+        choices=list(SERVICES),
+        help="service that records the cluster's members and its primary [whichever is installed]",
+    )
+    action.add_argument(
+        "--port", type=int, default=0, metavar="P", help="port on which a new cluster accepts MySQL clients [any free port]"
+    )
     action.add_argument(
         "--from-backup", type=Path, metavar="SRC", help="initialize the cluster from a cluster backup taken with `faunadb backup`"
     )
@@ -464,15 +474,15 @@ _ACTIONS: Final[dict[str, tuple[Callable[[argparse.Namespace], int], str]]] = {
     "up": (_up, "start a cluster and wait until it accepts writes"),
     "status": (_status, "show the state of each node"),
     "kill": (_kill, "kill a node's server with SIGKILL"),
-    "pause": (_pause, "suspend a node's server"),
+    "pause": (_pause, "suspend a node's server with SIGSTOP, until `resume NAME`"),
     "resume": (_resume, "continue a paused node; without a name, re-enable automatic failover"),
     "switchover": (_switchover, "make another node the primary without losing writes"),
-    "upgrade": (_upgrade, "restart the data nodes one by one with the installed versions"),
+    "upgrade": (_upgrade, "restart the data nodes one by one with the installed versions of FaunaDB and MariaDB"),
     "add-node": (_add_node, "add a data node"),
     "remove-node": (_remove_node, "remove a data node permanently"),
     **{name: (cluster_shards.run, about) for name, about in cluster_shards.ACTIONS.items()},
     "import": (cluster_import.run, cluster_import.ABOUT),
-    "check": (_check, "report risks to the data or to the next failover"),
+    "check": (_check, "report problems that endanger the data or the next failover"),
     "certificates": (_certificates, "generate TLS certificates for the nodes"),
     "down": (_down, "stop the cluster and keep its data"),
 }

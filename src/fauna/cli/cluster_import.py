@@ -15,7 +15,9 @@ ABOUT: Final = "copy a running FaunaDB server with its accounts, and follow it u
 
 
 def configure(action: argparse.ArgumentParser) -> None:
-    action.add_argument("source", help="mysql://user:password@host:port of the server [password: FAUNADB_PASSWORD]")
+    action.add_argument(
+        "source", help="the FaunaDB server to copy, as mysql://user:password@host:port [password: FAUNADB_PASSWORD]"
+    )
     add_login(action)
 
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 ACTIONS: Final = {
     "add-shard": "add a shard and move an even share of the rows to it",
     "split": "add a shard and move half of one shard's rows to it",
-    "move": "move hash slots to another shard",
+    "move": "move hash slots (groups of rows) to another shard",
     "remove-shard": "move the rows of the last shard to the others, and remove it",
 }
 _OPEN_S_MAX: Final = 30.0
@@ -35,23 +35,29 @@ Progress = dict[str, Any]
 
 def configure(action: argparse.ArgumentParser, name: str) -> None:
     if name in ("add-shard", "split"):
-        action.add_argument("--nodes", type=int, metavar="N", help="number of the new shard's data nodes [as many as shard 0]")
+        action.add_argument(
+            "--nodes", type=int, metavar="N", help="number of data nodes in the new shard [as many as shard 0 has]"
+        )
     if name == "split":
         action.add_argument("number", type=int, metavar="SHARD", help="the shard to split")
     if name == "remove-shard":
         action.add_argument("number", type=int, nargs="?", metavar="SHARD", help="the shard to remove, which must be the last")
     if name == "move":
-        action.add_argument("slots", metavar="SLOTS", help="hash slots from 0 to 16383, such as 0-99,200")
-        action.add_argument("--to", type=int, required=True, metavar="SHARD", help="the destination shard")
+        action.add_argument("slots", metavar="SLOTS", help="the hash slots to move, numbered from 0 to 16383, such as 0-99,200")
+        action.add_argument("--to", type=int, required=True, metavar="SHARD", help="number of the shard that receives the slots")
     add_login(action)
     action.add_argument("--json", action="store_true", help="print one JSON document when done")
 
 
 def add_login(action: argparse.ArgumentParser) -> None:
-    action.add_argument("--uri", help="mysql://user@host:port of a query node [one of the cluster's]")
-    action.add_argument("--user", "-u", help="account that moves the rows [root]")
+    action.add_argument("--uri", help="the query node to connect to, as mysql://user@host:port [any running query node]")
+    action.add_argument("--user", "-u", help="account with which to log in to the query node [root]")
     action.add_argument(
-        "--password", "-p", nargs="?", const="", help="its password [FAUNADB_PASSWORD or FAUNADB_ROOT_PASSWORD, or a prompt]"
+        "--password",
+        "-p",
+        nargs="?",
+        const="",
+        help="password of that account [FAUNADB_PASSWORD or FAUNADB_ROOT_PASSWORD, or a prompt]",
     )
 
 

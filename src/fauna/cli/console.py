@@ -3,7 +3,7 @@
   faunadb console --data ./shop-data
   faunadb console --uri mysql://root@127.0.0.1:3306          the password is in FAUNADB_PASSWORD, or prompted for
 
-The command serves the console on this machine only, prints a link that logs in once, and opens it in the browser. Press Enter
+The command serves the console on this machine only, prints a single-use login link, and opens it in the browser. Press Enter
 for a new link and Ctrl-C to stop. `faunadb serve` offers the same console on its HTTPS port.
 """
 
@@ -31,16 +31,18 @@ _ACCESS_DENIED: Final = 1045
 
 def configure(parser: argparse.ArgumentParser) -> None:
     source = parser.add_mutually_exclusive_group()
-    source.add_argument("--data", metavar="DIR", help=f"data directory that no server is using [{BY_NAME['data'].default}]")
-    source.add_argument("--uri", help="mysql://user:password@host:port of a running server or query node")
+    source.add_argument(
+        "--data", metavar="DIR", help=f"data directory to open; no server may be using it [{BY_NAME['data'].default}]"
+    )
+    source.add_argument("--uri", help="connect to a running server or query node, given as mysql://user:password@host:port")
     parser.add_argument("--config", type=Path, metavar="FILE", help="settings file (default: faunadb.toml if it exists)")
     add_browser(parser)
     add_key(parser)
 
 
 def add_browser(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--port", type=_port, metavar="PORT", help="port of the console [a free one]")
-    parser.add_argument("--no-browser", action="store_true", help="only print the link")
+    parser.add_argument("--port", type=_port, metavar="PORT", help="port on which to serve the console [any free port]")
+    parser.add_argument("--no-browser", action="store_true", help="print the login link without opening a browser")
 
 
 def _port(text: str) -> int:

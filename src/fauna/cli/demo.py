@@ -3,7 +3,7 @@
 By default they run on a fresh embedded server in a temporary directory, which is removed afterwards. With --uri they run on
 an existing server, where they drop and recreate the databases demo_blog, demo_shop, demo_inventory and demo_ledger.
 
-With --console, it opens the web console on a temporary shop that has a past, until Ctrl-C.
+With --console, the command opens the web console on a temporary shop database with sample history, until Ctrl-C.
 """
 
 from __future__ import annotations
@@ -21,10 +21,12 @@ from fauna.cli.console import add_browser, browser
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("scenario", nargs="*", metavar="SCENARIO", help="blog, shop, inventory or ledger [all]")
-    parser.add_argument("--uri", help="mysql://user:password@host:port of a running server")
+    parser.add_argument("scenario", nargs="*", metavar="SCENARIO", help="scenarios to run: blog, shop, inventory or ledger [all]")
+    parser.add_argument("--uri", help="run the scenarios on this server, given as mysql://user:password@host:port")
     parser.add_argument("--json", action="store_true", help="print one JSON document instead of text")
-    parser.add_argument("--console", action="store_true", help="open the web console on a sample shop instead")
+    parser.add_argument(
+        "--console", action="store_true", help="open the web console on a sample shop database instead of running scenarios"
+    )
     add_browser(parser)
 
 

@@ -5,7 +5,7 @@
 In an existing directory it also reads all keys, and reports duplicates in unique keys, rows without a parent, and copies of a
 BROADCAST table that differ. A server may be running meanwhile.
 
-It changes nothing, and accepts the same settings as `faunadb serve`. Exit code: 0 if nothing is wrong, 1 otherwise.
+The command changes nothing, and accepts the same settings as `faunadb serve`. Exit code: 0 if nothing is wrong, 1 otherwise.
 """
 
 from __future__ import annotations

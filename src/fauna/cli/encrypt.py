@@ -21,8 +21,10 @@ from fauna.settings import with_key
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="the data directory")
-    parser.add_argument("--remove", action="store_true", help="decrypt the directory")
+    parser.add_argument(
+        "--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="the data directory to encrypt or decrypt"
+    )
+    parser.add_argument("--remove", action="store_true", help="decrypt the directory instead of encrypting it")
     add_key(parser)
 
 

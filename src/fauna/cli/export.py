@@ -6,8 +6,8 @@
   faunadb export -u root -D shop -o shop-csv/                          a directory with a CSV file per table and schema.sql
 
 `faunadb import` reads each format back. A single CSV, JSON or Excel file has no column types, so import it into an existing
-table; the export names what the format cannot hold. In CSV, text that a spreadsheet would run as a formula is prefixed with
-an apostrophe, which the import removes; --formulas turns this off.
+table; the export reports anything that the format cannot hold. In CSV, text that a spreadsheet would run as a formula is
+prefixed with an apostrophe, which the import removes; --formulas turns this off.
 """
 
 from __future__ import annotations
@@ -43,11 +43,13 @@ _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", 
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("tables", nargs="*", metavar="TABLE", help="tables to export [all tables of the database]")
     parser.add_argument("--query", metavar="SQL", help="export the result of this SELECT instead of a table")
-    parser.add_argument("-o", "--output", metavar="FILE", help="output file, or NAME/ for a directory [standard output]")
+    parser.add_argument(
+        "-o", "--output", metavar="FILE", help="output file, or NAME/ for a directory with one file per table [standard output]"
+    )
     parser.add_argument(
         "--format", choices=_CHOICES, help="output format [from the file name; otherwise csv for one table or query, else sql]"
     )
-    parser.add_argument("--replace", action="store_true", help="overwrite an existing file")
+    parser.add_argument("--replace", action="store_true", help="overwrite the output if it already exists")
     parser.add_argument("--delimiter", metavar="CHAR", help="field separator: , ; | or tab")
     parser.add_argument("--bom", action="store_true", help="write a byte-order mark, so that Excel recognizes UTF-8")
     parser.add_argument("--formulas", action="store_true", help="do not escape text that a spreadsheet would run as a formula")

@@ -1,4 +1,4 @@
-"""Run a follower: a read-only server that copies another server's data and then applies each new block.
+"""Run a follower: a read-only server that copies another server's data and then applies each new commit.
 
   faunadb follow mysql://root:secret@10.0.0.5:3306 --data ./copy --port 3307
   faunadb follow "mysql://root@db.example.com?tls=verify&tls_ca=ca.pem" --data ./copy
@@ -40,7 +40,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         if setting.flag and setting.name not in _OF_THE_SOURCE:
             add_setting(parser, setting)
     ledger = parser.add_argument_group("for a MariaDB or MySQL source")
-    ledger.add_argument("--check", action="store_true", help="only list what prevents following the source")
+    ledger.add_argument(
+        "--check", action="store_true", help="list what must change on the source before it can be followed, and exit"
+    )
     ledger.add_argument(
         "--ignore", action="append", metavar="DB.TABLE", help="do not follow these tables; * matches any text; may be repeated"
     )
@@ -50,7 +52,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     ledger.add_argument(
         "--promote",
         action="store_true",
-        help="become an independent, writable database when the source is read-only and all its commits have been applied",
+        help="make the copy an independent, writable database once the source is read-only and all its commits are applied",
     )
 
 

@@ -22,8 +22,8 @@ from fauna.printable import printable_json
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document")
-    parser.add_argument("table", help="DATABASE.TABLE, or TABLE with --database")
-    parser.add_argument("key", nargs="+", metavar="KEY", help="the row's primary key values, in key order")
+    parser.add_argument("table", help="the row's table, as DATABASE.TABLE, or as TABLE with --database")
+    parser.add_argument("key", nargs="+", metavar="KEY", help="the row's primary key values, in the order of the key's columns")
 
 
 def run(args: argparse.Namespace) -> int:

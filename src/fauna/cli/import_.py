@@ -77,7 +77,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--round", action="store_true",
                         help="round or truncate values to fit an existing table's columns, instead of stopping")  # fmt: skip
     text = parser.add_argument_group("input format (detected unless given)")
-    text.add_argument("--encoding", type=_codec_name, metavar="NAME", help="character set: utf-8, cp1252, gb18030 …")
+    text.add_argument(
+        "--encoding", type=_codec_name, metavar="NAME", help="character set of the file, such as utf-8, cp1252 or gb18030"
+    )
     text.add_argument("--delimiter", metavar="CHAR", help="field separator: , ; | or tab")
     text.add_argument(
         "--header", action=argparse.BooleanOptionalAction, help="whether the file has a header row with column names"
@@ -94,7 +96,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     text.add_argument("--first-year", metavar="YEAR", type=int, default=FIRST_YEAR,
                       help=f"first year of the 100-year range for two-digit years [{FIRST_YEAR}]")  # fmt: skip
     text.add_argument("--type", metavar="COLUMN=TYPE", action="append", default=[],
-                      help="column type: text, number, date, time, boolean, a MySQL type, or skip (repeatable)")  # fmt: skip
+                      help="set a column's type to text, number, date, time, boolean or a MySQL type; "
+                           "skip omits the column (repeatable)")  # fmt: skip
     text.add_argument("--sheet", metavar="NAME", help="workbook sheet to import [the first visible sheet with a table]")
     text.add_argument(
         "--rows", metavar="MEMBER", help="JSON key whose value holds the rows; use . to import the whole object as one row"

@@ -2,11 +2,11 @@
 
   faunadb node --name a --data ./a --cluster etcd://10.0.0.1:2379/shop --certificates ./certificates/a --host 10.0.0.11
 
-In a cluster of several shards, give each node its --shard and the number of --shards.
+In a cluster of several shards, give each node the number of its shard (--shard) and the total number of shards (--shards).
 
-The first node of a shard bootstraps its replica group; each further node clones the primary and joins. Query nodes connect to
---port, and the other nodes' MariaDB servers to --server-port. Put MariaDB settings, such as its memory size, in mariadb.cnf in
-the data directory. A setting that would endanger data is refused with an error that names it.
+The first node of a shard becomes its primary; each further node copies the primary's data and joins as a replica. Query nodes
+connect to --port, and the other nodes' MariaDB servers to --server-port. Put MariaDB settings, such as its memory size, in
+mariadb.cnf in the data directory. A setting that would endanger data is refused with an error that names it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,9 @@ _PORT: Final = 4306
 
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--name", required=True, help="node name, unique within the cluster")
-    parser.add_argument("--data", required=True, type=Path, metavar="DIRECTORY", help="this node's own data directory")
+    parser.add_argument(
+        "--data", required=True, type=Path, metavar="DIRECTORY", help="directory for this node's data; each node needs its own"
+    )
     parser.add_argument(
         "--cluster",
         required=True,
@@ -44,7 +46,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         metavar="DIRECTORY",
         help="directory with the cluster's ca.pem and this node's cert.pem and key.pem",
     )
-    parser.add_argument("--shard", type=int, default=0, metavar="K", help="the shard that this node stores, from 0 [0]")
+    parser.add_argument(
+        "--shard", type=int, default=0, metavar="K", help="number of the shard that this node stores, counting from 0 [0]"
+    )
     parser.add_argument(
         "--shards",
         type=int,
@@ -66,7 +70,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--port", type=int, default=_PORT, help=f"port on which query nodes and other data nodes reach this node [{_PORT}]"
     )
     parser.add_argument(
-        "--server-port", type=int, metavar="PORT", help="port to which the other nodes' MariaDB servers connect [--port + 1]"
+        "--server-port",
+        type=int,
+        metavar="PORT",
+        help="port on which the other nodes' MariaDB servers reach this node's [--port + 1]",
     )
     parser.add_argument(
         "--http-port", type=int, metavar="PORT", help="serve /healthz, /readyz and /metrics over HTTPS, without a login [off]"
@@ -92,7 +99,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--chain",
         choices=("on", "off"),
         default=os.environ.get("FAUNADB_CLUSTER_CHAIN", "on"),
-        help="record every commit in a hash chain; use the same value on all data nodes [FAUNADB_CLUSTER_CHAIN, or on]",
+        help="record every commit in a hash chain, for time travel and proofs; use the same value on all data nodes "
+        "[FAUNADB_CLUSTER_CHAIN, or on]",
     )
     parser.add_argument(
         "--log-format",

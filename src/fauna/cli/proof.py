@@ -1,4 +1,4 @@
-"""Create a proof that a block or a change is in the history, or verify a proof without a server.
+"""Create a proof that a block (one commit) or a row change is in the history, or verify a proof without a server.
 
   faunadb checkpoint --out checkpoint.json
   faunadb proof 17 --change 0 --checkpoint checkpoint.json --out proof.json
@@ -32,14 +32,18 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--change", type=int, metavar="N", help="also prove that the selected block contains its Nth row change, counting from 0"
     )
-    parser.add_argument("--checkpoint", metavar="FILE", help="checkpoint to prove against [the latest one that covers the block]")
+    parser.add_argument(
+        "--checkpoint",
+        metavar="FILE",
+        help="checkpoint against which the proof will be verified [the latest one that covers the block]",
+    )
     parser.add_argument("--public-key", metavar="KEY", help="with verify: trusted public key, as a PEM file or 64 hex digits")
     parser.add_argument("--json", action="store_true", help="with verify: print one JSON document")
     parser.add_argument("what", help="number (height) of the block to prove, or the subcommand 'verify' or 'consistency'")
     parser.add_argument(
         "files",
         nargs="*",
-        help="input files: 'verify' takes PROOF CHECKPOINT; 'consistency' takes an earlier CHECKPOINT to compare with now",
+        help="with verify: a proof file and a checkpoint file; with consistency: the file of an earlier checkpoint",
     )
 
 

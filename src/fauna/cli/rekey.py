@@ -23,7 +23,14 @@ NEW_KEY: Final = "FAUNADB_NEW_ENCRYPT_KEY"
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="the data directory")
+    parser.add_argument(
+        "--data",
+        "--path",
+        metavar="DIRECTORY",
+        type=Path,
+        required=True,
+        help="the encrypted data directory whose key is to be changed",
+    )
     add_key(parser)
     parser.add_argument(
         "--new-key-file", metavar="FILE", default="", help=f"file that contains the new key [default: the key in ${NEW_KEY}]"

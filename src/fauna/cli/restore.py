@@ -7,9 +7,9 @@
 A cluster backup is restored as the first data node of a new cluster; `faunadb cluster up --from-backup SRC` creates a whole
 cluster instead.
 
-The directory must be empty or not exist. It is built as DIR.partial and renamed at the end; if the command is interrupted,
-run it again. Rows whose keys were destroyed by fauna.shred stay unreadable. To apply a newer list of destroyed keys than the
-backup's own, give --shredded the shredded-keys.json of the server's data directory or of a later backup.
+The --data directory must be empty or not exist. It is built as DIR.partial and renamed at the end; if the command is
+interrupted, run it again. Rows whose encryption keys were destroyed by fauna.shred stay unreadable. If rows were shredded after
+the backup, point --shredded to the file shredded-keys.json in the server's data directory or in a later backup.
 
 Accounts are restored to the same point in time. --reset-root-password sets root's password to FAUNADB_ROOT_PASSWORD, or
 generates one and prints it once. Transactions that were prepared but not committed at that point are not restored.
@@ -41,7 +41,7 @@ _BLOCK: Final = re.compile(r"(\d{1,4}):(\d{1,18})", re.ASCII)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("source", metavar="SRC", type=Path, help="the backup directory")
+    parser.add_argument("source", metavar="SRC", type=Path, help="the backup directory to restore from")
     parser.add_argument("--data", "--path", metavar="DIR", type=Path, required=True, help="the data directory to create")
     until = parser.add_mutually_exclusive_group()
     until.add_argument("--to-time", metavar="TIME", help=TO_TIME_HELP)
@@ -57,7 +57,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="a newer shredded-keys.json, so that rows erased by fauna.shred after the backup stay erased",
     )
     parser.add_argument(
-        "--shard", metavar="K", type=int, help="the shard to restore from the backup of a cluster with several shards"
+        "--shard", metavar="K", type=int, help="the shard to restore, if the backup is of a cluster with several shards"
     )
     add_secret(parser)
     parser.add_argument(

@@ -45,7 +45,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--cluster", metavar="URI", help="run as a query node of this cluster: zookeeper://host:port,…/name or etcd://…"
     )
     parser.add_argument(
-        "--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem and key.pem for TLS between nodes"
+        "--certificates",
+        type=Path,
+        metavar="DIR",
+        help="with --cluster: directory with this node's TLS files (ca.pem, cert.pem and key.pem)",
     )
 
 

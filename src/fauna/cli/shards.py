@@ -1,4 +1,4 @@
-"""Show or add shards, and move hash slots between them, while the server keeps running.
+"""Show or add shards, and move hash slots (groups of rows) between them, while the server keeps running.
 
   faunadb shards                       show the shards and the progress of any resharding
   faunadb shards add 2                 add 2 shards and spread the slots evenly
@@ -32,8 +32,14 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document when done")
     parser.add_argument("--detach", action="store_true", help="on a server, start the operation and exit without waiting")
-    parser.add_argument("--to", type=int, metavar="SHARD", help="with move: the destination shard")
-    parser.add_argument("action", nargs="?", default="status", choices=("status", "add", "move", "split", "stop"))
+    parser.add_argument("--to", type=int, metavar="SHARD", help="with move: number of the shard that receives the slots")
+    parser.add_argument(
+        "action",
+        nargs="?",
+        default="status",
+        choices=("status", "add", "move", "split", "stop"),
+        help="the operation to run, as in the examples above [status]",
+    )
     parser.add_argument(
         "what",
         nargs="?",

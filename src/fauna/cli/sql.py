@@ -5,7 +5,8 @@
   faunadb sql -u root shop -NBe "SELECT COUNT(*) FROM t"   print a bare value for a script
   faunadb sql -u root shop < dump.sql                      run a file, which may be compressed (.gz, .bz2, .xz, .zst, .zip)
 
-The password is taken from FAUNADB_PASSWORD, the file that FAUNADB_PASSWORD_FILE names or MYSQL_PWD, or prompted for.
+The password is taken from FAUNADB_PASSWORD, from the file named by FAUNADB_PASSWORD_FILE, or from MYSQL_PWD. Otherwise the
+shell prompts for it.
 """
 
 from __future__ import annotations
@@ -89,12 +90,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add("-e", "--execute", metavar="SQL", action="append", help="run these statements and exit (repeatable)")
     add("-B", "--batch", action="store_true", help="print tab-separated values, even on a terminal")
     add("-N", "--skip-column-names", action="store_true", help="do not print column names")
-    add("-t", "--table", action="store_true", help="print tables, even to a pipe")
+    add("-t", "--table", action="store_true", help="format results as tables, even when writing to a pipe")
     add("-E", "--vertical", action="store_true", help="print each value on its own line")
     add("--csv", action="store_true", help="print CSV, with spreadsheet formulas escaped")
     add("--json", action="store_true", help="print one JSON document")
-    add("-X", "--xml", action="store_true", help="print XML")
-    add("--html", action="store_true", help="print HTML tables")
+    add("-X", "--xml", action="store_true", help="print results as XML")
+    add("--html", action="store_true", help="print results as HTML tables")
     add("-r", "--raw", action="store_true", help="do not escape tabs and newlines in values")
     add(
         "-s",
@@ -103,28 +104,38 @@ def configure(parser: argparse.ArgumentParser) -> None:
         default=0,
         help="print tab-separated values; if the output is already tab-separated, also omit column names",
     )
-    add("-v", "--verbose", action="count", default=0, help="also print statements; -vv adds row counts, -vvv tables and timings")
+    add(
+        "-v",
+        "--verbose",
+        action="count",
+        default=0,
+        help="also print each statement; -vv adds row counts, and -vvv adds table format and timings",
+    )
     add("--binary-as-hex", action="store_true", help="print binary values as 0x…")
     add("-f", "--force", action="store_true", help="continue after an error")
     add("--abort-source-on-error", action="store_true", help="stop a file run with `source` at its first error")
     add("-L", "--skip-line-numbers", action="store_true", help="omit line numbers from errors")
     add("--show-warnings", action="store_true", help="print warnings after each statement")
     add("--default-character-set", metavar="NAME", help="character set of statements and results [utf8mb4]")
-    add("--delimiter", metavar="TEXT", default=";", help="statement delimiter [;]")
+    add("--delimiter", metavar="TEXT", default=";", help="text that ends each statement [;]")
     add("--binary-mode", action="store_true", help="preserve Windows line endings inside a script's values")
     add("--init-command", metavar="SQL", help="run this statement after connecting or reconnecting")
     add("--local-infile", nargs="?", const="on", metavar="on|off", help="let LOAD DATA LOCAL read this machine's files [off]")
     add("--pager", nargs="?", const="", metavar="PROGRAM", help="pager for long or wide results [PAGER, or less]")
     add("--skip-pager", action="store_true", help="do not use a pager")
     add("--tee", metavar="FILE", help="also append the output of an interactive session to this file")
-    add("--prompt", metavar="TEXT", help="prompt text; \\d is the database, \\u the user, \\h the host")
+    add(
+        "--prompt",
+        metavar="TEXT",
+        help="text of the shell's prompt; \\d stands for the database, \\u for the user, \\h for the host",
+    )
     add(
         "--defaults-extra-file",
         "--defaults-file",
         metavar="FILE",
         help="read user, password etc. from the [client] section of this file",
     )
-    add("--connect-timeout", type=float, metavar="SECONDS", help="time limit for connecting")
+    add("--connect-timeout", type=float, metavar="SECONDS", help="seconds to wait for a connection to the server")
     add(*_WITHOUT_EFFECT.split(), dest="without_effect", action="store_true", help=argparse.SUPPRESS)
     add(*_WITHOUT_EFFECT_VALUES.split(), dest="without_effect", help=argparse.SUPPRESS)
     parser.set_defaults(multi_statements=True)  # with a custom delimiter, one text may hold several statements
@@ -139,7 +150,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def add_connection(parser: argparse.ArgumentParser, *, path: bool = True) -> None:
     """Add the connection flags that client commands share. With `path`, also add those that open a data directory."""
     parser.set_defaults(path=None)
-    parser.add_argument("--uri", help="mysql://user:password@host:port/database")
+    parser.add_argument("--uri", help="the server to connect to, as mysql://user:password@host:port/database")
     if path:
         parser.add_argument(
             "--path", "--data", metavar="DIR", help="open this data directory instead of connecting; no server may have it open"
@@ -150,16 +161,16 @@ def add_connection(parser: argparse.ArgumentParser, *, path: bool = True) -> Non
         "-h", dest="host", nargs="?", action=HostOrHelp, metavar="HOST", help="same as --host; without a value, show this help"
     )
     parser.add_argument("--port", "-P", type=int, help="server's port [3306]")
-    parser.add_argument("--user", "-u", help="user [root]")
+    parser.add_argument("--user", "-u", help="user name to log in with [root]")
     parser.add_argument("--password", "-p", nargs="?", const="", help="-pSECRET gives the password; -p alone prompts for it")
     parser.add_argument("--word-after-p", help=argparse.SUPPRESS)
-    parser.add_argument("--database", "-D", help="database to use")
+    parser.add_argument("--database", "-D", help="default database, as set by USE")
     parser.add_argument(
         "--tls",
         choices=("off", "prefer", "require", "verify"),
         help="use TLS never (off), if the server offers it (prefer), always (require), or with a checked certificate (verify)",
     )
-    parser.add_argument("--tls-ca", metavar="FILE", help="certificate authority to check the server against")
+    parser.add_argument("--tls-ca", metavar="FILE", help="CA certificate with which to verify the server's certificate")
     parser.add_argument("--tls-cert", metavar="FILE", help="client certificate, if the account requires one")
     parser.add_argument("--tls-key", metavar="FILE", help="private key of the client certificate, if it is in a separate file")
 

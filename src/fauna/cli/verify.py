@@ -1,4 +1,6 @@
-"""Check a data directory against its hash chain: blocks, rows, row versions, indexes and definitions.
+"""Check a data directory against its hash chain, the log of commits.
+
+The check covers the chain's blocks, and the rows, row versions, indexes and definitions.
 
 The command only reads the files. A running server may keep writing meanwhile. If no server has the directory open, none can
 start until the check is done.
@@ -26,11 +28,13 @@ from fauna.verification.verify import Request, verify
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--data", "--path", metavar="DIRECTORY", help="the data directory [faunadb-data]")
+    parser.add_argument("--data", "--path", metavar="DIRECTORY", help="the data directory to check [faunadb-data]")
     parser.add_argument("--config", type=Path, metavar="FILE", help="settings file (default: faunadb.toml if it exists)")
     parser.add_argument("--checkpoint", action="append", default=[], metavar="FILE",
                         help="check that the history up to this saved checkpoint was not rewritten (repeatable)")  # fmt: skip
-    parser.add_argument("--public-key", metavar="KEY", help="trusted public key for checkpoints, as a PEM file or 64 hex digits")
+    parser.add_argument(
+        "--public-key", metavar="KEY", help="public key that must have signed the checkpoints, as a PEM file or 64 hex digits"
+    )
     parser.add_argument("--table", default="", metavar="DATABASE.TABLE", help="check only this table against its commit history")
     parser.add_argument("--processes", type=int, metavar="N", help="number of worker processes [one per core]")
     add_key(parser)
