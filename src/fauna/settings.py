@@ -373,7 +373,10 @@ class Settings:
         names = [name.strip() for name in self.tls_names.split(",") if name.strip()]
         for name in names:
             if not is_host(name.removeprefix("*.")):
-                raise SettingsError(f"tls_names: {name!r} is neither a host name nor an IP address", "give no port or scheme")
+                raise SettingsError(
+                    f"tls_names: {name!r} is neither a host name nor an IP address",
+                    "give only the name, without a port or a prefix such as https://",
+                )
         advertised = self.advertised
         return (*names, advertised[0]) if advertised is not None else tuple(names)
 

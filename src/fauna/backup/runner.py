@@ -106,7 +106,7 @@ class Backups:
             if self._asked is not None and self._asked.is_alive():
                 raise BackupError(f"a backup to '{self._shared_progress.now().target}' is already running")
             if self._closing.is_set():
-                raise BackupError("the server is stopping")
+                raise BackupError("the backup was not started, because the server is stopping")
             self._stop.clear()
             self._shared_progress.begin(target)
             self._asked = threading.Thread(

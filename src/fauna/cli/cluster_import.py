@@ -31,7 +31,7 @@ def run(args: argparse.Namespace) -> int:
     if not address.password:
         address = address_of(args.source, {"password": password_from("FAUNADB_PASSWORD") or None})
     if address.database:
-        raise StartError("cluster import moves all databases", "remove the database from the URI")
+        raise StartError("cluster import always moves all databases", "remove the database name from the URI")
     with closing(connect(args)) as target, closing(ServerLink(address)) as source, closing(ServerLink(address)) as stream:
         if not is_faunadb(source):
             raise StartError("the source is not a FaunaDB server", "use faunadb import for MariaDB or MySQL")

@@ -90,7 +90,7 @@ def connect(args: argparse.Namespace) -> Link:
     if args.uri is None:
         node = next((each for each in cluster_target_of(args).statuses() if (each.kind, each.state) == ("query", "up")), None)
         if node is None:
-            raise StartError("no query node is running, and only a query node can move rows", "start one")
+            raise StartError("no query node is running, and only a query node can move rows", "start a query node and try again")
         login.host, login.port = node.host, node.port
     given = options_of(args.uri) if args.uri else {}
     if args.password is None and "password" not in given and (args.user or given.get("user", "root")) == "root":
@@ -155,7 +155,9 @@ class _Resharding:
         if found["state"] in shards.ENDED:
             return None
         if found["what"] != what:
-            raise FaunaError(f"'{found['what']}' is still in progress: wait for it, or end it with faunadb shards stop")
+            raise FaunaError(
+                f"the resharding '{found['what']}' is still in progress: wait for it, or end it with faunadb shards stop"
+            )
         self._print_step(f"'{what}' is already in progress")
         return shards.wait(self._link, quiet=self._args.json)
 

@@ -99,7 +99,7 @@ def _form(args: argparse.Namespace) -> str:
             )
     form = form or ("csv" if one or into_directory else "sql")
     if form == "sqlite" and (one or args.tables or not args.output or into_directory):
-        raise StartError("an SQLite export covers a whole database and needs -o FILE")
+        raise StartError("an SQLite export covers a whole database and needs -o FILE", "do not give table names or --query")
     if form == "xlsx" and (not args.output or into_directory or args.output.lower().endswith(_PACKED)):
         raise StartError("a workbook must be a single file without further compression: use -o NAME.xlsx")
     if form == "sql" and (args.query is not None or into_directory):

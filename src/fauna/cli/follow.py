@@ -69,7 +69,9 @@ def run(args: argparse.Namespace) -> int:
     if follows_binlog(settings.data, address):
         return _run_ledger(args, settings, address)
     if args.check or args.ignore or args.recopy or args.promote:
-        raise StartError("--check, --ignore, --recopy and --promote need a MariaDB or MySQL source", "omit them")
+        raise StartError(
+            "--check, --ignore, --recopy and --promote need a MariaDB or MySQL source", "omit them for a FaunaDB source"
+        )
     return follow(settings, address)
 
 
@@ -81,7 +83,7 @@ def _run_ledger(args: argparse.Namespace, settings: Settings, address: Address) 
     if address.database:
         raise StartError(
             "faunadb follow copies all databases of the source",
-            "remove the database from the URI; --ignore 'DB.*' leaves one out",
+            "remove the database name from the URI; to leave a database out, use --ignore 'DB.*'",
         )
     ignored = None if args.ignore is None else tuple(sorted(set(filter(None, args.ignore))))
     if not all("." in pattern for pattern in ignored or ()):

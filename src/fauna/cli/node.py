@@ -119,7 +119,10 @@ def _advertised(args: argparse.Namespace) -> str:
         (args.host, None) if args.advertise_address is None else split_address(args.advertise_address, "--advertise-address")
     )
     if port is not None:
-        raise StartError("--advertise-address takes no port on a data node", "the other nodes use --port and --server-port")
+        raise StartError(
+            "--advertise-address takes no port on a data node",
+            "give only a host name or IP address, and set the ports with --port and --server-port",
+        )
     return advertised_address(host, 0, coordinator_address(args.cluster).members).removesuffix(":0")
 
 

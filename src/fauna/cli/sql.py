@@ -254,7 +254,9 @@ def _take_words(args: argparse.Namespace) -> str | None:
         elif args.database is None:
             args.database = word
         elif args.execute:
-            raise StartError(f"unexpected argument {word}: it cannot be combined with -e")
+            raise StartError(
+                f"unexpected argument {word}: it cannot be combined with -e", "with -e, give at most a database name"
+            )
         else:
             given = f"the file to run is {file}" if looks_like_file else f"the database is {args.database}"
             raise StartError(f"unexpected argument {word!r}: {given}", "see faunadb sql --help")

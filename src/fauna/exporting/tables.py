@@ -62,11 +62,11 @@ class Form:
 def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form, on_progress: ProgressCallback) -> list[str]:
     """Write the rows of a SELECT; return what the file does not keep."""
     if _CHANGES_SCHEMA.match(masked(sql)):  # DDL would commit the snapshot's transaction and take effect
-        raise InterfaceError(0, "this statement returns no result set to export; it was not run")
+        raise InterfaceError(0, "this statement returns no result set to export; it was not run. Use a SELECT")
     zone = _unused_time_zone(source)
     answer = source.link.run(sql, stream=True, as_text=True)
     if answer.shape is None:
-        raise InterfaceError(0, "this statement returns no result set to export")
+        raise InterfaceError(0, "this statement returns no result set to export; use a SELECT")
     columns = [Column(each.name, _TYPES.get(each.type_code, "varchar"), "") for each in answer.shape.columns]
     rounded = [
         f"{each.name}: any digits of this FLOAT after the sixth, which the server does not send; CAST(… AS DOUBLE) keeps them"

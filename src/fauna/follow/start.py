@@ -174,7 +174,7 @@ def _asked(source: Source | None) -> Source:
 
 def _must_have_chain(heads: Heads) -> None:
     if not any(head.height for head in heads.cut.heads):
-        raise WrongSource("the source's hash chain has no blocks")
+        raise WrongSource("the source's hash chain (commit history) has no blocks")
 
 
 def _complete(shard: ChainedShard) -> None:

@@ -272,7 +272,9 @@ def recognised(
     fitness = {form: _fitness(sample, form, name) for form in forms}
     even = ["tab" if form.delimiter == "\t" else f"'{form.delimiter}'" for form in forms if fitness[form][0] == 1]
     if len(even) > 1:
-        raise InterfaceError(0, f"{name}: several delimiters split all rows evenly: choose --delimiter {' or '.join(even)}")
+        raise InterfaceError(
+            0, f"{name}: several delimiters give all rows the same number of columns: choose --delimiter {' or '.join(even)}"
+        )
     return max(forms, key=fitness.__getitem__)
 
 

@@ -219,7 +219,7 @@ class _Rows:
             line = self._lines[index]
             raise InterfaceError(
                 0, f"{self._name}, line {line}: {texts[0][:40]!r} may be a title (--skip-lines {line}), the header "
-                f"(--header-line {line}) or a row (--no-header)"
+                f"(--header-line {line}) or a row (--no-header); give one of these options"
             )  # fmt: skip
         return word or _is_value(texts[0])
 

@@ -50,7 +50,10 @@ def restore(
     if shard is None and count == 1:
         shard = 0
     if shard is None or not 0 <= shard < count:
-        raise BackupError(f"'{source}' has the shards 0 to {count - 1}: name one with --shard, or use cluster up --from-backup")
+        raise BackupError(
+            f"'{source}' contains shards 0 to {count - 1}: name one with --shard, "
+            "or restore all of them with faunadb cluster up --from-backup"
+        )
     if point is not None:
         runs, stop = backup.until_point(point, shard), [f"--stop-position={point.gtids[shard]}"]
     else:
@@ -59,7 +62,7 @@ def restore(
     if exact and not (covers and runs[0] == exact[0]):
         runs, covers = exact, False
     if not runs:
-        raise BackupError(f"'{source}' has no copy of shard {shard} from before the requested time")
+        raise BackupError(f"'{source}' has no copy of shard {shard} from before the requested time; choose a later time")
     last = runs[-1] if point is None else replace(runs[-1], gtid=point.gtids[shard], at_us=point.at_us)
     if is_occupied(directory):
         raise BackupError(f"'{directory}' is not empty: use a new directory")
@@ -131,7 +134,10 @@ def _not_covered(source: Path, backup: GroupBackup, at_us: int | None) -> Backup
 def _must_have_room(directory: Path, runs: Sequence[Taken]) -> None:
     needed, free = sum(file.content for run in runs for file in run.files), shutil.disk_usage(directory).free
     if free < needed:
-        raise BackupError(f"restoring needs {shown_bytes(needed)}, but only {shown_bytes(free)} are free in '{directory.parent}'")
+        raise BackupError(
+            f"restoring needs {shown_bytes(needed)}, but only {shown_bytes(free)} are free in '{directory.parent}'; "
+            "free some space, or restore to another disk"
+        )
 
 
 def content(source: Path, file: File, key: Key | None, watcher: Watcher) -> Iterator[bytes]:

@@ -28,7 +28,9 @@ def take_point(peers: Peers, groups: Callable[[], Mapping[str, Group]]) -> Resto
             return _attempt(peers, groups())
         except BackupError as problem:
             if attempt == _ATTEMPTS:
-                raise BackupError(f"the shards have no common restore point, and the backup is unchanged: {problem}") from None
+                raise BackupError(
+                    f"could not record a common restore point for all shards, so the backup is unchanged: {problem}"
+                ) from None
             time.sleep(_RETRY_S)
     raise AssertionError("unreachable")
 

@@ -45,7 +45,10 @@ def plan_columns(
         _require_columns(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
         _must_have_current_names(source, columns, [*options.types, *options.key, *options.conventions.column_names])
         if given.mark == "," and options.delimiter is None and _may_be_one_column(source, columns):
-            raise AmbiguousInput("the comma may be the decimal mark (--delimiter ';') or separate two columns (--delimiter ,)")
+            raise AmbiguousInput(
+                "the comma may be the decimal mark (--delimiter ';') or separate two columns (--delimiter ,); "
+                "give one of these options"
+            )
         if known and options.key:
             raise AmbiguousInput("--primary-key applies only to a new table; use ALTER TABLE to add a key to an existing one")
         if known:
@@ -94,7 +97,7 @@ def _conventions(source: TableSource, options: TableOptions) -> Iterator[Convent
 def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[ColumnPlan]:
     explicit = {name.lower(): sql_type for name, sql_type in options.types.items()}
     if options.skipped_columns.issuperset(column.name.lower() for column in columns):
-        raise AmbiguousInput("no columns to import: every column is skipped")
+        raise AmbiguousInput("no columns to import: every column is skipped; remove a --type NAME=skip option")
     found = []
     for column in columns:
         sql_type = column_plans.SKIP if column.is_margin else explicit.get(column.name.lower())
