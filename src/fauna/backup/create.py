@@ -126,7 +126,9 @@ def _must_be_free(target: Path) -> None:
     ours = {LOCK, manifests.NAME}
     others = sorted(each.name for each in target.iterdir() if each.name not in ours and not _is_ours(each.name))
     if others:
-        raise BackupError(f"'{target}' contains '{others[0]}' and is not a backup: use an empty or a new directory")
+        raise BackupError(
+            f"the destination '{target}' contains '{others[0]}' and is not a backup: use an empty or a new directory"
+        )
 
 
 def _is_ours(name: str) -> bool:

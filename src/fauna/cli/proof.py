@@ -35,7 +35,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--checkpoint",
         metavar="FILE",
-        help="checkpoint against which the proof will be verified [the latest one that covers the block]",
+        help="file from `faunadb checkpoint`, against which the proof will be verified [the latest that includes the commit]",
     )
     parser.add_argument("--public-key", metavar="KEY", help="with verify: trusted public key, as a PEM file or 64 hex digits")
     parser.add_argument("--json", action="store_true", help="with verify: print one JSON document")

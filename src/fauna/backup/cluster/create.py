@@ -178,7 +178,9 @@ class Backup:
         names = [each.name for each in self._target.iterdir()]
         others = [name for name in names if not name.startswith((LOCK, FULL, CHANGES, manifests.NAME))]
         if others:
-            raise BackupError(f"'{self._target}' contains '{min(others)}' and is not a backup: use a new directory")
+            raise BackupError(
+                f"the destination '{self._target}' contains '{min(others)}' and is not a backup: use a new directory"
+            )
 
     def _run(self, backup: GroupBackup, key: Key | None, id_: str, since: str, until: str = "") -> GroupBackup:
         """Fetch a group's copy, or its commits from `since` to at least `until`. The manifest is not written."""

@@ -41,7 +41,7 @@ def _signed_frame_key(*arguments: Any) -> int | None:
     """Return a stored BIGINT UNSIGNED if it is a number to SQLite, which ignores a frame's offsets for other values."""
     (value,) = arguments
     if isinstance(value, bytes):
-        raise unsupported("a RANGE frame with an offset on an integer of 2^63 or more")
+        raise unsupported("a RANGE frame with an offset when an ORDER BY value is 2^63 or more")
     return value  # type: ignore[no-any-return]
 
 

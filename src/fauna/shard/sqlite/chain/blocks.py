@@ -128,7 +128,7 @@ class BlockReader:
         while rows := self._rows(_PART, height, expected):
             part = rows[0][0]
             if part != expected:
-                raise Malformed(f"part {expected} of the block's changes is missing")
+                raise Malformed(f"part {expected} of a commit's recorded changes is missing")
             expected += 1
             rest_after(rows[0][1])
             yield self._unpacked(rows.pop()[1])
