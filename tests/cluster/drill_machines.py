@@ -126,7 +126,7 @@ class Machines:
         """keep: what is on them stays in the cluster's directory."""
         for disk in sorted(cluster.directory.glob("node*/data")):
             if keep:
-                shutil.copytree(disk, disk.with_name("kept"), symlinks=True, ignore=shutil.ignore_patterns("socket"))
+                shutil.copytree(disk, disk.with_name("kept"), symlinks=True, ignore=shutil.ignore_patterns("*socket"))
             _run(f"umount --lazy {disk}")
 
     def close(self) -> None:

@@ -235,7 +235,7 @@ class PeerHandlers:
             return send(self._server, str(question["backup"]), str(question["has"]))
         if not self._complete():
             raise Refused("this node is not the primary")
-        return take(self._server.process, lambda: self.admit(str(question["node"])))
+        return take(self._server.process, self._server.sql, lambda: self.admit(str(question["node"])))
 
     def admit(self, node: str) -> None:
         """Create a node's replication account unless it exists. Only a writable server creates one."""

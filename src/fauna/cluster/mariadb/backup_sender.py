@@ -75,7 +75,7 @@ def _copy(server: Server) -> Iterator[bytes]:
     process.run_as.own(notes)
     try:
         yield _head(server, [SERVER])
-        yield from stream(process, f"--extra-lsndir={process.run_as.seen(notes)}")
+        yield from stream(process, server.sql, f"--extra-lsndir={process.run_as.seen(notes)}")
         info = "".join(file.read_text("utf-8", "replace") for file in notes.iterdir() if file.name.endswith("_info"))
         if (found := _GTID.search(info)) is None:
             raise CopyFailed("the copy of the data directory does not record its GTID position")

@@ -9,6 +9,7 @@ import shutil
 import struct
 import subprocess
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from itertools import chain
 from pathlib import Path
 from typing import IO, Final
@@ -16,6 +17,8 @@ from typing import IO, Final
 from fauna.cluster.failover.gtid import furthest
 from fauna.cluster.mariadb.process import ServerProcess
 from fauna.cluster.mariadb.run_as import client_environment
+from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
+from fauna.cluster.mariadb.xbstream import RepeatedFiles
 from fauna.errors import FaunaError
 
 _PIECE_BYTES: Final = 256 * 1024
@@ -34,7 +37,7 @@ class CopyFailed(FaunaError):
     """An incomplete or unusable copy. The previous data may already be gone."""
 
 
-def take(process: ServerProcess, admit: Callable[[], None]) -> Iterator[bytes]:
+def take(process: ServerProcess, sql: ServerSql, admit: Callable[[], None]) -> Iterator[bytes]:
     """Yield a copy of the running server as framed pieces, without blocking writes.
 
     `admit` creates the clone's replication account. It runs while no copy is in progress, because MariaDB's account tables
@@ -42,10 +45,10 @@ def take(process: ServerProcess, admit: Callable[[], None]) -> Iterator[bytes]:
     """
     with process.copying:
         admit()
-        yield from stream(process)
+        yield from stream(process, sql)
 
 
-def stream(process: ServerProcess, *options: str) -> Iterator[bytes]:
+def stream(process: ServerProcess, sql: ServerSql, *options: str) -> Iterator[bytes]:
     """Run mariadb-backup with extra `options` and yield its output. The caller holds `process.copying`."""
     data = process.run_as.seen(process.place.data)
     with (process.place.directory / "backup.log").open("ab") as log:
@@ -56,7 +59,11 @@ def stream(process: ServerProcess, *options: str) -> Iterator[bytes]:
         )  # fmt: skip
         try:
             assert backup.stdout is not None
+            files = RepeatedFiles()
             while piece := backup.stdout.read(_PIECE_BYTES):
+                if path := files.find(piece):
+                    _forget_failed_ddl(sql)
+                    raise CopyFailed(f"mariadb-backup copied '{path}' twice, so the copy could not be unpacked; try again")
                 yield packed(piece)
             if backup.wait():
                 raise CopyFailed("mariadb-backup failed: see backup.log in this node's directory")
@@ -64,6 +71,15 @@ def stream(process: ServerProcess, *options: str) -> Iterator[bytes]:
         finally:
             backup.kill()
             backup.wait()
+
+
+def _forget_failed_ddl(sql: ServerSql) -> None:
+    """Request an InnoDB checkpoint.
+
+    mariadb-backup copies a table once for each TRUNCATE since the last checkpoint that was rolled back, as on a full disk.
+    The request ends only when writes pause, and cannot be killed, so it is made only when needed."""
+    with suppress(ServerFailed):
+        sql.run("SET GLOBAL innodb_log_checkpoint_now = ON")
 
 
 def packed(piece: bytes) -> bytes:
@@ -109,9 +125,13 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
         assert unpack.stdin is not None
         try:
             for piece in chain([first], copy):
-                unpack.stdin.write(piece)
+                try:
+                    unpack.stdin.write(piece)
+                except BrokenPipeError:  # mbstream has failed; its log has the reason
+                    break
         finally:
-            unpack.stdin.close()
+            with suppress(BrokenPipeError):
+                unpack.stdin.close()
             unpack.wait()
         prepare = process.run_as.command(
             "mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}", f"--tmpdir={seen}"
