@@ -93,6 +93,9 @@ def converts_timestamps(old: Table, new: Table) -> bool:
     was = {column.number: column.sql_type.kind is Kind.TIMESTAMP for column in old.columns}
     if any(was[each.number] != (each.sql_type.kind is Kind.TIMESTAMP) for each in new.columns if each.number in was):
         return True
+    times = {column.number for column in old.columns if column.sql_type.kind is Kind.TIME}
+    if any(each.number in times and each.sql_type.kind in (Kind.DATE, Kind.DATETIME) for each in new.columns):
+        return True  # a TIME gets the session's current date
     return any(_converts_rows(each, new) for each in _computed_columns(old, new))
 
 
