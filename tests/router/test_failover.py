@@ -128,6 +128,14 @@ def test_unlock_tables_does_not_acknowledge_a_lost_transaction(group, client):
     assert run(client, "UNLOCK TABLES", "SELECT COUNT(*) FROM t") == ((0,),)
 
 
+def test_a_chained_transaction_stays_read_only(group, client):
+    run(client, "CREATE TABLE t (a INT)", "START TRANSACTION READ ONLY", "SELECT * FROM t")
+    with failover(group):
+        run(client, "ROLLBACK AND CHAIN")
+    assert errno(client, "INSERT INTO t VALUES (1)") == 1792
+    assert errno(client, "START TRANSACTION READ ONLY, READ WRITE") == 1064
+
+
 def test_a_lost_insert_id_is_reported_for_the_variable_too(group, client):
     run(client, "CREATE TABLE t (a INT AUTO_INCREMENT PRIMARY KEY)", "DO LAST_INSERT_ID(9)", "INSERT INTO t VALUES (NULL)")
     with failover(group):

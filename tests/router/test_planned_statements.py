@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -10,7 +11,7 @@ import pymysql
 import pytest
 
 from tests.router.cluster import Cluster
-from tests.router.shards.support import answer, errno, run
+from tests.router.shards.support import answer, errno, run, until
 from tests.unit.wire.raw_client import RawClient
 
 _VALUES = {
@@ -432,3 +433,49 @@ def test_an_unsupported_collation_is_refused(client: pymysql.Connection) -> None
 def test_a_read_only_transaction_reads_a_temporary_table_whose_creation_was_rolled_back(client: pymysql.Connection) -> None:
     rows(client, "BEGIN", "CREATE TEMPORARY TABLE k (id INT PRIMARY KEY)", "ROLLBACK", "START TRANSACTION READ ONLY")
     assert rows(client, "SELECT * FROM k") == ()
+
+
+def is_deadlock_victim(group: Cluster, client: pymysql.Connection, statement: str) -> bool:
+    """Run a statement that takes the lock 'a' while its holder waits for the client.  MariaDB alternates between victims."""
+
+    def wait(other):
+        with contextlib.suppress(pymysql.MySQLError):
+            rows(other, "SELECT GET_LOCK('b', 60)")
+        rows(other, "DO RELEASE_ALL_LOCKS()")
+
+    with group.node.connect(database="relay") as other, ThreadPoolExecutor(1) as threads:
+        rows(client, "DO GET_LOCK('b', 0)")
+        rows(other, "DO GET_LOCK('a', 0)")
+        threads.submit(wait, other)
+        until(lambda: group.server.query("SELECT 1 FROM information_schema.processlist WHERE state = 'User lock'"))
+        try:
+            rows(client, statement)
+        except pymysql.MySQLError as problem:
+            return problem.args[0] == 1213
+        finally:
+            rows(client, "DO RELEASE_ALL_LOCKS()")
+    return False
+
+
+@pytest.mark.parametrize("statement", ["SELECT GET_LOCK('a', 60)", "INSERT INTO log VALUES (3)"])
+@pytest.mark.parametrize(
+    ("begin", "end", "kept"), [("DO 0", "DO 0", ((1,),)), ("BEGIN", "COMMIT", ((1,),)), ("BEGIN", "ROLLBACK", ())]
+)
+def test_a_deadlock_of_named_locks_ends_only_the_statement(group, client, statement, begin, end, kept):
+    body = "BEGIN INSERT INTO t VALUES (2); SET @got = GET_LOCK('a', 60); END"
+    rows(client, "CREATE TABLE t (id INT)", "CREATE TABLE log (id INT)")
+    rows(client, f"CREATE TRIGGER g BEFORE INSERT ON log FOR EACH ROW {body}")
+
+    def attempt():
+        rows(client, "ROLLBACK", "DELETE FROM t", "DELETE FROM log", begin, "INSERT INTO t VALUES (1)")
+        return is_deadlock_victim(group, client, statement)
+
+    until(attempt)
+    assert rows(client, "SELECT @@in_transaction, id FROM t") == ((begin == "BEGIN", 1),)
+    assert rows(client, end, "SELECT id FROM t UNION ALL SELECT id FROM log") == kept
+
+
+@pytest.mark.parametrize(("to", "value"), [("DATETIME", "2020-07-01 01:00:00"), ("DATE", "2020-07-01")])
+def test_a_converted_time_gets_the_sessions_date(client: pymysql.Connection, to: str, value: str) -> None:
+    rows(client, "CREATE TABLE t (a TIME)", "INSERT INTO t VALUES ('01:00')", "SET time_zone = '+02:00', timestamp = 1593559800")
+    assert rows(client, f"ALTER TABLE t MODIFY a {to}", "SELECT CONCAT(a) FROM t") == ((value,),)

@@ -40,6 +40,8 @@ from fauna.parser.names import at_identifier, identifier, identifier_after_dot, 
 
 # ── transactions ──
 
+_ACCESS_MODES: Final = {None: ("ONLY", "WRITE"), True: ("ONLY",), False: ("WRITE",)}  # a second one must agree
+
 
 def begin(p: Stream) -> StartTransaction:
     p.advance()
@@ -58,7 +60,7 @@ def start(p: Stream) -> Statement:
     snapshot = False
     while not p.at_end():
         if p.accept("READ"):
-            read_only = p.expect_any("ONLY", "WRITE") == "ONLY"
+            read_only = p.expect_any(*_ACCESS_MODES[read_only]) == "ONLY"
         else:
             p.expect_words("WITH", "CONSISTENT", "SNAPSHOT")
             snapshot = True

@@ -13,7 +13,7 @@ from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, EVICTED, Stal
 from fauna.router.backend.collector import Collector
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
-from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, BackendSession, Command
+from fauna.router.backend.session import COMMIT, DDL, NAMED_LOCK, READ, ROLLBACK, BackendSession, Command
 from fauna.router.backend.settings import SharedSettings
 from fauna.router.loop_bridge import Call, LoopBridge, raise_
 from fauna.router.metadata.kills import Kills
@@ -25,6 +25,7 @@ from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, CLIE
 _CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | CLIENT_MULTI_STATEMENTS
 _COMMANDS: Final = {
     Effect.READS: READ,
+    Effect.TAKES_NAMED_LOCK: NAMED_LOCK,
     Effect.WRITES: Command(writes=True, uncommitted=True),
     Effect.COMMITS: COMMIT,
     Effect.ROLLS_BACK: ROLLBACK,

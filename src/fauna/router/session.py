@@ -48,7 +48,6 @@ from fauna.session.long_planning import LONG_CHARACTERS
 from fauna.session.privileges.restrictions import check_restrictions
 from fauna.session.session import Session
 
-_IN_READ_ONLY_TRANSACTION: Final = 0x2000
 _UTF8: Final = ("utf8mb4", "utf8mb3")
 _WIDE: Final = ("utf16", "utf16le", "utf32", "ucs2")
 _ACCEPTED_MAX: Final = 4096
@@ -559,7 +558,7 @@ class RouterSession:
             raise error("ROLLED_BACK_ON_SHARDS", "shards were added")
         if server.has_transaction and self.session.storage.catalog.slots.shards == 1:
             if not transactions.explicit:
-                transactions.begin(read_only=bool(server.status & _IN_READ_ONLY_TRANSACTION))
+                transactions.begin(read_only=server.is_read_only)
             cast(Transaction, transactions.for_reading()).begun = True
 
     def forget(self) -> None:

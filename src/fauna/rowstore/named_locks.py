@@ -52,7 +52,8 @@ class RemoteLocks:
                 wait_s = min(wait_s, max(deadline_s - time.monotonic(), 0) + _PAST_DEADLINE_S)
             self._server.hold(HELD, taken=True)  # the pool must not reassign the connection between the reply and this thread
             try:
-                (got,) = first_row(self._server, f"SELECT IF(GET_LOCK({lock}, {wait_s:.6f}), 1{markers}, 0) LIMIT 1", waits=True)
+                query = f"SELECT IF(GET_LOCK({lock}, {wait_s:.6f}), 1{markers}, 0) LIMIT 1"
+                (got,) = first_row(self._server, query, Effect.TAKES_NAMED_LOCK, waits=True)
                 held[lock] = 0
                 if got != b"1":
                     del held[lock]

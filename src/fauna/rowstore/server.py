@@ -24,6 +24,7 @@ class Effect(Enum):
     """What a request does, which decides how the loss of its reply is reported."""
 
     READS = "reads"
+    TAKES_NAMED_LOCK = "takes a named lock"  # a deadlock then leaves the transaction open
     WRITES = "writes"  # inside a transaction
     COMMITS = "commits"
     ROLLS_BACK = "rolls back"

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 IN_TRANSACTION: Final = 1
 AUTOCOMMIT: Final = 2
+_IN_READ_ONLY_TRANSACTION: Final = 0x2000
 _INTERRUPTED: Final = 1317
 _RECORD_HAS_CHANGED: Final = 1020
 _ROLLED_BACK: Final = frozenset({_RECORD_HAS_CHANGED, 1206, 1213})
@@ -59,6 +60,8 @@ class Command(NamedTuple):
 
 
 READ: Final = Command()
+NAMED_LOCK: Final = Command()
+"""GET_LOCK, compared by identity.  MariaDB does not roll the transaction back when it reports a deadlock of named locks."""
 WRITE: Final = Command(writes=True)
 COMMIT: Final = Command(commits=True)
 ROLLBACK: Final = Command(undoes=True)
@@ -159,7 +162,7 @@ class BackendSession:
         self._is_stamping = False  # the reply that is being read precedes the command's own
         self.pace = WritePace()
         self.redact_reply: Callable[[bytes, int], bytes] = _everything
-        self.aborts = self.unread = self.latest = 0
+        self.aborts = self.unread = self.latest = self._lost_status = 0
         self.leaving: Callable[[BackendSession, BackendConnection | None], None] = _unheard
         self.catalog = backends.catalog
         self._backends = backends
@@ -184,6 +187,11 @@ class BackendSession:
     @property
     def in_transaction(self) -> bool:
         return self.backend is not None and bool(self.backend.end.status & IN_TRANSACTION)
+
+    @property
+    def is_read_only(self) -> bool:
+        """Return whether the transaction of `has_transaction` is READ ONLY."""
+        return bool((self.status if self.in_transaction else self._lost_status) & _IN_READ_ONLY_TRANSACTION)
 
     @property
     def has_transaction(self) -> bool:
@@ -550,7 +558,7 @@ class BackendSession:
             self._catalog_version = UNCHECKED  # the statement's further commands must not be refused
             if backend.end.error:
                 data = self._failed(backend, data)
-            if self._command is not READ:
+            if self._command is not READ and self._command is not NAMED_LOCK:
                 self._backends.written += 1
                 if self._command.writes or self.pace.open_s:
                     self._backends.throttle.charge(self.pace, self._began_s, in_transaction=self.in_transaction)
@@ -567,7 +575,7 @@ class BackendSession:
     def _failed(self, backend: BackendConnection, reply: bytes) -> bytes:
         """Return the reply with its error rewritten for the client."""
         self._note_unreported_id()
-        if backend.end.error in _ROLLED_BACK:
+        if backend.end.error in _ROLLED_BACK and self._command is not NAMED_LOCK:
             backend.end.status &= ~IN_TRANSACTION
             self.aborts += 1
         if backend.end.error == _RECORD_HAS_CHANGED:
@@ -627,6 +635,8 @@ class BackendSession:
             self.unread = self.latest if self.running and self._command.kind != PREPARED else 0  # it may be sent again
         in_transaction = bool(backend.end.status & IN_TRANSACTION)
         self._transaction_lost |= in_transaction
+        if in_transaction:
+            self._lost_status = backend.end.status
         self._state_lost |= self.remembered.lost
         self.remembered.lost = {}
         return in_transaction
