@@ -111,6 +111,7 @@ def test_the_hidden_row_key(two: tuple[Cluster, Server], pair: tuple[pymysql.Con
     run(root, "CREATE TABLE t (a INT NOT NULL)", "INSERT INTO t VALUES (3), (1), (2)")
     assert "PRIMARY KEY (`fauna_row`)" in on_server(server, "d.t") and "fauna_row" not in run(root, "SHOW CREATE TABLE t")[0][1]
     assert run(root, "SELECT *, LAST_INSERT_ID() FROM t") == ((3, 0), (1, 0), (2, 0))
+    assert errno(root, "SELECT x.a FROM t x JOIN t y USING (fauna_row)") == 1054
     run(root, "ALTER TABLE t ADD PRIMARY KEY (a)")
     assert "fauna_row" not in on_server(server, "d.t")
     run(root, "ALTER TABLE t DROP PRIMARY KEY")

@@ -83,6 +83,8 @@ class StatementReferences:
                 self.functions[node.schema, node.name] = None
         elif isinstance(node, ast.Name):
             self._differs |= node.parts[-1].lower() == ROW_KEY  # MariaDB could resolve it to the hidden column
+        elif isinstance(node, ast.Join):
+            self._differs |= any(column.lower() == ROW_KEY for column in node.using)
         elif isinstance(node, ast.InList) and len(node.items) > 1 and isinstance(node.items[0], ast.RowExpr):
             self.lists_text_rows |= not all(map(_has_only_integers, node.items))
         elif isinstance(node, ast.Binary):
