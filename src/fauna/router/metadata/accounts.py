@@ -83,13 +83,13 @@ class GroupAccounts:
 
         This blocks, so it is called in a thread.
         """
-        ask = self._control.ask_from_thread
+        ask = self._control.ask_idempotent
         while True:
             number, acl = self._read(*ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1")[0])
             after = changed(acl)
             written = _written(after)
             try:
-                ask(
+                self._control.ask_from_thread(
                     f"UPDATE {ACCOUNTS} a, {VERSION} v SET a.number = {number + 1}, a.roster = {written}, "
                     f"v.version = v.version + 1 WHERE a.id = 1 AND a.number = {number} AND v.id = 1"
                 )

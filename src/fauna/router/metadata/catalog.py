@@ -108,6 +108,8 @@ class GroupCatalog:
         """Tell whether MariaDB has run the main step.  One that holds some of its tables and waits for another has not."""
         try:
             return self._intents.has_taken_effect()
+        except BackendClosed:  # the caller's refresh waits for the new primary, which is then asked again
+            return True
         except SqlError as problem:
             if problem.errno != LOCK_WAIT_TIMEOUT or self._shards.count > 1:
                 raise
@@ -120,7 +122,7 @@ class GroupCatalog:
         return self._ddl.define(session, statement, plan, claim)
 
     def statistics(self) -> TableFacts | ShardedFacts:
-        return TableFacts(self._for_statistics.ask_from_thread) if self._shards.count == 1 else ShardedFacts(self._shards)
+        return TableFacts(self._for_statistics.ask_idempotent) if self._shards.count == 1 else ShardedFacts(self._shards)
 
     # ── start and background work ──
 

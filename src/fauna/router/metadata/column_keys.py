@@ -18,12 +18,8 @@ from typing import Final
 from fauna.access.secrets.row_keys import SALT_BYTES, WrappedKey, row_hash
 from fauna.access.secrets.value_ciphers import ID_BYTES
 from fauna.catalog.mariadb import SHARED
-from fauna.errors import error
-from fauna.router.backend.connection import BackendClosed
-from fauna.router.backend.text_rows import Row
 from fauna.router.metadata.catalog_store import VERSION
 from fauna.router.metadata.connection import ControlConnection
-from fauna.sqltypes import MustMove
 
 _KEYS: Final = f"{SHARED}.column_keys"
 _MASTER: Final = f"{SHARED}.master_key"
@@ -43,9 +39,8 @@ class GroupKeys:
     """
 
     def __init__(self, control: ControlConnection, announce: Callable[[], object]) -> None:
-        self._control = control
+        self._ask = control.ask_idempotent
         self._announce = announce
-        self._loop_thread = threading.get_ident()
         self._master = ""
         self._salt = b""
         self._settling = threading.Lock()
@@ -57,18 +52,6 @@ class GroupKeys:
         present_names = {name for [name] in self._ask(f"SHOW TABLES IN {SHARED}")}
         for name in [name for name in _TABLES if name not in present_names]:
             self._ask(f"CREATE TABLE IF NOT EXISTS {SHARED}.{name} {_TABLES[name]}")
-
-    def _ask(self, statement: str) -> Sequence[Row]:
-        """Run an idempotent statement; after a lost reply, repeat it on the new primary."""
-        if threading.get_ident() == self._loop_thread:
-            raise MustMove
-        try:
-            return self._control.ask_from_thread(statement)
-        except BackendClosed:
-            try:
-                return self._control.ask_from_thread(statement)
-            except BackendClosed as problem:
-                raise error("NO_PRIMARY", problem) from None
 
     # ── the master key ──
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import threading
 from collections.abc import Sequence
 from typing import Final
@@ -69,6 +70,17 @@ class ControlConnection:
         if threading.get_ident() == self._loop_thread:
             raise MustMove
         return asyncio.run_coroutine_threadsafe(self.ask(statement), self.loop).result()
+
+    def ask_idempotent(self, statement: str) -> Sequence[Row]:
+        """Call `ask_from_thread`, and after a lost reply repeat the statement on the new primary.
+
+        Raise error 1429 instead of BackendClosed."""
+        with contextlib.suppress(BackendClosed):
+            return self.ask_from_thread(statement)
+        try:
+            return self.ask_from_thread(statement)
+        except BackendClosed as problem:
+            raise error("NO_PRIMARY", problem) from None
 
     def close(self) -> None:
         if self._backend is not None:

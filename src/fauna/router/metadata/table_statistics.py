@@ -6,8 +6,6 @@ from typing import Final
 
 from fauna.catalog.literals import quote_text
 from fauna.catalog.schema import Table
-from fauna.errors import error
-from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata.intents import Ask
 from fauna.session.ddl.cluster_catalog import ServerStatistics
 from fauna.sql.information_schema import TableStatistics
@@ -43,11 +41,4 @@ class TableFacts:
         return {(int(at or 1) - 1, int(sub or 1) - 1): int(count or 0) for at, sub, count in rows}
 
     def _rows(self, query: str) -> list[list[str]]:
-        try:
-            found = self._ask(query)
-        except BackendClosed:  # the second attempt waits for the new primary
-            try:
-                found = self._ask(query)
-            except BackendClosed as problem:
-                raise error("NO_PRIMARY", problem) from None
-        return [[value or "" for value in row] for row in found]
+        return [[value or "" for value in row] for row in self._ask(query)]
