@@ -92,8 +92,8 @@ def _create_unsupported(p: Stream, verb: str, or_replace: bool = False) -> State
     p.fail()
 
 
-_MADE_FOR: Final = (CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)
-"""Have a definer."""
+_PROGRAMS: Final = ("PROCEDURE", "FUNCTION", "AGGREGATE", "TRIGGER", "EVENT", "PACKAGE")
+_WITH_DEFINER: Final = (CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)
 
 # ── views ──
 
@@ -107,21 +107,24 @@ def _create_view(p: Stream, or_replace: bool, alter: bool) -> Statement:
     security: OneOf["DEFINER", "INVOKER"] = "DEFINER"
     definer = None
     keeps_algorithm = keeps_security = alter
+    has_view_clause = False
     while not p.at("VIEW"):
         if p.accept("ALGORITHM"):
-            keeps_algorithm = False
+            keeps_algorithm, has_view_clause = False, True
             p.expect("=")
             algorithm = p.expect_any("UNDEFINED", "MERGE", "TEMPTABLE")
         elif p.accept("DEFINER"):
             p.expect("=")
             definer = accounts.account_name(p)
         elif p.accept("SQL"):
-            keeps_security = False
+            keeps_security, has_view_clause = False, True
             p.expect("SECURITY")
             security = "INVOKER" if p.expect_any("DEFINER", "INVOKER") == "INVOKER" else "DEFINER"
+        elif has_view_clause or p.token.key not in (("EVENT",) if alter else _PROGRAMS):
+            p.fail()
         else:
             other = _create_unsupported(p, "ALTER" if alter else "CREATE", or_replace)
-            return replace(other, definer=definer) if isinstance(other, _MADE_FOR) else other
+            return replace(other, definer=definer) if isinstance(other, _WITH_DEFINER) else other
     p.advance()
     if_not_exists = p.if_not_exists()
     view = table_name(p)
