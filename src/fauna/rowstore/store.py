@@ -69,7 +69,7 @@ class StoreTransaction(Protocol):
 
 
 class SessionView(NamedTuple):
-    """The parts of a session that its row store reads. `catalogs` returns the plan's catalog and the latest one."""
+    """The parts of a session that its row store reads. `catalogs` returns the session's catalog and the latest one."""
 
     watch: Watch
     settings: Callable[[], Mapping[str, Any]]
@@ -88,6 +88,7 @@ class RowStore:
         self.sequences = RemoteSequences(server)
         self.named_locks = RemoteLocks(server, lambda: self.watch.deadline_s)
         self.temporary_writes = 0  # the number of statements that have written a temporary table
+        self.running_catalog: Catalog | None = None  # the catalog of the innermost running plan
         self._session = session
         self._engines = engines
         self._engine: Engine | None = None
@@ -103,9 +104,12 @@ class RowStore:
     def catalog(self) -> Catalog:
         return self._session.catalogs()[1]
 
+    @property
+    def planned_catalog(self) -> Catalog:
+        return self._session.catalogs()[0] if self.running_catalog is None else self.running_catalog
+
     def table(self, number: int) -> Table | None:
-        planned, latest = self._session.catalogs()
-        return planned.table_by_id(number) or latest.table_by_id(number)
+        return self.planned_catalog.table_by_id(number) or self.catalog.table_by_id(number)
 
     def zone(self) -> str:
         return self._session.zone()

@@ -61,10 +61,6 @@ class ShardConnections(RowStore):
         return self.node.shards.count > 1
 
     @property
-    def planned_catalog(self) -> Catalog:
-        return self._session.catalogs()[0]
-
-    @property
     def may_build_indexes(self) -> bool:
         return self._session.ddl.may_build_indexes
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import AbstractContextManager, closing, nullcontext
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeVar, cast
@@ -51,9 +51,25 @@ class RemoteRows:
             params = statement.params.build(args, session.supply)
             return session.instance.means.without_tables.query(statement.sql, params, inline=True, watch=session.watch)
         run = partial(self._read, cast("StoreTransaction | None", transaction), step, statement, args, reads)
-        if transaction is not None:
-            return run()
-        return self._restarting(partial(self._on_shared_snapshot, run) if session.transactions.shares_snapshot else run)
+        with self._planned_catalog():
+            if transaction is not None:
+                return run()
+            return self._restarting(partial(self._on_shared_snapshot, run) if session.transactions.shares_snapshot else run)
+
+    @contextmanager
+    def _planned_catalog(self) -> Iterator[None]:
+        """Keep a plan on the catalog that it was made for, although the statements of its functions and triggers load newer ones.
+
+        The store compares that catalog's tables with the latest ones, and the session plans again if they differ."""
+        session, store = self._session, self._store
+        scope, outer = session.scope, store.running_catalog
+        store.running_catalog = scope.catalog
+        try:
+            yield
+        finally:
+            store.running_catalog = outer
+            if session.scope.catalog is not scope.catalog:
+                session.scope, session.scope_is_old = scope, True
 
     @property
     def _query_level(self) -> Isolation:
@@ -121,7 +137,8 @@ class RemoteRows:
             with _searching(remote, step):
                 return self._rows(step, statement, args, read)
 
-        return self._restarting(run) if locking is FOR_VALUE else run()
+        with self._planned_catalog():
+            return self._restarting(run) if locking is FOR_VALUE else run()
 
     def _rows(
         self, step: ReadStep, statement: ShardStatement, args: Args, read: scatter_gather.Read, expect: _Expect | None = None
@@ -142,7 +159,8 @@ class RemoteRows:
     def read_past(self, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool) -> Rows:
         if inline:
             raise MustMove
-        with self._store.reading(None, None if calls_routines(statement.sql) else ()) as reading:  # sealed rows need no snapshot
+        shards = None if calls_routines(statement.sql) else ()  # sealed rows need no snapshot
+        with self._planned_catalog(), self._store.reading(None, shards) as reading:
             return self._rows(
                 step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, (), inline=False)
             )
@@ -185,7 +203,8 @@ class RemoteRows:
             with transaction.writing_to([table.physical for table in tables], locks_sources=statement.always_locks_sources):
                 return write()
 
-        return self._restarting(write_all) if is_repeatable else write_all()
+        with self._planned_catalog():
+            return self._restarting(write_all) if is_repeatable else write_all()
 
     def _restarting(self, run: Callable[[], _Found]) -> _Found:
         """Have the session repeat an autocommit statement that a deadlock or a failover has rolled back."""
