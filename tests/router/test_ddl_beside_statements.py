@@ -165,3 +165,34 @@ def test_rollback_to_a_savepoint_releases_the_table_of_a_planned_read(group, cli
         assert answer(other, "ALTER TABLE t NOWAIT ADD w INT DEFAULT 2") == []
         assert answer(other, "ALTER TABLE kept NOWAIT ADD w INT") == 1205
     assert run(client, "SELECT * FROM t") == [(1, 2)]
+
+
+PAUSE = "DO GET_LOCK('paused', 0); DO GET_LOCK('gate', 60); DO RELEASE_ALL_LOCKS(); INSERT INTO log VALUES (1)"
+
+
+@pytest.mark.parametrize("change", ["ADD w INT DEFAULT 8 FIRST", "MODIFY d DECIMAL(9, 3) DEFAULT 1.5, ADD w INT DEFAULT 8"])
+@pytest.mark.parametrize(
+    ("before", "write"),
+    [
+        ("DO 0", "INSERT INTO t (v) VALUES (f())"),
+        ("DO 0", "INSERT INTO t (v) SELECT f()"),
+        ("DO 0", "REPLACE INTO t (v) VALUES (f())"),
+        (f"CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN {PAUSE}; END", "INSERT INTO t (v) VALUES (7)"),
+        ("CREATE PROCEDURE p() INSERT INTO t (v) VALUES (f())", "CALL p()"),
+        ("CREATE FUNCTION o() RETURNS INT BEGIN INSERT INTO t (v) VALUES (f()); RETURN 0; END", "DO o()"),
+    ],
+    ids=["values", "select", "replace", "trigger", "procedure", "nested"],
+)
+def test_a_plan_keeps_its_catalog_when_its_function_sees_a_newer_one(server, before, write, change):
+    with server.connect(database="relay") as a, server.connect(database="relay") as b, ThreadPoolExecutor() as pool:
+        run(a, "CREATE TABLE t (v INT, d DECIMAL(9, 1) DEFAULT 1.5)", "CREATE TABLE log (v INT)", "DO GET_LOCK('gate', 0)")
+        run(a, f"CREATE FUNCTION f() RETURNS INT BEGIN {PAUSE}; RETURN 7; END", before)
+        try:
+            writing = pool.submit(run, b, write)
+            until(lambda: run(a, "SELECT IS_USED_LOCK('paused')") != [(None,)])
+            changing = pool.submit(server.query, f"ALTER TABLE relay.t {change}")
+            wait([changing], 1)  # it may wait for the write, or overtake it
+        finally:
+            run(a, "DO RELEASE_ALL_LOCKS()")
+        assert not (writing.result() or changing.result())
+        assert run(a, "SELECT w, t.v, d = 1.5, log.v FROM t, log") == [(8, 7, 1, 1)]

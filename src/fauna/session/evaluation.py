@@ -17,6 +17,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind
+from fauna.session.body_replans import must_be_repeatable
 from fauna.session.function_calls import begin_calls, end_calls, one_snapshot
 from fauna.session.privileges.check import must_hold
 from fauna.shard.postponed import Postponed
@@ -55,6 +56,7 @@ def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
                 postponed.release_for_wait()
             except RowsMoved:
                 session.scope_changed()  # slots have moved since the statement began
+            must_be_repeatable(session)
             session.variables.restore(saved)
         return attempt()
     except (MustWait, MustMove):

@@ -31,6 +31,7 @@ from fauna.session.arguments import BulkRow
 from fauna.session.audit import hooks
 from fauna.session.audit.record import DONE, PREPARED, ROLLED_BACK
 from fauna.session.binding import bind, bind_context, planned
+from fauna.session.body_replans import RestartCaller, must_be_repeatable, prepare_restart, reserve_more
 from fauna.session.call import change_streams
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl import lost_temporary_tables, run_ddl
@@ -75,7 +76,7 @@ REPLANS_MAX = 8
 PLANNED_INLINE_CHARACTERS_MAX = 4096  # the longest text that is planned on the event loop
 SHOWN_CHARACTERS_MAX = 65_536  # the longest text that a session keeps after its statement
 REPLAN_ERRORS = (
-    NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesPending, SystemTableWritten, NoValuesLeft,
+    NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesPending, SystemTableWritten, NoValuesLeft, RestartCaller,
 )  # fmt: skip
 """The exceptions that `guarded` handles."""
 CACHED: Final = frozenset({ast.QueryStatement, ast.Insert, ast.Update, ast.Delete})
@@ -308,6 +309,7 @@ class Session(State):
 
     def _attempts(self, attempt: Callable[[], Found], saved: Saved) -> Found:
         statement = self.statement
+        used = statement.used
         for wanted in range(REPLANS_MAX):
             if statement.past_states:
                 statement.past_states = []
@@ -317,6 +319,8 @@ class Session(State):
                 return attempt()
             except Postponed as postponed:
                 postponed.release_for_wait()
+            except RestartCaller as restart:
+                prepare_restart(self, restart, wanted)
             except (RowsMoved, InterruptedByDdl):
                 self.transactions.statement_failed()
                 self.scope_is_old = True
@@ -347,8 +351,11 @@ class Session(State):
             except SystemTableWritten as written:
                 return cast(Found, dumped_system_tables.write(self, written))
             except NoValuesLeft as short:
+                must_be_repeatable(self, short.number)
                 self.transactions.statement_failed()
-                self.sequences.reserve(short.number, self.transactions.current, 1000 << 2 * wanted)
+                reserve_more(self, short.number, wanted)
+            must_be_repeatable(self)
+            statement.used = used  # the next plan must not count the failed plan's tables as its caller's
             self.variables.restore(saved)
             self.current_scope()
         raise error("UNKNOWN_ERROR", "The table definition keeps changing; try again")

@@ -44,6 +44,8 @@ class Statement:
     has_context       it has its own warning list
     wide              it is planned with wide DECIMALs, because narrow ones overflowed 64 bits
     calls             it calls stored functions
+    bodies_wrote      its functions or triggers have written rows
+    body_plans        in a client's statement, `wide` and `constants_by_row` for statements of bodies; see `body_replans`
     definitions       the catalog whose routines and views its functions and triggers use, whatever DDL commits meanwhile
     constants_by_row  it is planned so that an invalid constant fails only when a row needs it
     times             the points in time that it names
@@ -72,7 +74,7 @@ class Statement:
         "calls", "constants_by_row", "has_context", "inline", "note", "fetch_stats", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
         "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects", "definitions",
-        "lax_sources",
+        "lax_sources", "bodies_wrote", "body_plans",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -81,7 +83,8 @@ class Statement:
         self.inline = inline
         self.started_s = started_s
         self.runs = True
-        self.retried = self.has_context = self.calls = self.wide = self.constants_by_row = False
+        self.retried = self.has_context = self.calls = self.wide = self.constants_by_row = self.bodies_wrote = False
+        self.body_plans: dict[tuple[str, int], tuple[bool, bool]] | None = None
         self.times: list[int | None] = []
         self.past_states: list[tuple[int, int]] = []
         self.fetch_stats: list[Fetched] | None = None

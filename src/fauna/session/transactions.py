@@ -129,6 +129,7 @@ class Transactions:
     two_phase         the transaction may be prepared (XA)
     within            the number of running function and trigger bodies, whose statements are parts of one statement
     part              that enclosing statement has begun
+    body_writes       the number of writes that such bodies have begun
     gathering         several evaluations form one statement; see `begin_gathering`
     attachments       extra statements that commit with the transaction
     moved             the plan of an UPDATE or DELETE that has just proved too long for the event loop
@@ -146,6 +147,7 @@ class Transactions:
         "_variables",
         "_watch",
         "attachments",
+        "body_writes",
         "current",
         "explicit",
         "gathering",
@@ -183,7 +185,7 @@ class Transactions:
         self._ended = ended  # called after every commit or rollback
         self.remote: RowStore | None = None
         self.snapshot = StatementSnapshot()
-        self.within = 0
+        self.within = self.body_writes = 0
         self.part = False
         self.gathering = False
         self._gathered = 0  # parts that are complete but still open, so that they can be undone
@@ -314,7 +316,10 @@ class Transactions:
         read_only_ok: a READ ONLY transaction may do this work, such as taking shared locks or writing temporary tables.
         """
         transaction = self._for_writing(read_only_ok)
-        if self.within and not self.part:
+        if not self.within:
+            return transaction
+        self.body_writes += 1
+        if not self.part:
             transaction.lock()  # all shards: a later wait would not undo what is written by then
             transaction.begin_statement()
             self.part = True

@@ -74,6 +74,10 @@ class Frame:
         self.waiting: Any = None
         self.used: str | None = None
 
+    @property
+    def position(self) -> tuple[str, int]:
+        return self.linked.name, self.at
+
     def close(self) -> None:
         for cursor in self.cursors:
             if cursor is not None:

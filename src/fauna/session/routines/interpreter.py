@@ -10,6 +10,7 @@ from fauna.parser import ast
 from fauna.parser.ast.routines import TypeOf
 from fauna.plan.context import StatementContext, this_thread
 from fauna.result import LocalInfile, Result
+from fauna.session.body_replans import RestartCaller
 from fauna.session.evaluation import plain_value
 from fauna.session.failures import failed
 from fauna.session.function_calls import AtomicCalls, one_snapshot
@@ -156,7 +157,7 @@ class Running:
                 instruction = instructions[frame.at]
                 self.suppresses_warnings = False
                 done = _ACTIONS[type(instruction)](self, frame, instruction)
-            except (MustWait, MustMove, Postponed):
+            except (MustWait, MustMove, Postponed, RestartCaller):
                 raise
             except BaseException as problem:  # noqa: BLE001 (raised again unless a handler is for it)
                 frame = self._handled(problem)

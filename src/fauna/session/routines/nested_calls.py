@@ -44,6 +44,7 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
     called_back, caller = int(kind == "function"), current()
     session.watch.functions += called_back
     rows_before = rows = session.bodies.function_rows
+    writes_before = session.transactions.body_writes
     try:
         with _part_of_statement(session, passes_warnings=kind == "function"), session.hashes.in_body():
             if kind == "function":
@@ -55,6 +56,7 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
         else:
             rows = session.bodies.function_rows + running.affected
     finally:
+        session.statement.bodies_wrote |= session.transactions.body_writes != writes_before
         session.bodies.function_rows = rows
         if rows != rows_before:
             session.variables.undo_log.add(partial(setattr, session.bodies, "function_rows", rows_before))

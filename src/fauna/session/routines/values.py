@@ -53,6 +53,8 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     if session.transactions.within:
         running.used, running.writes, running.assigns = around.used, around.writes, around.assigns
         running.selects, running.lax_sources = around.selects, around.lax_sources
+        if running.outermost.body_plans is not None:
+            running.wide, running.constants_by_row = running.outermost.body_plans.get(frame.position, (False, False))
     else:
         running.started_s = session.storage.clock.statement_s()
     return running

@@ -20,6 +20,7 @@ from fauna.result import LocalInfile, Result
 from fauna.session import run_plans, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind, bind_context
+from fauna.session.body_replans import RestartCaller, prepare_restart
 from fauna.session.failures import failed
 from fauna.session.fastpath.bulk_insert import stored_fields
 from fauna.session.statements.loaded_values import ColumnField, variable_reader, variable_type
@@ -44,6 +45,7 @@ BLOB_WIDTH: Final = 256  # the width of a TEXT column in a fixed-width row
 DOUBLE_WIDTH: Final = 22
 FRONT_ROWS: Final = 256
 HASHED_AHEAD_BYTES: Final = 16 * 1024 * 1024  # of a file, held in memory meanwhile
+_RESTARTS_MAX: Final = 8
 _PASSWORD: Final = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
 
 
@@ -149,14 +151,22 @@ class _Load:
         return ast.Marker(len(self.targets) + len(self.copies) - 1)
 
     def run(self, pieces: Iterator[bytes]) -> Result:
-        """Load the file. A lock wait undoes the statement, which then starts again in this thread."""
+        """Load the file. A lock wait or a new plan in a trigger undoes the statement, which then starts again in this thread."""
         session = self.session
         session.statement.inline = False  # the file arrives in a thread that may wait
         file, variables = RewindableFile(pieces), session.variables.save()
+        restarts = 0
         try:
             while True:
                 try:
                     return self._load(file.from_start())
+                except RestartCaller as restart:
+                    if not file.can_rewind or restarts >= _RESTARTS_MAX:
+                        raise error("UNKNOWN_ERROR", "LOAD DATA could not be restarted; load the file in smaller parts") from None
+                    prepare_restart(session, restart, restarts)
+                    session.variables.restore(variables)
+                    restarts += 1
+                    continue
                 except MustWait as waiting:
                     if not file.can_rewind:
                         raise error("LOCK_WAIT_TIMEOUT") from None
