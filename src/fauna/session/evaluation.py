@@ -17,9 +17,9 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind
-from fauna.session.body_replans import must_be_repeatable
 from fauna.session.function_calls import begin_calls, end_calls, one_snapshot
 from fauna.session.privileges.check import must_hold
+from fauna.session.routines.replans import must_be_repeatable
 from fauna.shard.postponed import Postponed
 from fauna.sqltypes import FLOATS, INT64_MAX, INTEGERS, Kind, MustMove, MustWait, Row, SqlType, Stored
 

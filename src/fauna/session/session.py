@@ -31,7 +31,6 @@ from fauna.session.arguments import BulkRow
 from fauna.session.audit import hooks
 from fauna.session.audit.record import DONE, PREPARED, ROLLED_BACK
 from fauna.session.binding import bind, bind_context, planned
-from fauna.session.body_replans import RestartCaller, must_be_repeatable, prepare_restart, reserve_more
 from fauna.session.call import change_streams
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl import lost_temporary_tables, run_ddl
@@ -50,6 +49,7 @@ from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.restrictions import check_restrictions, must_be_free
 from fauna.session.remote.executor import RemoteRows
 from fauna.session.routines import functions
+from fauna.session.routines.replans import RestartCaller, must_be_repeatable, prepare_restart, reserve_more
 from fauna.session.sequences import NoValuesLeft
 from fauna.session.session_values import supplied
 from fauna.session.state import Found, State

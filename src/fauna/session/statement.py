@@ -45,7 +45,7 @@ class Statement:
     wide              it is planned with wide DECIMALs, because narrow ones overflowed 64 bits
     calls             it calls stored functions
     bodies_wrote      its functions or triggers have written rows
-    body_plans        in a client's statement, `wide` and `constants_by_row` for statements of bodies; see `body_replans`
+    body_plans        in a client's statement, `wide` and `constants_by_row` for statements of bodies; see `routines.replans`
     definitions       the catalog whose routines and views its functions and triggers use, whatever DDL commits meanwhile
     constants_by_row  it is planned so that an invalid constant fails only when a row needs it
     times             the points in time that it names

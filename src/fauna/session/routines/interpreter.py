@@ -10,7 +10,6 @@ from fauna.parser import ast
 from fauna.parser.ast.routines import TypeOf
 from fauna.plan.context import StatementContext, this_thread
 from fauna.result import LocalInfile, Result
-from fauna.session.body_replans import RestartCaller
 from fauna.session.evaluation import plain_value
 from fauna.session.failures import failed
 from fauna.session.function_calls import AtomicCalls, one_snapshot
@@ -23,6 +22,7 @@ from fauna.session.routines.execution_context import ExecutionContext, after_blo
 from fauna.session.routines.expression_warnings import ExpressionWarnings
 from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.session.routines.linked import result_type
+from fauna.session.routines.replans import RestartCaller
 from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.session.statement import Params

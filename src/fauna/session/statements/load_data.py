@@ -20,9 +20,9 @@ from fauna.result import LocalInfile, Result
 from fauna.session import run_plans, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind, bind_context
-from fauna.session.body_replans import RestartCaller, prepare_restart
 from fauna.session.failures import failed
 from fauna.session.fastpath.bulk_insert import stored_fields
+from fauna.session.routines.replans import RestartCaller, prepare_restart
 from fauna.session.statements.loaded_values import ColumnField, variable_reader, variable_type
 from fauna.session.statements.rewindable_file import RewindableFile
 from fauna.shard.engine_errors import NoSuchObject
