@@ -1,10 +1,20 @@
-"""Sequences on a cluster, whose values MariaDB hands out."""
+"""Sequences on a cluster, whose values MariaDB hands out.
+
+MariaDB shares a new block of cached values as soon as it has reserved the block, before a replica has acknowledged that. The next
+primary could then issue the same values. Each change therefore holds a named lock until its statement has ended."""
 
 from __future__ import annotations
 
+from typing import Final
+
 from fauna.catalog.schema import Sequence
+from fauna.errors import error
 from fauna.parser.deparse import quote_name
 from fauna.rowstore.server import Effect, Server, first_row
+
+_UNLIMITED: Final = "SET STATEMENT max_statement_time=0 FOR"
+_FOR_EVER_S: Final = 365 * 86_400
+_INTERRUPTED: Final = 1317
 
 
 class RemoteSequences:
@@ -14,15 +24,28 @@ class RemoteSequences:
         self._server = server
 
     def take(self, sequence: Sequence) -> int:
-        return int(first_row(self._server, f"SELECT NEXTVAL({_name(sequence)}) LIMIT 1", Effect.WRITES)[0] or 0)
+        return int(self._change(sequence, f"NEXTVAL({_name(sequence)})") or 0)
 
     def set(self, sequence: Sequence, value: int, used: bool) -> int | None:
-        (moved,) = first_row(self._server, f"SELECT SETVAL({_name(sequence)}, {value}, {int(used)}) LIMIT 1", Effect.WRITES)
+        moved = self._change(sequence, f"SETVAL({_name(sequence)}, {value}, {int(used)})")
         return None if moved is None else int(moved)
 
     def read(self, sequence: Sequence) -> tuple[int, int]:
         following, cycles = first_row(self._server, f"SELECT next_not_cached_value, cycle_count FROM {_name(sequence)} LIMIT 1")
         return int(following or 0), int(cycles or 0)
+
+    def _change(self, sequence: Sequence, call: str) -> bytes | None:
+        """Return the value of `call`.  Its statement opens the sequence first, so the lock's holder never waits for DDL."""
+        lock = f"'sequence.{sequence.id}'"
+        change = f"{_UNLIMITED} SELECT IF(GET_LOCK({lock}, {_FOR_EVER_S}), {call}, NULL) LIMIT 1"
+        release = f"{_UNLIMITED} SELECT RELEASE_LOCK({lock}) LIMIT 1"
+        replies = self._server.run([change, release], Effect.WRITES)
+        problem = replies[-1].error
+        if problem is None and replies[-1].rows[0][0] == b"1":
+            return replies[0].rows[0][0]
+        while (failed := self._server.run([release], Effect.READS)[0].error) is not None and failed.errno == _INTERRUPTED:
+            pass
+        raise problem or error("QUERY_INTERRUPTED")
 
 
 def _name(sequence: Sequence) -> str:
