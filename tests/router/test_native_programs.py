@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
-from tests.router.shards.support import errno, run
+from tests.router.shards.support import errno, run, until
 
 VALUE = "COLUMN_CREATE('a', 1)"
 
@@ -40,3 +42,25 @@ def test_a_trigger_has_the_time_zone_of_a_planned_write(client):
     body = f"SET NEW.b = CONCAT(FROM_UNIXTIME(0), LEFT({VALUE}, 0))"
     run(client, f"CREATE TRIGGER dating BEFORE INSERT ON t FOR EACH ROW {body}", "SET time_zone = '+03:00', @n = 1")
     assert run(client, "INSERT INTO t (id) VALUES (@n) RETURNING b") == [(b"1970-01-01 03:00:00",)]
+
+
+@pytest.mark.parametrize("query", ["SELECT f()", "SELECT * FROM v", "SELECT * FROM above"])
+def test_a_query_whose_function_writes_is_not_repeated_after_a_failover(group, client, query):
+    body = f"INSERT INTO t SELECT COUNT(*), {VALUE} FROM t; RETURN GET_LOCK('gate', 60)"
+    run(client, f"CREATE FUNCTION f() RETURNS INT BEGIN {body}; END", f"CREATE VIEW v AS SELECT f() AS n, {VALUE} AS b")
+    run(client, "CREATE VIEW above AS SELECT n FROM v")
+    with group.server.connect() as gate, ThreadPoolExecutor() as pool:
+        run(gate, "DO GET_LOCK('gate', 60)")
+        try:
+            calling = pool.submit(errno, client, query)
+            until(lambda: calling.done() or run(gate, "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'User lock'"))
+            group.slam()
+            group.open_again()
+        finally:
+            run(gate, "DO RELEASE_ALL_LOCKS()")
+        assert calling.result() == 1180
+
+
+def test_a_function_that_only_reads_works_in_a_read_only_transaction(client):
+    run(client, f"CREATE FUNCTION f() RETURNS INT RETURN {VALUE} IS NOT NULL", "START TRANSACTION READ ONLY")
+    assert run(client, "SELECT f()") == [(1,)]

@@ -60,6 +60,7 @@ class PassThrough:
 
     def __init__(self) -> None:
         self._known: tuple[Catalog | None, dict[Key, _Verdict]] = None, {}
+        self._has_functions: tuple[Catalog | None, bool] = None, False  # that only MariaDB understands
 
     def allows(self, session: State, route: Route, text: str) -> bool:
         """Tell whether every object that the statement names allows it to pass through. This checks no privilege."""
@@ -110,6 +111,20 @@ class PassThrough:
         if hazards and hazards.endangers_server and session.security.granted_privileges is not None:
             return False
         return not (route.functions or route.procedure) or _are_only_on_server(session, route)
+
+    def calls_functions(self, session: State, route: Route) -> bool:
+        """Tell whether MariaDB may run a stored function for the statement, also through a view that only it understands."""
+        catalog, database = session.storage.catalog, session.database or ""
+        known_for, has_functions = self._has_functions
+        if known_for is not catalog:
+            has_functions = any(each.native for found in catalog.databases.values() for each in found.functions.values())
+            self._has_functions = catalog, has_functions
+        if not has_functions:
+            return False
+        if any(catalog.routine("FUNCTION", schema or database, name) for schema, name in route.functions):
+            return True
+        below = [key for schema, name in route.relations for key in self._verdict(catalog, (schema or database, name)).below]
+        return any(isinstance(view := catalog.relation(*key), View) and view.native for key in below)
 
     def reads_bits(self, session: State, route: Route) -> bool:
         """Tell whether the statement reads a table that has a BIT column and can be planned."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from time import time
 from typing import Final, NamedTuple, cast
@@ -25,7 +26,7 @@ from fauna.router.backend.outcome import FINDS, GENERATES, HIDES_IDS, INSERTS, M
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.replies import replies_of
-from fauna.router.backend.session import IN_TRANSACTION, READ, BackendSession
+from fauna.router.backend.session import CALLING_QUERY, IN_TRANSACTION, READ, BackendSession
 from fauna.router.backend.session_state import BackendSessionState
 from fauna.router.binding import may_return_bits
 from fauna.router.classify import LOCAL, Route, combined
@@ -125,7 +126,7 @@ class RouterSession:
             found = [self._routed(each) for each in texts]
             if not all(route.passes for route, _ in found):
                 return LOCAL, text
-            if self._link.author is not None and any(route.command is not READ for route, _ in found):
+            if self._link.author is not None and not all(_is_query(route) for route, _ in found):
                 return LOCAL, text  # each commit needs its own stamp
             return combined([route for route, _ in found]), ";".join([each for _, each in found])
         return self._routed(text, to_any_shard)
@@ -148,6 +149,8 @@ class RouterSession:
         route = self._shared.routes.find(text, flags, session.database, session.watch)
         if not route.passes:
             return route, sent
+        if self._may_write_unseen(route):
+            route = replace(route, command=CALLING_QUERY, is_repeatable=False)
         if to_any_shard and session.storage.catalog.slots.shards > 1:
             route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
         if not self.may_pass(route, text):
@@ -158,6 +161,10 @@ class RouterSession:
             text = Dialect(text, flags, parse_full(text, flags).statement).written()
         limit_s = self.time_limit_s(route)
         return route, f"SET STATEMENT max_statement_time={limit_s:f} FOR {text}" if limit_s else text
+
+    def _may_write_unseen(self, route: Route) -> bool:
+        """Tell whether a statement that is routed as a read may write through a stored function."""
+        return route.command is READ and self._shared.pass_through.calls_functions(self.session, route)
 
     def _limit_routing(self) -> None:
         """Start the time limit for routing a long text.  Outside a statement, as in PREPARE, an earlier KILL is forgotten."""
@@ -170,7 +177,7 @@ class RouterSession:
     def time_limit_s(self, route: Route) -> float:
         """Return the limit that a query's text must carry, or 0: MariaDB lacks max_execution_time."""
         values = self.session.variables.values
-        if not values["max_execution_time"] or route.command is not READ or not route.outcome & FINDS:
+        if not values["max_execution_time"] or not _is_query(route) or not route.outcome & FINDS:
             return 0.0
         limit_s: float = min(values["max_execution_time"] / 1000, _TIME_LIMIT_S_MAX)
         return min(limit_s, float(values["max_statement_time"]) or limit_s)
@@ -195,7 +202,7 @@ class RouterSession:
             return False
         self._forget_aborted()
         if transactions.explicit:
-            if route.controls or transactions.read_only and (route.command.writes or route.locks):
+            if route.controls or transactions.read_only and (route.command.writes and not _is_query(route) or route.locks):
                 return False
         elif transactions.next.isolation is not None or transactions.next.read_only is not None:
             return False
@@ -212,7 +219,7 @@ class RouterSession:
             return False
         if route.loads and values["character_set_database"] != session.database_charset():  # entering a database resets it
             return False
-        if not self._shared.pass_through.allows(session, route, text):
+        if not self._shared.pass_through.allows(session, route, text) or self._may_write_unseen(route):
             return False
         return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
 
@@ -566,3 +573,7 @@ class RouterSession:
         self.server.forget()
         self.leave_replica()
         self._answered, self._refused, self.is_synced, self._forwarded = self.server, {}, False, False
+
+
+def _is_query(route: Route) -> bool:
+    return route.command is READ or route.command is CALLING_QUERY

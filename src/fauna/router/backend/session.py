@@ -63,6 +63,8 @@ READ: Final = Command()
 NAMED_LOCK: Final = Command()
 """GET_LOCK, compared by identity.  MariaDB does not roll the transaction back when it reports a deadlock of named locks."""
 WRITE: Final = Command(writes=True)
+CALLING_QUERY: Final = Command(writes=True)
+"""A query that calls a stored function on MariaDB, which may write; compared by identity."""
 COMMIT: Final = Command(commits=True)
 ROLLBACK: Final = Command(undoes=True)
 DDL: Final = Command(writes=True, commits=True)
