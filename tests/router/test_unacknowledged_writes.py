@@ -1,14 +1,15 @@
-"""A sequence's value reaches a client only after a replica has acknowledged its reservation."""
+"""Sequences and KILL while a write waits for a replica's acknowledgement."""
 
 from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
+from pymysql.constants import CLIENT
 
 from tests.harness import mariadb
 from tests.router.cluster import cluster
 from tests.router.shards.support import errno, run, until
 
-UNACKNOWLEDGED = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%' AND INFO LIKE '%NEXTVAL%'"
+UNACKNOWLEDGED = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%' AND INFO LIKE '%{}%'"
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +29,7 @@ def test_cached_values_wait_for_the_acknowledgement(logging_cluster, start):
         server.query("SET GLOBAL rpl_semi_sync_master_enabled = ON")  # without a replica, nothing is acknowledged
         try:
             reserving = pool.submit(run, a, "SELECT NEXTVAL(s)")
-            until(lambda: server.query(UNACKNOWLEDGED))
+            until(lambda: server.query(UNACKNOWLEDGED.format("NEXTVAL")))
             following = pool.submit(run, b, "SELECT NEXTVAL(s)")
             assert not wait([reserving, following], 0.3).done
         finally:
@@ -41,3 +42,21 @@ def test_an_error_leaves_the_sequence_free(logging_cluster):
     with node.connect(database="d") as a, node.connect(database="d") as b:
         run(a, "CREATE SEQUENCE short MAXVALUE 2", "BEGIN", "DO NEXTVAL(short), NEXTVAL(short)")
         assert errno(a, "SELECT NEXTVAL(short)") == errno(b, "SELECT NEXTVAL(short)") == 4084
+
+
+def test_kill_between_two_statements_of_a_text_ends_the_reply(logging_cluster):
+    server, node = logging_cluster.server, logging_cluster.node
+    with node.connect(database="d", client_flag=CLIENT.MULTI_STATEMENTS, read_timeout=60) as a, ThreadPoolExecutor() as pool:
+        run(a, "CREATE TABLE halved (id INT PRIMARY KEY)")
+        server.query("SET GLOBAL rpl_semi_sync_master_enabled = ON")
+        try:
+            writing = pool.submit(errno, a, "INSERT INTO halved VALUES (1); INSERT INTO halved VALUES (2)")
+            until(lambda: server.query(UNACKNOWLEDGED.format("halved")))
+            [[thread]] = server.query(UNACKNOWLEDGED.format("halved"))
+            server.query(f"KILL QUERY {thread}")  # the query node's KILL arrives at this point only by chance
+        finally:
+            server.query("SET GLOBAL rpl_semi_sync_master_enabled = OFF")
+        until(lambda: server.query(f"SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = {thread} AND COMMAND = 'Sleep'"))
+        node.query(f"KILL QUERY {a.thread_id()}")
+        assert writing.result(30) == 2013  # the first result was sent, so no error can follow
+    assert node.query("SELECT * FROM d.halved") == ((1,),)

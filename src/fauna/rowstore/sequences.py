@@ -8,13 +8,13 @@ from __future__ import annotations
 from typing import Final
 
 from fauna.catalog.schema import Sequence
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.parser.deparse import quote_name
 from fauna.rowstore.server import Effect, Server, first_row
 
 _UNLIMITED: Final = "SET STATEMENT max_statement_time=0 FOR"
 _FOR_EVER_S: Final = 365 * 86_400
-_INTERRUPTED: Final = 1317
+_INTERRUPTED: Final = (1317, 1412)  # by KILL; by DDL under LOCK TABLES
 
 
 class RemoteSequences:
@@ -37,15 +37,27 @@ class RemoteSequences:
     def _change(self, sequence: Sequence, call: str) -> bytes | None:
         """Return the value of `call`.  Its statement opens the sequence first, so the lock's holder never waits for DDL."""
         lock = f"'sequence.{sequence.id}'"
-        change = f"{_UNLIMITED} SELECT IF(GET_LOCK({lock}, {_FOR_EVER_S}), {call}, NULL) LIMIT 1"
-        release = f"{_UNLIMITED} SELECT RELEASE_LOCK({lock}) LIMIT 1"
-        replies = self._server.run([change, release], Effect.WRITES)
+        change, release = (
+            f"SELECT IF(GET_LOCK({lock}, {_FOR_EVER_S}), {call}, NULL) LIMIT 1",
+            f"SELECT RELEASE_LOCK({lock}) LIMIT 1",
+        )
+        replies = self._server.run([f"{_UNLIMITED} BEGIN NOT ATOMIC {change}; {release}; END"], Effect.WRITES)
         problem = replies[-1].error
-        if problem is None and replies[-1].rows[0][0] == b"1":
+        if problem is None and replies[1].rows[0][0] == b"1":
             return replies[0].rows[0][0]
-        while (failed := self._server.run([release], Effect.READS)[0].error) is not None and failed.errno == _INTERRUPTED:
-            pass
+        self._release(release)
         raise problem or error("QUERY_INTERRUPTED")
+
+    def _release(self, query: str) -> None:
+        """Release the lock after an error, also if the client's statement is killed again meanwhile."""
+        while True:
+            try:
+                first_row(self._server, query)
+            except SqlError as problem:
+                if problem.errno not in _INTERRUPTED:
+                    raise
+            else:
+                return
 
 
 def _name(sequence: Sequence) -> str:

@@ -71,6 +71,7 @@ class BackendConnection(asyncio.Protocol):
     address        the proxy's address
     reading        reads the last owner's `outcome`; the next user of the connection waits for it
     stopping       is done when the KILL that is under way can no longer arrive; the next command waits for it
+    commands       the number of commands whose replies it has expected
     proxy_version  the catalog version that the proxy reported for the last command, or 0: either it has not forwarded the
                    command, or the version rose before the reply began
     """
@@ -92,7 +93,7 @@ class BackendConnection(asyncio.Protocol):
         self.reading: asyncio.Task[None] | None = None
         self.stopping: asyncio.Future[None] | None = None
         self.transport: asyncio.Transport
-        self.proxy_version = 0
+        self.proxy_version = self.commands = 0
         self._takes_commands = False  # the proxy is of a release that has commands of its own
         self._version = UNCHECKED  # to which the proxy ties this connection's commands
         self._reply_start: bytes | None = None  # what has arrived while the reply may still begin with a notice
@@ -202,6 +203,11 @@ class BackendConnection(asyncio.Protocol):
     def is_being_read(self) -> bool:
         return self.reading is not None and not self.reading.done()
 
+    @property
+    def is_reading(self) -> bool:
+        """Tell whether data would be received now, which a slow client prevents."""
+        return beneath(self.transport).is_reading()
+
     def abandon(self) -> None:
         """End a connection that has an unread reply, which the next command would take for its own."""
         self.open = False
@@ -290,6 +296,7 @@ class BackendConnection(asyncio.Protocol):
             self.abandon()
             asyncio.get_running_loop().call_soon(self.reader.backend_closed)
         self.reader = reader
+        self.commands += 1
         self.end.begin(kind)
         self.proxy_version = 0
         self._reply_start = b"" if self._takes_commands else None

@@ -11,6 +11,7 @@ import asyncio
 import logging
 import secrets
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -28,6 +29,7 @@ IDS_PER_NODE: Final = 1 << 20
 _NODES_MAX: Final = 4095
 _POLL_INTERVAL_S: Final = 0.2
 _ANSWER_S_MAX: Final = 3.0
+_CUT_SHORT_S: Final = 0.5
 _NODES: Final = f"{SHARED}.query_nodes"
 KILLS: Final = f"{SHARED}.kills"
 _MADE: Final = (
@@ -35,6 +37,7 @@ _MADE: Final = (
     f"CREATE TABLE IF NOT EXISTS {KILLS} (id BIGINT PRIMARY KEY, connection BIGINT NOT NULL, query_only INT NOT NULL, "
     "account VARCHAR(400) NOT NULL, answer VARCHAR(10) NOT NULL) CHARACTER SET utf8mb4",
 )  # fmt: skip
+_IDLE: Final = "SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Sleep', 'Killed') AND INFO IS NULL"
 _DONE: Final = "done"
 _NONE: Final = "none"
 _DENIED: Final = "denied"
@@ -47,6 +50,7 @@ class Kills:
         self.ids = range(1, IDS_PER_NODE)
         self._control = control
         self._sessions = sessions
+        self._watching: set[asyncio.Task[None]] = set()
 
     async def create(self) -> None:
         for statement in _MADE:
@@ -121,8 +125,29 @@ class Kills:
             if not _waits_for_replica(state) and backend.reader is session:
                 session.killed = True
                 await self._control.ask(f"KILL QUERY {backend.connection_id}")
+                self._watch_reply(backend)
         except (BackendClosed, FaunaError) as problem:
             log.info("a statement could not be stopped: %s", problem)
+
+    def _watch_reply(self, backend: BackendConnection) -> None:
+        task = asyncio.get_running_loop().create_task(self._end_if_cut_short(backend, backend.commands))
+        self._watching.add(task)
+        task.add_done_callback(self._watching.discard)
+
+    async def _end_if_cut_short(self, backend: BackendConnection, command: int) -> None:
+        """Close the connection if the killed command's reply will never end.
+
+        If KILL arrives between two statements of a text, MariaDB skips the rest and does not complete its reply."""
+        was_idle, query = False, f"{_IDLE} AND ID = {backend.connection_id}"
+        while True:
+            await asyncio.sleep(_CUT_SHORT_S)
+            if not (backend.open and backend.reader is not None and backend.commands == command):
+                return
+            if was_idle and backend.is_reading:
+                backend.abandon()
+                return
+            with suppress(BackendClosed, FaunaError):
+                was_idle = backend.is_reading and bool(await self._control.ask(query))
 
     async def acknowledged(self) -> None:
         """Wait until a replica has everything that was committed so far."""
