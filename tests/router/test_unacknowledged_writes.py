@@ -60,3 +60,23 @@ def test_kill_between_two_statements_of_a_text_ends_the_reply(logging_cluster):
         node.query(f"KILL QUERY {a.thread_id()}")
         assert writing.result(30) == 2013  # the first result was sent, so no error can follow
     assert node.query("SELECT * FROM d.halved") == ((1,),)
+
+
+@pytest.mark.parametrize(("start", "value", "expected"), [("BEGIN", "@v", 1213), ("DO 0", "1", 1180)], ids=["planned", "passed"])
+def test_a_failover_after_kill_is_reported(logging_cluster, start, value, expected):
+    server, node = logging_cluster.server, logging_cluster.node
+    with node.connect(database="d") as a, server.connect() as holder, ThreadPoolExecutor() as pool:
+        run(a, "CREATE OR REPLACE TABLE held (id INT PRIMARY KEY, v INT)", "INSERT INTO held VALUES (1, 0)", "SET @v = 1", start)
+        run(holder, "BEGIN", "SELECT * FROM d.held FOR UPDATE")
+        writing = pool.submit(errno, a, f"UPDATE held SET v = {value}")
+        until(lambda: server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE '%held%' AND DB = 'd'"))
+        server.query("SET GLOBAL rpl_semi_sync_master_enabled = ON")
+        try:
+            node.query(f"KILL QUERY {a.thread_id()}")
+            until(lambda: server.query(UNACKNOWLEDGED.format("kills")))
+            logging_cluster.slam()
+        finally:
+            server.query("SET GLOBAL rpl_semi_sync_master_enabled = OFF")
+            logging_cluster.open_again()
+        assert writing.result() == expected
+        assert run(a, "SELECT @@in_transaction, v FROM held") == [(0, 0)]

@@ -120,7 +120,12 @@ class _Exchange(Call[list[Reply]], Collector):
         try:
             awaited()
         except Exception as problem:  # noqa: BLE001 (raised by `result`)
-            self._fail(error("OUTCOME_UNKNOWN") if _COMMANDS[self._effect].commits else problem)
+            if _COMMANDS[self._effect].commits:
+                self._fail(problem)
+                return
+            self._backend.abandon()  # the request may have written, which only the end of its transaction undoes for sure
+            self._backend.aborts += 1
+            self._fail(error("TRANSACTION_LOST"))
         else:
             self.end(replies)
 

@@ -150,8 +150,11 @@ class Kills:
                 was_idle = backend.is_reading and bool(await self._control.ask(query))
 
     async def acknowledged(self) -> None:
-        """Wait until a replica has everything that was committed so far."""
-        await self._control.ask(f"REPLACE INTO {KILLS} VALUES (0, 0, 0, '', '{secrets.token_hex(4)}')")
+        """Wait until a replica has everything that was committed so far; raise error 1180 if the primary is lost first."""
+        try:
+            await self._control.ask(f"REPLACE INTO {KILLS} VALUES (0, 0, 0, '', '{secrets.token_hex(4)}')")
+        except (BackendClosed, SqlError):
+            raise error("OUTCOME_UNKNOWN") from None
 
 
 def _waits_for_replica(state: Sequence[tuple[str | None, ...]]) -> bool:
