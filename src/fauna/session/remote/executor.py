@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _RESTARTS_MAX: Final = 5
+_DEADLOCK: Final = 1213
+_REBUILT: Final = 1412  # the table is newer than the snapshot
 _Expect = Callable[[int, str, Params], None]
 _Found = TypeVar("_Found")
 
@@ -85,8 +87,9 @@ class RemoteRows:
         self._shared_reads += 1
         try:
             return run()
-        except NoSuchObject:
-            if self._shared_reads == 1:  # the next plan needs a newer snapshot
+        except (NoSuchObject, SqlError) as problem:
+            is_replanned = not isinstance(problem, SqlError) or problem.errno == _REBUILT
+            if is_replanned and self._shared_reads == 1:  # the next plan needs a newer snapshot
                 snapshot.release()
             raise
         finally:
@@ -207,7 +210,7 @@ class RemoteRows:
             return self._restarting(write_all) if is_repeatable else write_all()
 
     def _restarting(self, run: Callable[[], _Found]) -> _Found:
-        """Have the session repeat an autocommit statement that a deadlock or a failover has rolled back."""
+        """Have the session repeat an autocommit statement after a deadlock, a failover or the rebuild of one of its tables."""
         transactions, store = self._session.transactions, self._store
         if transactions.explicit or transactions.within:
             return run()
@@ -215,7 +218,8 @@ class RemoteRows:
         try:
             return run()
         except SqlError as problem:
-            if store.aborts == aborts or restarts >= _RESTARTS_MAX or problem.errno != 1213:
+            is_rolled_back = problem.errno == _DEADLOCK and store.aborts != aborts
+            if restarts >= _RESTARTS_MAX or not (is_rolled_back or problem.errno == _REBUILT):
                 raise
             self._restarts = restarts + 1
             raise RowsMoved from None
