@@ -212,3 +212,17 @@ def test_an_autocommit_query_outlives_the_rebuild_of_its_second_table(group, cli
             run(client, "DO RELEASE_ALL_LOCKS()")
         assert reading.result() == [(1, 1, 2)]
         assert run(reader, "SELECT RELEASE_ALL_LOCKS()") == [(1,)]
+
+
+def test_ddl_on_another_table_does_not_restart_a_function(group, client):
+    run(client, "CREATE TABLE t (v INT)", "CREATE TABLE log (v INT)", "CREATE SEQUENCE s", "DO GET_LOCK('gate', 0)")
+    run(client, f"CREATE FUNCTION f() RETURNS INT BEGIN DO NEXTVAL(s); {PAUSE}; RETURN LASTVAL(s); END")
+    with group.node.connect(database="relay") as writer, ThreadPoolExecutor() as pool:
+        writing = pool.submit(run, writer, "INSERT INTO t VALUES (f())")
+        try:
+            until(lambda: run(client, "SELECT IS_USED_LOCK('paused')") != [(None,)])
+            run(client, "CREATE TABLE other (v INT)")
+        finally:
+            run(client, "DO RELEASE_ALL_LOCKS()")
+        writing.result()
+    assert run(client, "SELECT * FROM t") == [(1,)]

@@ -201,6 +201,8 @@ class RemoteRows:
         self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
         run.unique_probes = transaction.unique_probes
+        if statement.calls:  # `lock` has compared the catalogs; DDL during a slow function matters only for the plan's tables
+            run.must_be_current = _checked_by_store
 
         def write_all() -> Counts:
             with transaction.writing_to([table.physical for table in tables], locks_sources=statement.always_locks_sources):
@@ -228,6 +230,10 @@ class RemoteRows:
         return None
 
     packets = packet_source = write_row = write_alone = insert_stored = _no_fast_path
+
+
+def _checked_by_store() -> None:
+    """Do nothing: the row store compares a table's definition before each request."""
 
 
 def _has_lax_sources(plan: InsertPlan | ChangePlan) -> bool:
