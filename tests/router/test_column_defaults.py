@@ -172,3 +172,21 @@ def test_a_default_keeps_the_case_of_a_0900_collation(client):
 
 def test_a_generated_column_cannot_compute_the_name_of_a_zone(client):
     assert errno(client, "ALTER TABLE t ADD g DATETIME AS (CONVERT_TZ(d, '+00:00', CONCAT('Europe/', 'Berlin')))") == 1235
+
+
+@pytest.mark.parametrize(
+    ("change", "numbers"),
+    [
+        ("MODIFY id INT NOT NULL, DROP PRIMARY KEY, DROP n, ADD m INT AUTO_INCREMENT PRIMARY KEY", [1, 2, 3]),
+        ("MODIFY id INT, CHANGE n m INT AUTO_INCREMENT, ADD KEY (m)", [1, 2, 3]),
+        ("MODIFY id INT, CHANGE n m INT AUTO_INCREMENT, ADD KEY (m), AUTO_INCREMENT = 9", [9, 2, 10]),
+    ],
+)
+def test_a_new_auto_increment_column_does_not_depend_on_the_primarys_counter(client, change, numbers):
+    run(
+        client,
+        "CREATE OR REPLACE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT)",
+        "INSERT INTO t (n) VALUES (NULL), (2), (NULL)",
+    )
+    run(client, "BEGIN", "INSERT INTO t (n) VALUES (4)", "ROLLBACK", f"ALTER TABLE t {change}")
+    assert run(client, "SELECT m FROM t ORDER BY id") == [(each,) for each in numbers]

@@ -285,6 +285,10 @@ class _Change:
         written = [action.options for action in statement.actions if isinstance(action, ast.SetTableOptions)]
         rebuilds = any(isinstance(action, ast.RebuildTable) for action in statement.actions) or any(e.engine for e in written)
         changed = [text for name, text in definitions.table_options(self._new).items() if text != before[name]]
+        old, new = self._old.auto_column, self._new.auto_column
+        if old is not None and new is not None and old.number != new.number:
+            # MariaDB would continue the old column's counter, which failed inserts have advanced only on the primary.
+            changed += ["AUTO_INCREMENT=1"] * all(each.auto_increment is None for each in written)
         return [*changed, *definitions.written_options(written), *["FORCE"] * (rebuilds or self.has_filled)]
 
     def partitioning(self) -> str:
