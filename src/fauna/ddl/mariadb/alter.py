@@ -215,7 +215,9 @@ class _Change:
 
     def _row_key(self, place: str) -> list[str]:
         if self._old.row_key == self._new.row_key:
-            return []
+            # The stored default may have plain literals, which these character sets cannot read.
+            renews = self._new.row_key and self._new.collation.startswith(("ucs2", "utf16", "utf32", "swe7"))
+            return [f"ALTER COLUMN {ROW_KEY} SET DEFAULT ({definitions.ROW_KEY_VALUE})"] * renews
         if self._old.row_key:
             return [f"DROP COLUMN {ROW_KEY}"]
         self._add_filled(f"{ROW_KEY}_new", "binary(16)", Fill(definitions.ROW_KEY_VALUE))

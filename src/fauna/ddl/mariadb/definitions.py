@@ -27,7 +27,10 @@ from fauna.sql.fulltext.words import Rules
 from fauna.sql.show.create import in_time_zone, on_update_text, show_create_sequence
 from fauna.sqltypes import BLOBS, BYTES, BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 
-ROW_KEY_VALUE: Final = r"unhex(regexp_replace(uuid(), '^(.{8})-(.{4})-(.{4})-(.{4})-', '\\3\\2\\1\\4'))"
+# In hexadecimal, because MariaDB reads a default's plain literals in the table's character set, which may be UTF-16.
+_UUID_FIELDS: Final = "convert(X'" + b"^(.{8})-(.{4})-(.{4})-(.{4})-".hex() + "' using utf8mb3)"
+_TIME_FIRST: Final = "convert(X'" + rb"\3\2\1\4".hex() + "' using utf8mb3)"
+ROW_KEY_VALUE: Final = f"unhex(regexp_replace(uuid(), {_UUID_FIELDS}, {_TIME_FIRST}))"
 """A version 1 UUID with its time first.  It is unique across servers, grows with time, and leaves LAST_INSERT_ID() alone."""
 ROW_KEY_COLUMN: Final = f"binary(16) NOT NULL INVISIBLE DEFAULT ({ROW_KEY_VALUE})"
 OF_THE_SESSION: Final = frozenset({
