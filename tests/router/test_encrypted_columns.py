@@ -129,3 +129,10 @@ def test_what_mariadb_could_do_only_with_the_keys_is_refused(pair: Pair) -> None
         "CALL fauna.rotate_master_key()",
     ):
         assert errno(pair[0], text) == 1235, text
+
+
+def test_shredding_spares_a_row_whose_key_only_mysql_finds_equal(pair: Pair) -> None:
+    one, _ = pair
+    run(one, "CREATE TABLE t (k VARCHAR(8) COLLATE utf8mb4_0900_ai_ci PRIMARY KEY, e INT ENCRYPTED)")
+    run(one, "INSERT INTO t VALUES ('їх', 1), ('іх', 2)", "CALL fauna.shred('t', 'їх')")
+    assert [*run(one, "SELECT k FROM t WHERE e IS NOT NULL")] == [("іх",)]

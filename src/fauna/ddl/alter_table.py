@@ -12,14 +12,13 @@ from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.charsets import charset_of
-from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table, View
 from fauna.catalog.type_changes import with_type_changes
 from fauna.ddl import alter_partitions, encrypted_columns, foreign_keys, hashed_columns, keys, partitions, policies, triggers
 from fauna.ddl.column_definition import check_column_name, define_column, moved_columns, with_default
-from fauna.ddl.column_revisions import in_revision_of_column
+from fauna.ddl.column_revisions import converted_revision, in_revision_of_column
 from fauna.ddl.create_table import add_attributes, add_column, add_foreign_key, with_options
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
@@ -296,8 +295,10 @@ def _convert_charset(alteration: Alteration, action: ast.ConvertCharset) -> None
     if collation == "binary":
         raise unsupported("CONVERT TO CHARACTER SET binary")
     draft.table = replace(draft.table, collation=collation)
-    revised = current_revision(collation)
-    draft.columns = [replace(column, sql_type=_converted(column.sql_type, revised)) for column in draft.columns]
+    draft.columns = [
+        replace(each, sql_type=_converted(each.sql_type, converted_revision(alteration.work, each, collation)))
+        for each in draft.columns
+    ]
     draft.columns = [
         hashed_columns.widened_for_hash(each, alteration.work.notes) if each.is_hashed else each for each in draft.columns
     ]

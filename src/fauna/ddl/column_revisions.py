@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.catalog.collation_revisions import public_name
-from fauna.catalog.mariadb import server_collation
+from fauna.catalog.collation_revisions import current_revision, public_name
+from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS, server_collation
 from fauna.catalog.schema import Column, Table
 from fauna.ddl.ddl_work import DdlWork
 
@@ -24,8 +24,21 @@ def in_revision_of_database(work: DdlWork, schema: str, column: Column) -> Colum
     used = work.used_collations[schema]
     if name in used:
         return _with_collation(column, name)
-    is_substituted = work.context.on_cluster and server_collation(name) in used and column.sql_type.collation not in used
-    return _with_collation(column, server_collation(name)) if is_substituted else column
+    if not work.context.on_cluster or column.sql_type.collation in used:
+        return column
+    return _with_collation(column, server_collation(name) if server_collation(name) in used else _on_cluster(name))
+
+
+def converted_revision(work: DdlWork, column: Column, collation: str) -> str:
+    """Return the revision that CONVERT TO gives a column.  On a cluster, one that has that collation already keeps its own."""
+    if not work.context.on_cluster:
+        return current_revision(collation)
+    return column.sql_type.collation if public_name(column.sql_type.collation) == collation else _on_cluster(collation)
+
+
+def _on_cluster(collation: str) -> str:
+    """Return the revision that compares as MariaDB does.  The first one has exactly the weights of a substitute collation."""
+    return collation if collation in SUBSTITUTE_COLLATIONS else current_revision(collation)
 
 
 def in_revision_of_column(work: DdlWork, schema: str, column: Column, old: Column) -> Column:
