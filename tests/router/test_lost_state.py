@@ -5,6 +5,7 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
+import mysql.connector
 import pymysql
 import pytest
 
@@ -140,3 +141,39 @@ def test_a_transaction_that_mariadbs_procedure_commits_has_ended(client):
     run(client, "BEGIN", "INSERT INTO p (v) VALUES (1 + @zero)", "CALL on_server()")
     assert errno(client, "INSERT INTO p (v) VALUES (2 + @zero), (3), (1)") == 1062
     assert run(client, "SELECT v, @@in_transaction FROM p") == [(1, 0)]
+
+
+@pytest.mark.parametrize("loses_connection", [True, False])
+def test_a_session_returns_to_its_recreated_database(group, client, loses_connection):
+    run(client, "CREATE TABLE t (v INT)", "INSERT INTO t VALUES (1)", "CREATE OR REPLACE DATABASE again")
+    with group.node.connect(database="relay") as session:
+        run(session, "SELECT * FROM t", "USE again", *["SELECT * FROM relay.t"] * loses_connection)
+        run(client, "DROP DATABASE again")
+        if loses_connection:
+            fail_over(group)
+            with group.node.connect(database="relay") as earlier_owner:
+                run(earlier_owner, "SELECT * FROM t")
+        assert run(session, "SELECT * FROM relay.t") == [(1,)]
+        run(client, "CREATE DATABASE again", "CREATE TABLE again.t (v INT)")
+        run(session, "INSERT INTO t VALUES (2)")
+    assert run(client, "SELECT relay.t.v, again.t.v FROM relay.t, again.t") == [(1, 2)]
+    run(client, "DROP DATABASE again")
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [("SET SESSION TRANSACTION READ ONLY", "SET SESSION TRANSACTION READ WRITE"), ("RENAME TABLE t TO u", "RENAME TABLE u TO t")],
+)
+def test_a_prepared_write_outlives_a_failover_during_which_it_is_invalid(group, client, before, after):
+    run(client, "CREATE TABLE t (v INT)", "CREATE TABLE other (v INT)")
+    login = {"port": group.node.port, "user": "root", "password": group.node.password, "database": "relay"}
+    with mysql.connector.connect(host=group.node.host, autocommit=True, use_pure=True, **login) as session:
+        prepared, text, insert = session.cursor(prepared=True), session.cursor(buffered=True), "INSERT INTO t VALUES (%s)"
+        prepared.execute(insert, (1,))
+        text.execute(before)
+        text.execute("SELECT * FROM other")
+        fail_over(group)
+        text.execute("SELECT * FROM other")
+        text.execute(after)
+        prepared.execute(insert, (2,))
+    assert run(client, "SELECT SUM(v) FROM t") == [(3,)]

@@ -162,11 +162,11 @@ class RouterPrepared:
                 self._when_ready(to_shard[0], to_shard[1], partial(self._execute_on_shard, number, payload, locally))
             return
         self._statements.begin_statement(statement.text)
-        passes = self._passes(statement) and not self._prepared[number].exceeds(self._local_statements.long_bytes_max)
+        prepared = self._prepared[number]
+        is_lost = not prepared.backend_id  # its tables were missing when the session got its connection
+        passes = not is_lost and self._passes(statement) and not prepared.exceeds(self._local_statements.long_bytes_max)
         if passes and statement.route.hazards is not Hazard.NONE:
-            passes = not has_too_many_groups(
-                statement.route.hazards, statement.text, [payload, *self._prepared[number].pending_long_data]
-            )
+            passes = not has_too_many_groups(statement.route.hazards, statement.text, [payload, *prepared.pending_long_data])
         route = statement.route if passes else replace(statement.route, passes=False)
         self._when_ready(route, statement.text, partial(self._execute, number, _with_number(payload, number), here))
 
@@ -258,7 +258,8 @@ class RouterPrepared:
         statement = self._on_server.get(number)
         # If the local session has refused to prepare the statement, only the server can reset it.
         if statement is not None and (not statement.ran_locally or route is _RESET and not statement.is_local):
-            self._forward(route, _with_number(payload, number), None)
+            is_moot = route is _RESET and not self._prepared[number].backend_id  # the server has nothing to reset
+            self._forward(route, bytes([protocol.COM_PING]) if is_moot else _with_number(payload, number), None)
         else:
             payload = payload if statement is None else _with_number(payload, number)
             self._when_ready(_OF_THE_NODE, "", partial(self._locally, here, payload))

@@ -85,7 +85,6 @@ class RouterSession:
 
     session    the local session
     server     the client's session on the primary
-    is_synced  the backend session has all state that a passed-through statement needs
     """
 
     def __init__(self, session: Session, capabilities: int, shared: Shared) -> None:
@@ -107,7 +106,7 @@ class RouterSession:
         self._refused: dict[str, str] = {}  # settings that the server does not accept
         self._forwarded = False
         self._has_called = False  # a CALL has passed through, so its procedure may have ended the transaction
-        self.is_synced = False
+        self._is_synced = False
         server.capabilities = capabilities
         server.redact_reply = self._redacted_reply
         server.leaving = self._leaving
@@ -365,6 +364,17 @@ class RouterSession:
 
     # --- from the local session to the server ---
 
+    @property
+    def is_synced(self) -> bool:
+        """Tell whether the backend session has all state that a passed-through statement needs."""
+        return self._is_synced and self._is_in_database
+
+    @property
+    def _is_in_database(self) -> bool:
+        """Tell whether the backend session is in the client's database, which it cannot enter while that is dropped."""
+        database = self.session.database
+        return database is None or database == self.server.remembered.database
+
     async def sync(self) -> bool:
         """Give the backend session the local one's state. Return False if the server does not accept its settings."""
         server, link, session = self.server, self._link, self.session
@@ -388,7 +398,7 @@ class RouterSession:
             transaction = cast(Transaction, session.transactions.for_reading())
             if unsent := transaction.unsent():
                 transaction.sent(replies_of(await self._internal(b"\x03" + ";".join(unsent).encode()), server.deprecate_eof))
-        self.is_synced = True
+        self._is_synced = True
         return True
 
     async def _internal(self, payload: bytes) -> bytes:
@@ -451,7 +461,8 @@ class RouterSession:
             reader = self._reader = self._shared.replicas.session(self.server)
             reader.leaving = self._leaving
         reader.unread = 0  # the next read replaces all of a read's outcome
-        return reader if await self._shared.replicas.ready(reader) else None
+        is_ready = await self._shared.replicas.ready(reader)
+        return reader if is_ready and reader.remembered.database == mine.database else None  # the replica may have lacked it
 
     def leave_replica(self) -> None:
         """End the sessions on replicas and other shards, whose state is outdated or no longer needed."""
@@ -536,7 +547,7 @@ class RouterSession:
         """Leave the statement to the local session, which begins and ends it itself. Call `take_outcome` first."""
         session = self.session
         session.routed = session.watch.stop_waiting = None
-        self.is_synced = False
+        self._is_synced = False
         self.server.begin_routing(CHECKED_ATTEMPTS)
         if self._forwarded:
             self._forwarded = False
@@ -572,7 +583,7 @@ class RouterSession:
         """Start over after COM_RESET_CONNECTION."""
         self.server.forget()
         self.leave_replica()
-        self._answered, self._refused, self.is_synced, self._forwarded = self.server, {}, False, False
+        self._answered, self._refused, self._is_synced, self._forwarded = self.server, {}, False, False
 
 
 def _is_query(route: Route) -> bool:

@@ -32,6 +32,7 @@ from fauna.router.relay_threads import RelayThreads
 log = logging.getLogger("fauna")
 _COM_INIT_DB: Final = b"\x02"
 _COM_RESET_CONNECTION: Final = b"\x1f"
+_NEUTRAL_DATABASE: Final = "information_schema"
 _NO_SUCH_DATABASE: Final = frozenset({1044, 1049, 1102})  # access denied, unknown, invalid name
 _ALL_IN_USE: Final = "all connections are in use"
 _NO_PRIMARY: Final = "no primary has been elected yet"
@@ -399,13 +400,15 @@ class Pool:
         backend.end.insert_id = 0  # not the previous owner's
         if remembered.database is not None:
             if backend.database == remembered.database:  # the server may have stale data about the current database
-                await backend.must(_COM_INIT_DB + b"information_schema")
-                backend.database = "information_schema"
+                await _enter(backend, _NEUTRAL_DATABASE)
             if not await _enter(backend, remembered.database):  # it was dropped, so the session has none, as on one server
                 remembered.database = None
         for statement in remembered.statements():
             await backend.ask(statement)
         modes = remembered.parsing_modes
+        access = remembered.settings.get("transaction_read_only") if remembered.prepared else None
+        if access is not None:  # a READ ONLY session could not prepare a write
+            await backend.ask("SET tx_read_only=0")
         for prepared in remembered.prepared.values():
             if prepared.modes != modes:  # the text was authorised as it reads in these
                 modes = prepared.modes
@@ -416,6 +419,8 @@ class Pool:
                 prepared.backend_id = 0 if backend.end.error else backend.end.statement_id
         if modes != remembered.parsing_modes:
             await backend.ask(f"SET {remembered.parsing_modes}")
+        if access is not None:
+            await backend.ask(f"SET {access}")
         await _enter(backend, remembered.database)
 
     async def _reset(self, backend: BackendConnection) -> None:
@@ -461,13 +466,16 @@ class Pool:
 
 
 async def _enter(backend: BackendConnection, database: str | None) -> bool:
-    """Switch to the database that a statement was authorised in; False when it has been dropped."""
+    """Switch to the database that a statement was authorised in; False when it has been dropped.
+
+    The connection then leaves its previous database, in which another client's tables could have the statement's names."""
     if database is not None and database != backend.database:
         try:
             await backend.must(_COM_INIT_DB + database.encode())
         except SqlError as problem:
             if problem.errno not in _NO_SUCH_DATABASE:
                 raise
+            await _enter(backend, _NEUTRAL_DATABASE)
             return False
         backend.database = database
     return True
