@@ -89,6 +89,7 @@ def test_history_follows_ddl(client):
         f"CREATE TABLE t (id INT PRIMARY KEY, n INT);; INSERT INTO t {SIX}",
         "ALTER TABLE t ADD s VARCHAR(5) NOT NULL DEFAULT '1.5';; UPDATE t SET s = '2.50' WHERE id = 2",
         "ALTER TABLE t DROP n, ADD e ENUM('x', 'y') NOT NULL FIRST",
+        "ALTER TABLE t ADD d DOUBLE, ADD f FLOAT;; UPDATE t SET d = 1.5 WHERE id = 3",
         "CREATE TABLE u AS SELECT id FROM t WHERE id > 3",
         "RENAME TABLE t TO x, u TO t, x TO u",
         "TRUNCATE t",

@@ -71,7 +71,7 @@ def value_before(execute: Execute, column: Column) -> Stored:
     if not column.default:
         return None
     value: Any = execute(f"SELECT {column.default}").fetchall()[0][0]
-    return float(value) + 0.0 if column.declared == "REAL" else value
+    return float(value) + 0.0 if column.declared == "REAL" and value is not None else value
 
 
 def is_without_rowid(execute: Execute, table: str) -> bool:
