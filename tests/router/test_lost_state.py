@@ -177,3 +177,21 @@ def test_a_prepared_write_outlives_a_failover_during_which_it_is_invalid(group, 
         text.execute(after)
         prepared.execute(insert, (2,))
     assert run(client, "SELECT SUM(v) FROM t") == [(3,)]
+
+
+@pytest.mark.parametrize("value", ["%s", "%s + (@unset IS NOT NULL)"], ids=["passed", "planned"])
+def test_the_c_client_reports_a_lost_transaction_only_once(group, client, value):
+    """The driver resets a statement before each execution, and its library never clears the error of a failed reset."""
+    run(client, "CREATE TABLE t (v INT)")
+    login = {"port": group.node.port, "user": "root", "password": group.node.password, "database": "relay"}
+    with mysql.connector.connect(host=group.node.host, autocommit=True, use_pure=False, **login) as session:
+        prepared, insert = session.cursor(prepared=True), f"INSERT INTO t VALUES ({value})"
+        prepared.execute(insert, (1,))
+        session.start_transaction()
+        session.cursor().execute("INSERT INTO t VALUES (10)")
+        fail_over(group)
+        with pytest.raises(mysql.connector.Error, match="1213"):
+            prepared.execute(insert, (100,))
+        session.rollback()
+        prepared.execute(insert, (2,))
+    assert run(client, "SELECT SUM(v) FROM t") == [(3,)]

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from fauna.errors import SqlError, error
 from fauna.router.backend.response_parser import PREPARED, ROWS
-from fauna.router.backend.session import BackendSession, Command
+from fauna.router.backend.session import IN_TRANSACTION, BackendSession, Command
 from fauna.router.backend.session_state import Prepared
 from fauna.router.backend.text_rows import error_in
 from fauna.router.classify import LOCAL, Route
@@ -25,7 +25,7 @@ from fauna.router.session import Forward, RouterSession
 from fauna.router.shards.writes import Start
 from fauna.session.long_planning import preparing
 from fauna.session.prepared_statement import Home, PreparedStatement
-from fauna.wire import protocol
+from fauna.wire import protocol, replies
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.prepared_statements import PreparedStatements
 
@@ -34,7 +34,6 @@ NOT_UNDERSTOOD: Final = frozenset({1046, 1064, 1093, 1109, 1235, 1273, 1305, 158
 Then = Callable[[Forward | None], None]
 _PREPARE: Final = Command(PREPARED)
 _FETCH: Final = Route(True, Command(ROWS))
-_RESET: Final = Route(True)
 _OF_THE_NODE: Final = Route(confirms=False)
 
 
@@ -244,25 +243,35 @@ class RouterPrepared:
     # --- the other commands ---
 
     def com_stmt_fetch(self, payload: bytes) -> None:
-        self._after_execution(payload, _FETCH, self._local_statements.com_stmt_fetch)
-
-    def com_stmt_reset(self, payload: bytes) -> None:
-        prepared = self._prepared.get(self._number(payload))
-        if prepared is not None:
-            prepared.long_data.clear()
-        self._after_execution(payload, _RESET, self._local_statements.com_stmt_reset)
-
-    def _after_execution(self, payload: bytes, route: Route, here: Callable[[bytes], None]) -> None:
-        """Send a command to where the statement has last run."""
         number = self._number(payload)
         statement = self._on_server.get(number)
-        # If the local session has refused to prepare the statement, only the server can reset it.
-        if statement is not None and (not statement.ran_locally or route is _RESET and not statement.is_local):
-            is_moot = route is _RESET and not self._prepared[number].backend_id  # the server has nothing to reset
-            self._forward(route, bytes([protocol.COM_PING]) if is_moot else _with_number(payload, number), None)
+        if statement is None or statement.ran_locally:
+            self._in_session(number, payload, self._local_statements.com_stmt_fetch)
+        elif self._prepared[number].cursor:
+            self._forward(_FETCH, _with_number(payload, number), None)
         else:
-            payload = payload if statement is None else _with_number(payload, number)
-            self._when_ready(_OF_THE_NODE, "", partial(self._locally, here, payload))
+            raise error("STMT_HAS_NO_OPEN_CURSOR", number)
+
+    def com_stmt_reset(self, payload: bytes) -> None:
+        """Reset a statement without the data node, whose next execution closes any cursor.
+
+        The command must not report a failover: libmysqlclient would repeat that error after later, successful executions."""
+        number = self._number(payload)
+        statement = self._on_server.get(number)
+        if statement is not None:
+            self._prepared[number].long_data.clear()
+            self._prepared[number].cursor = False
+        if statement is None or statement.ran_locally and statement.is_local:
+            self._in_session(number, payload, self._local_statements.com_stmt_reset)
+        else:
+            self._reply_with(self._ok(), _never)
+
+    async def _ok(self) -> bytes:
+        return replies.ok(1, 0, 0, self._statements.session.status | IN_TRANSACTION * self._server.has_transaction, 0)
+
+    def _in_session(self, number: int, payload: bytes, here: Callable[[bytes], None]) -> None:
+        payload = _with_number(payload, number) if number in self._on_server else payload
+        self._when_ready(_OF_THE_NODE, "", partial(self._locally, here, payload))
 
     def com_stmt_send_long_data(self, payload: bytes) -> None:
         """Handle COM_STMT_SEND_LONG_DATA, which has no reply."""
@@ -295,3 +304,7 @@ class RouterPrepared:
 def _with_number(payload: bytes, number: int) -> bytes:
     """Replace the id that means "the last prepared statement" with `number`."""
     return payload[:1] + number.to_bytes(4, "little") + payload[5:]
+
+
+def _never() -> None:
+    raise AssertionError("the reply is always given")
