@@ -13,7 +13,7 @@ from typing import Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Sequence
-from fauna.errors import FaunaError, error
+from fauna.errors import FaunaError, SqlError, error
 from fauna.rowstore.sequences import RemoteSequences
 from fauna.shard.shard import Isolation, Shard, Statements, Transaction, TransactionOptions, lock_now, locked, waited
 from fauna.sqltypes import INT64_MAX, MustWait
@@ -25,6 +25,7 @@ _READ: Final = "SELECT next, cycles FROM {}"
 _WRITE: Final = "UPDATE {} SET next = ?1, cycles = ?2"
 _ROWID: Final = 1  # of the only row in a sequence's table
 _CLOSE_WAIT_S: Final = 1.0
+_RUN_OUT: Final = 4084
 
 
 class NoValuesLeft(Exception):
@@ -248,10 +249,15 @@ class SessionSequences:
         self.remote: RemoteSequences | None = None
 
     def next(self, number: int) -> int:
-        if self.remote is not None:
-            value = self.remote.take(self._shared.must_get(number))
-        else:
-            value = self._shared.take(number, self._private.get(number))
+        try:
+            if self.remote is not None:
+                value = self.remote.take(self._shared.must_get(number))
+            else:
+                value = self._shared.take(number, self._private.get(number))
+        except SqlError as problem:
+            if problem.errno == _RUN_OUT:
+                self._last.pop(self._key(number), None)
+            raise
         self._last[self._key(number)] = value
         return value
 

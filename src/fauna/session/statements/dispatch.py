@@ -141,8 +141,8 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
         if kind.writes and table_access.is_restricted(session) and not session.client.applies_binlog:
             table_access.check_statement(session, statement, kind.requirements(session, statement))
     except SqlError:
-        if kind.writes and kind.ends:
-            _commit_before_refused(session, statement)
+        if kind.ends:
+            _commit_before_refused(session, statement, kind)
         raise
     if type(statement) in _COMMITS or kind.ends and not kind.writes:
         table_access.check_commit(session)
@@ -159,12 +159,12 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
     return result
 
 
-def _commit_before_refused(session: State, statement: ast.Statement) -> None:
-    """Commit the open transaction: MariaDB does so before it checks the privileges and table locks of DDL."""
+def _commit_before_refused(session: State, statement: ast.Statement, kind: Kind) -> None:
+    """Commit the open transaction: MariaDB does so before it checks such a statement's privileges and table locks."""
     transactions = session.transactions
     if not transactions.explicit or transactions.within or transactions.is_xa or session.is_held_read_only():
         return
-    if run_ddl.commits_first(session, statement) and (ended := transactions.commit()) is not None:
+    if (not kind.writes or run_ddl.commits_first(session, statement)) and (ended := transactions.commit()) is not None:
         ended.wait()
 
 
