@@ -8,7 +8,8 @@ from contextlib import ExitStack
 import pytest
 
 from fauna.router.shards.groups import SHARED_MAX
-from tests.router.cluster import Cluster
+from tests.harness import mariadb
+from tests.router.cluster import Cluster, cluster
 from tests.router.test_statements import run
 
 
@@ -17,8 +18,10 @@ def connections(group: Cluster) -> int:
     return len(group.backend.sessions.by_connection)
 
 
-def test_idle_clients_share_the_pool(group: Cluster) -> None:
-    with ExitStack() as held:
+def test_idle_clients_share_the_pool() -> None:
+    """The cluster is its own, because the shared one may still have connections of the replica pool at the same proxy."""
+    with mariadb.start() as server, cluster(server) as group, ExitStack() as held:
+        group.node.query("CREATE DATABASE relay")
         clients = [held.enter_context(group.node.connect(database="relay")) for _ in range(SHARED_MAX + 20)]
         for client in clients:
             assert run(client, "SELECT 1") == ((1,),)
