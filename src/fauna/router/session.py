@@ -148,7 +148,7 @@ class RouterSession:
         route = self._shared.routes.find(text, flags, session.database, session.watch)
         if not route.passes:
             return route, sent
-        if self._may_write_unseen(route):
+        if self._is_read_that_may_write(route):
             route = replace(route, command=CALLING_QUERY, is_repeatable=False)
         if to_any_shard and session.storage.catalog.slots.shards > 1:
             route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
@@ -161,7 +161,7 @@ class RouterSession:
         limit_s = self.time_limit_s(route)
         return route, f"SET STATEMENT max_statement_time={limit_s:f} FOR {text}" if limit_s else text
 
-    def _may_write_unseen(self, route: Route) -> bool:
+    def _is_read_that_may_write(self, route: Route) -> bool:
         """Tell whether a statement that is routed as a read may write through a stored function."""
         return route.command is READ and self._shared.pass_through.calls_functions(self.session, route)
 
@@ -218,7 +218,7 @@ class RouterSession:
             return False
         if route.loads and values["character_set_database"] != session.database_charset():  # entering a database resets it
             return False
-        if not self._shared.pass_through.allows(session, route, text) or self._may_write_unseen(route):
+        if not self._shared.pass_through.allows(session, route, text) or self._is_read_that_may_write(route):
             return False
         return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
 

@@ -19,7 +19,7 @@ from fauna.sql.functions.user_locks import LOCKS_MAX
 HELD: Final = "locks of GET_LOCK"
 _ID_BITS: Final = range(32)
 _PAST_DEADLINE_S: Final = 0.01
-_FOR_EVER_S: Final = 365 * 86_400
+LOCK_WAIT_S_MAX: Final = 365 * 86_400
 
 
 class RemoteLocks:
@@ -47,7 +47,7 @@ class RemoteLocks:
                 raise error("OUT_OF_RESOURCES", "too many locks are held with GET_LOCK()")
             bits = [bit for bit in _ID_BITS if connection_id >> bit & 1 and not held]
             markers = "".join([f" AND GET_LOCK({_marker('CONNECTION_ID()', bit)}, 0)" for bit in bits])
-            wait_s = _FOR_EVER_S if timeout_s < 0 else min(timeout_s, _FOR_EVER_S)
+            wait_s = LOCK_WAIT_S_MAX if timeout_s < 0 else min(timeout_s, LOCK_WAIT_S_MAX)
             if deadline_s := self._deadline_s():
                 wait_s = min(wait_s, max(deadline_s - time.monotonic(), 0) + _PAST_DEADLINE_S)
             self._server.hold(HELD, taken=True)  # the pool must not reassign the connection between the reply and this thread

@@ -10,10 +10,9 @@ from typing import Final
 from fauna.catalog.schema import Sequence
 from fauna.errors import SqlError, error
 from fauna.parser.deparse import quote_name
-from fauna.rowstore.server import Effect, Server, first_row
+from fauna.rowstore.named_locks import LOCK_WAIT_S_MAX
+from fauna.rowstore.server import WITHOUT_TIME_LIMIT, Effect, Server, first_row
 
-_UNLIMITED: Final = "SET STATEMENT max_statement_time=0 FOR"
-_FOR_EVER_S: Final = 365 * 86_400
 _INTERRUPTED: Final = (1317, 1412)  # by KILL; by DDL under LOCK TABLES
 
 
@@ -37,11 +36,9 @@ class RemoteSequences:
     def _change(self, sequence: Sequence, call: str) -> bytes | None:
         """Return the value of `call`.  Its statement opens the sequence first, so the lock's holder never waits for DDL."""
         lock = f"'sequence.{sequence.id}'"
-        change, release = (
-            f"SELECT IF(GET_LOCK({lock}, {_FOR_EVER_S}), {call}, NULL) LIMIT 1",
-            f"SELECT RELEASE_LOCK({lock}) LIMIT 1",
-        )
-        replies = self._server.run([f"{_UNLIMITED} BEGIN NOT ATOMIC {change}; {release}; END"], Effect.WRITES)
+        change = f"SELECT IF(GET_LOCK({lock}, {LOCK_WAIT_S_MAX}), {call}, NULL) LIMIT 1"
+        release = f"SELECT RELEASE_LOCK({lock}) LIMIT 1"
+        replies = self._server.run([f"{WITHOUT_TIME_LIMIT} BEGIN NOT ATOMIC {change}; {release}; END"], Effect.WRITES)
         problem = replies[-1].error
         if problem is None and replies[1].rows[0][0] == b"1":
             return replies[0].rows[0][0]

@@ -16,6 +16,7 @@ RawRow = Sequence[bytes | None]
 TABLE_LOCKS: Final = "locks of LOCK TABLES"
 COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
 ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
+WITHOUT_TIME_LIMIT: Final = "SET STATEMENT max_statement_time=0 FOR"
 _INTERRUPTED: Final = 1317
 _Result = TypeVar("_Result")
 
@@ -190,7 +191,7 @@ def together(starts: Sequence[Callable[[], Callable[[], _Result]]], on_error: Ca
 
 def first_row(server: Server, query: str, effect: Effect = Effect.READS, *, waits: bool = False) -> RawRow:
     """Run a query that returns one row, and raise its error. waits: it may be interrupted, and then returns NULL."""
-    (reply,) = server.run([f"SET STATEMENT max_statement_time=0 FOR {query}"], effect)
+    (reply,) = server.run([f"{WITHOUT_TIME_LIMIT} {query}"], effect)
     if reply.error is not None:
         if waits and reply.error.errno == _INTERRUPTED:
             return (None,)
