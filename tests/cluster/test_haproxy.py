@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-import time
 from pathlib import Path
 
 import pymysql
@@ -20,7 +19,7 @@ HAPROXY = shutil.which("haproxy", path="/usr/bin:/usr/sbin:/usr/local/sbin")
 
 
 @pytest.mark.skipif(HAPROXY is None, reason="not installed: haproxy (apt install)")
-def test_the_guides_configuration_leaves_who_is_dead(tmp_path: Path) -> None:
+def test_the_guides_configuration_avoids_a_dead_node(tmp_path: Path) -> None:
     found = re.search(r"```haproxy\n(.*?)```", GUIDE.read_text(), re.DOTALL)
     assert found is not None
     port = free_port()
@@ -32,7 +31,9 @@ def test_the_guides_configuration_leaves_who_is_dead(tmp_path: Path) -> None:
             text = text.replace(address, f"127.0.0.1:{server.port}")
         (tmp_path / "haproxy.cfg").write_text(text)
         assert HAPROXY is not None
-        proxy = subprocess.Popen([HAPROXY, "-f", tmp_path / "haproxy.cfg"], stderr=subprocess.DEVNULL)
+        log = tmp_path / "haproxy.log"
+        with log.open("w") as stderr:
+            proxy = subprocess.Popen([HAPROXY, "-f", tmp_path / "haproxy.cfg"], stderr=stderr)
 
         def served() -> int:
             with pymysql.connect(host="127.0.0.1", port=port, user="root", password=PASSWORD, connect_timeout=30) as connection:
@@ -46,13 +47,24 @@ def test_the_guides_configuration_leaves_who_is_dead(tmp_path: Path) -> None:
             except pymysql.MySQLError:
                 return False
 
+        dropped = []
+
+        def is_marked_down() -> bool:
+            """Connect until HAProxy has noticed the failure.  Meanwhile it redispatches the dead node's connections."""
+            for _ in range(4):
+                try:
+                    assert served() == first.port
+                except pymysql.OperationalError as problem:
+                    dropped.append(problem.args[0])
+            return "query2 is DOWN" in log.read_text()
+
         try:
             until(answers, "HAProxy lets nobody through")
             until(lambda: {served() for _ in range(8)} == {first.port, second.port}, "HAProxy uses only one server")
             second.kill()
-            ends_s = time.monotonic() + 3  # before and after it is known to be dead
-            while time.monotonic() < ends_s:
-                assert served() == first.port
+            until(is_marked_down, "HAProxy does not mark the dead node down")
+            assert dropped in ([], [2013])  # shutdown-sessions also ends an attempt that is under way at that instant
+            assert {served() for _ in range(20)} == {first.port}
         finally:
             proxy.terminate()
             proxy.wait()
