@@ -190,3 +190,30 @@ def test_a_new_auto_increment_column_does_not_depend_on_the_primarys_counter(cli
     )
     run(client, "BEGIN", "INSERT INTO t (n) VALUES (4)", "ROLLBACK", f"ALTER TABLE t {change}")
     assert run(client, "SELECT m FROM t ORDER BY id") == [(each,) for each in numbers]
+
+
+def test_a_default_that_reads_columns_sees_one_state_of_the_table(group, client):
+    """A writer keeps the first and the last row equal, which are in different batches of the fill."""
+    rows, written = 25_000, []
+    run(client, "CREATE TABLE w (id INT PRIMARY KEY, v INT)")
+    group.server.query(f"INSERT INTO relay.w SELECT seq, 0 FROM relay.seq_1_to_{rows}")
+    with ThreadPoolExecutor() as threads, group.node.connect(database="relay") as writer:
+        altering = threads.submit(run, client, "ALTER TABLE w ADD x TEXT DEFAULT (CONCAT(v, ':', UUID()))")
+        while not altering.done():
+            written.append(run(writer, f"UPDATE w SET v = v + 1 WHERE id IN (1, {rows})"))
+        altering.result()
+    first, last = run(client, f"SELECT v, SUBSTRING_INDEX(x, ':', 1) FROM w WHERE id IN (1, {rows})")
+    assert first == last and first[0] == len(written)
+
+
+def test_only_a_self_contained_default_is_filled_without_a_lock(client):
+    for default in ("CONCAT(id, UUID())", "@v", "CONCAT(NOW(), UUID())"):
+        assert errno(client, f"ALTER TABLE t ADD x TEXT DEFAULT ({default}), LOCK=NONE") == 1235
+    assert run(client, "ALTER TABLE t ADD x TEXT DEFAULT (MD5(UUID())), LOCK=NONE", "SELECT LENGTH(x) FROM t") == [(32,)]
+
+
+def test_a_default_with_a_sequence_cannot_read_the_columns_of_existing_rows(client):
+    run(client, "CREATE SEQUENCE s", "CREATE TABLE empty LIKE t", "ALTER TABLE empty ADD x INT DEFAULT (id + NEXTVAL(s))")
+    assert errno(client, "ALTER TABLE t ADD x INT DEFAULT (id + NEXTVAL(s))") == 1235
+    run(client, "SET timestamp = 1700000000", "ALTER TABLE t ADD x TEXT DEFAULT (CONCAT(YEAR(NOW()), '-', NEXTVAL(s)))")
+    assert run(client, "SELECT x FROM t") == [("2023-1",)]

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from fauna.catalog.expressions import find_nondeterministic, names_in, rename_columns
+from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.literals import quote_name
 from fauna.catalog.mariadb import ROW_KEY, has_zoned_expressions
@@ -23,24 +23,18 @@ from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Column, Table
 from fauna.ddl.mariadb import definitions
 from fauna.ddl.mariadb.definitions import column_definition, name_of
+from fauna.ddl.mariadb.fills import CLOCK_FUNCTIONS, fill_statement, fills_default
 from fauna.ddl.mariadb.script import Script, Step
 from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.ddl.mariadb.system_zone import replicated_check
 from fauna.errors import SqlError, unsupported
 from fauna.parser import ast, parse_expression
 from fauna.parser.deparse import deparse
-from fauna.parser.trees import rebuilt
 from fauna.sqltypes import Kind
 
-_FILLED_AT_ONCE: Final = 10_000
 _MARKER_MAX: Final = (1 << 31) - 1
 _STRICT: Final = "sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')"  # a fill could not report its warnings
 _IGNORED: Final = " IGNORED"
-# The binary log has the statement's time, so replicas compute the same values for these.
-_OF_THE_CLOCK: Final = frozenset({
-    "NOW", "CURRENT_TIMESTAMP", "LOCALTIME", "LOCALTIMESTAMP", "CURDATE", "CURRENT_DATE", "CURTIME", "CURRENT_TIME", "UTC_DATE",
-    "UTC_TIME", "UTC_TIMESTAMP", "UNIX_TIMESTAMP",
-})  # fmt: skip
 
 
 def alter_table(
@@ -119,7 +113,7 @@ def _converts_rows(column: Column, table: Table) -> bool:
     """Tell whether a column's expression converts between local time and an instant other than the present."""
     text = column.default_expr or column.generated
     expr = parse_expression(text)
-    if isinstance(expr, ast.Call) and expr.name in _OF_THE_CLOCK and not (expr.name == "UNIX_TIMESTAMP" and expr.args):
+    if isinstance(expr, ast.Call) and expr.name in CLOCK_FUNCTIONS and not (expr.name == "UNIX_TIMESTAMP" and expr.args):
         return False
     read = [table.column(name) for name in names_in(expr)]
     has_instant = any(each is not None and each.sql_type.kind is Kind.TIMESTAMP for each in (column, *read))
@@ -188,14 +182,9 @@ class _Change:
         """Return how UPDATE must fill an added column; None if ALTER TABLE can do it."""
         if column.declared_json and not (column.nullable or column.has_default or column.is_encrypted):
             return Fill("'null'")
-        if not column.default_expr or column.is_encrypted:
+        if not fills_default(column, self._fills):
             return None
-        expr = parse_expression(column.default_expr)
-        timeless = rebuilt(expr, lambda node: _NULL if isinstance(node, ast.Call) and node.name in _OF_THE_CLOCK else node)
-        assert isinstance(timeless, ast.Expr)
-        if find_nondeterministic(timeless) is None and column.number not in self._fills:
-            return None
-        if not all(map(self._keeps_values, names_in(expr))):
+        if not all(map(self._keeps_values, names_in(parse_expression(column.default_expr)))):
             raise unsupported(
                 "a nondeterministic default that reads a column that the same ALTER TABLE adds or converts, on a cluster; "
                 "use two ALTER TABLE statements"
@@ -236,7 +225,7 @@ class _Change:
         self.prepare += [
             Step(f"ALTER TABLE {table} ADD COLUMN {name} {column_type} NULL INVISIBLE", undo),
             Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({fill.text})"),
-            Step(_fill(self._old, name, fill.text), settings=", ".join([_STRICT, *fill.settings])),
+            Step(fill_statement(self._old, name, fill.text), settings=", ".join([_STRICT, *fill.settings])),
         ]
 
     # ── keys and constraints ──
@@ -300,9 +289,6 @@ class _Change:
         return " REMOVE PARTITIONING" if after is None else clause(after)
 
 
-_NULL: Final = ast.Literal(ast.LiteralKind.NULL, None)
-
-
 def _with_names(text: str, names: Mapping[str, str]) -> str:
     return deparse(rename_columns(parse_expression(text), names))
 
@@ -325,20 +311,3 @@ def _keys(table: Table, renames: Mapping[str, str]) -> dict[str, tuple[str, tupl
 def _differ_in_ignored(one: tuple[str, tuple[int, ...]], other: tuple[str, tuple[int, ...]]) -> bool:
     """Tell whether only IGNORED differs, which MariaDB overlooks in an index that is dropped and added again."""
     return one != other and (one[0].removesuffix(_IGNORED), one[1]) == (other[0].removesuffix(_IGNORED), other[1])
-
-
-def _fill(table: Table, column: str, value: str) -> str:
-    """Return a statement that sets a column wherever it is NULL, in small transactions along the table's first key."""
-    unchanged = [f"{quote_name(each.name)} = {quote_name(each.name)}" for each in table.columns if each.on_update_now]
-    update = f"UPDATE {name_of(table)} SET {', '.join([f'{column} = {value}', *unchanged])} WHERE {column} IS NULL"
-    first = next((index.parts[0] for index in table.indexes if index.unique and not index.parts[0].length), None)
-    if first is None and not table.row_key:
-        return update
-    key = ROW_KEY if table.row_key or first is None else quote_name(first.column)
-    rest = f"FROM {name_of(table)} WHERE {key} > fauna_low ORDER BY {key} LIMIT 1 OFFSET {_FILLED_AT_ONCE}"
-    return (
-        f"BEGIN NOT ATOMIC DECLARE fauna_low, fauna_high TYPE OF {name_of(table)}.{key}; "
-        f"SET fauna_low = (SELECT MIN({key}) FROM {name_of(table)}), fauna_high = (SELECT {key} {rest}); "
-        f"WHILE fauna_high IS NOT NULL DO {update} AND {key} >= fauna_low AND {key} < fauna_high; "
-        f"SET fauna_low = fauna_high, fauna_high = (SELECT {key} {rest}); END WHILE; {update}; END"
-    )

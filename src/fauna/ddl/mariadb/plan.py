@@ -15,6 +15,7 @@ from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import definitions, programs
 from fauna.ddl.mariadb.alter import alter_table, method_clauses, unsupported_method
 from fauna.ddl.mariadb.definitions import name_of
+from fauna.ddl.mariadb.fills import takes_sequence_values
 from fauna.ddl.mariadb.partitions import WITH_OTHER_TABLE, alter_partitions
 from fauna.ddl.mariadb.script import Name, Script, Step, in_database
 from fauna.ddl.mariadb.secrets import must_not_need_plaintext
@@ -22,11 +23,10 @@ from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.ddl.mariadb.shards import without_foreign_keys
 from fauna.ddl.planned import Temporaries
 from fauna.errors import error, unsupported
-from fauna.parser import ast, parse_expression
+from fauna.parser import ast
 from fauna.parser.ast.partitions import RemovePartitioning
 from fauna.parser.ast.routines import AlterRoutine
 from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
-from fauna.parser.trees import walk
 
 _RENAMING: Final = (SHARED, "renaming")
 _RENAMED: Final = (SHARED, "renamed")
@@ -84,7 +84,9 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     _must_not_be_aliases(change)
     planner = _PLANNERS.get(type(statement))
     script = planner(statement, change) if planner is not None else Script()
-    if isinstance(statement, (ast.CreateTable, ast.AlterTable)) and _takes_sequence_values(change):
+    defines_table = isinstance(statement, (ast.CreateTable, ast.AlterTable))
+    if defines_table and any(map(takes_sequence_values, difference.made_tables(change.before, change.after))):
+        # A default may name its sequence without the database.
         return in_database(script, change.database or change.resolve(statement.table)[0])
     if not isinstance(statement, _WITH_PROGRAMS):
         return script
@@ -103,13 +105,6 @@ def _must_not_be_aliases(change: Change) -> None:
     for relation in difference.made(change.before, change.after):
         if is_alias(relation.name) and change.before.relation(relation.schema, relation.name) is None:
             raise error("WRONG_TABLE_NAME", relation.name)
-
-
-def _takes_sequence_values(change: Change) -> bool:
-    """Tell whether a default of a changed table names a sequence, which may be without its database."""
-    tables = difference.made_tables(change.before, change.after)
-    defaults = [parse_expression(column.default_expr) for table in tables for column in table.columns if column.default_expr]
-    return any(isinstance(node, (ast.NextValue, ast.SetValue)) for default in defaults for node in walk(default))
 
 
 def _replacing(drop: str, create: str, name: Name) -> Script:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple
@@ -15,9 +15,10 @@ from fauna.catalog.mariadb import server_zone
 from fauna.catalog.schema import Table, View
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb import server_expressions
-from fauna.ddl.mariadb.alter import converts_timestamps
+from fauna.ddl.mariadb.alter import converts_timestamps, unsupported_method
+from fauna.ddl.mariadb.fills import locked_for_fill
 from fauna.ddl.mariadb.plan import Change, server_plan
-from fauna.ddl.mariadb.script import Script
+from fauna.ddl.mariadb.script import Name, Script
 from fauna.ddl.mariadb.secrets import must_keep_secrets
 from fauna.ddl.mariadb.shards import Alteration, alteration_of, must_close, on_each_shard
 from fauna.ddl.mariadb.system_zone import checked_system_zone
@@ -58,6 +59,7 @@ class _Work(NamedTuple):
 
     refusal      the planner's error for a statement that goes to MariaDB regardless
     not_instant  the error if MariaDB refuses an ALGORITHM=INSTANT that the client has not written
+    locked       the tables that no other session may use while the script runs, with one shard
     """
 
     seen: Loaded
@@ -66,6 +68,7 @@ class _Work(NamedTuple):
     refusal: SqlError | None = None
     alteration: Alteration | None = None
     not_instant: SqlError | None = None
+    locked: Sequence[Name] = ()
 
 
 class ClusterDdl:
@@ -161,12 +164,17 @@ class ClusterDdl:
             return self._native(session, statement, plan, change, problem)._replace(seen=seen)
         change.after = planned.catalog
         native_ddl.must_be_readable(change)
+        locked: Sequence[Name] = ()
         if planned.commits:
             server_expressions.check_zones(
                 difference.lost_tables(draft, change.after), difference.made_tables(draft, change.after)
             )
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
             change.fills = server_expressions.session_fills(*tables, _changed_settings(session), partial(evaluate, session))
+            if not change.is_sharded:  # with several shards, the fill runs on a copy of the closed table
+                locked = locked_for_fill(*tables, change.fills, self._intents.has_rows)
+            if locked and statement.lock == "NONE":
+                raise unsupported_method(statement, "for a default that reads columns or depends on the session, on a cluster")
             must_keep_secrets(*tables, self._intents.has_rows)
             self._must_fill_alike(session, *tables)
             if zone != named and not timestamp.is_utc(named) and converts_timestamps(*tables):
@@ -176,7 +184,7 @@ class ClusterDdl:
         script = server_plan(statement, change) if planned.commits else Script()
         intent = Intent(script, store.changed_entries(draft, change.after), change.after.next_id)
         if not change.is_sharded or not planned.commits:
-            return _Work(seen, planned, intent)
+            return _Work(seen, planned, intent, locked=locked)
         cross_shard_keys.check(draft, change.after)
         if not isinstance(statement, ast.AlterTable) or (tables := change.altered(statement)) is None:
             return _Work(seen, planned, intent)
@@ -239,7 +247,7 @@ class ClusterDdl:
         if has_locks:
             self._intents.must_hold_tables(runner, work.seen, intent)
         elif work.seen.catalog.slots.shards == 1:  # with several shards, `apply` closes the tables
-            exclusion = self._intents.locking_trigger_tables(runner, work.seen, intent, wait_s, session.watch.stop_reason)
+            exclusion = self._intents.locking_tables(runner, work.seen, intent, work.locked, wait_s, session.watch.stop_reason)
         with exclusion, self._intents.publisher.defining(session):
             try:
                 applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)

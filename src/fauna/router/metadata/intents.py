@@ -136,11 +136,13 @@ class Intents:
         return applied
 
     @contextlib.contextmanager
-    def locking_trigger_tables(self, runner: Runner, seen: Loaded, intent: Intent, wait_s: int, stop: Stop) -> Iterator[None]:
-        """Lock the tables whose triggers change, if MariaDB has no step that would wait for the sessions that use them.
+    def locking_tables(
+        self, runner: Runner, seen: Loaded, intent: Intent, needed: Sequence[Name], wait_s: int, stop: Stop
+    ) -> Iterator[None]:
+        """Lock the `needed` tables, and those whose triggers change without a step on MariaDB that waits for their users.
 
-        Statements that queue behind the lock were planned with the old triggers, so they start again."""
-        names = _unlocked_tables(seen.catalog, intent)
+        Statements that queue behind the lock were planned with the old definitions, so they start again."""
+        names = [*needed, *_unlocked_tables(seen.catalog, intent)]
         if not names:
             yield
             return
