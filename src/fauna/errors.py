@@ -188,6 +188,12 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "NO_SUCH_TABLE": (1146, "42S02", "Table '{}.{}' doesn't exist"),
     "TOO_LONG_STRING": (1162, "42000", "Result string is longer than 'max_allowed_packet' bytes"),
     "SERVER_SHUTDOWN": (1053, "08S01", "Server shutdown in progress"),
+    "REQUEST_TOO_LARGE": (
+        1153,
+        "HY000",
+        "A row takes {:,} bytes in the query node's request to a data node, whose 'max_allowed_packet' is {:,}. "
+        "Write less at once, or raise that setting on the data nodes",
+    ),
     "NET_PACKET_TOO_LARGE": (1153, "08S01", "Got a packet bigger than 'max_allowed_packet' bytes"),
     "NET_READ_ERROR": (1158, "08S01", "Got an error reading communication packets"),
     "NET_READ_INTERRUPTED": (1159, "08S01", "Got timeout reading communication packets"),

@@ -479,3 +479,11 @@ def test_a_deadlock_of_named_locks_ends_only_the_statement(group, client, statem
 def test_a_converted_time_gets_the_sessions_date(client: pymysql.Connection, to: str, value: str) -> None:
     rows(client, "CREATE TABLE t (a TIME)", "INSERT INTO t VALUES ('01:00')", "SET time_zone = '+02:00', timestamp = 1593559800")
     assert rows(client, f"ALTER TABLE t MODIFY a {to}", "SELECT CONCAT(a) FROM t") == ((value,),)
+
+
+def test_a_row_too_large_to_send_fails_alone(group, client):
+    size = group.server.query("SELECT @@max_allowed_packet")[0][0] // 2
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, b LONGBLOB)", "SET plan_all_statements = ON", "BEGIN")
+    run(client, "INSERT INTO t VALUES (1, '')")
+    assert errno(client, f"INSERT INTO t VALUES (2, ''), (3, REPEAT(x'ff', {size}))") == 1153
+    assert run(client, "COMMIT", "SELECT id FROM t") == [(1,)]

@@ -37,12 +37,17 @@ _Result = TypeVar("_Result")
 
 
 class Target(NamedTuple):
-    """A replica group as a link reaches it. `name` returns its shard, or None while the cluster has only one."""
+    """A replica group as a link reaches it.
+
+    name              returns its shard, or None while the cluster has only one
+    packet_bytes_max  returns its primary's max_allowed_packet, or 0 if that is not known yet
+    """
 
     bridge: LoopBridge
     pool: Pool
     kills: Kills
     name: Callable[[], int | None]
+    packet_bytes_max: Callable[[], int]
 
 
 class _Exchange(Call[list[Reply]], Collector):
@@ -86,7 +91,10 @@ class _Exchange(Call[list[Reply]], Collector):
         stamp = self._backend.take_stamp() if self._effect is Effect.COMMITS else ""
         own = [f"SET {', '.join(changes.values())}"] * bool(changes) + [stamp] * bool(stamp)
         self._own = len(own)
-        return b"\x03" + ";".join([*own, *self._statements]).encode("utf-8", "surrogateescape")
+        payload = b"\x03" + ";".join([*own, *self._statements]).encode("utf-8", "surrogateescape")
+        if 0 < (limit := self._target.packet_bytes_max()) <= len(payload):  # MariaDB would close the connection
+            raise error("REQUEST_TOO_LARGE", len(payload), limit)
+        return payload
 
     def answer(self, data: bytes, *, last: bool) -> None:
         self._pieces.append(data)

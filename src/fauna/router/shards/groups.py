@@ -62,7 +62,10 @@ class ShardGroup:
         self.pool = pool = Pool(self.primary, node, tls, SHARED_MAX, WAIT_S)
         self.control = ControlConnection(pool)
         self.ddl = DdlConnection(pool, self.control)
-        self.target = Target(LoopBridge(), pool, Kills(self.control, sessions), lambda: shard if is_sharded() else None)
+        self.target = Target(
+            LoopBridge(), pool, Kills(self.control, sessions), lambda: shard if is_sharded() else None,
+            lambda: self.control.packet_bytes_max,
+        )  # fmt: skip
         self.idle: list[Link] = []
         self.is_tended = False
         self._reachability = Reachability(coordinator, self.primary, node, tls, lambda: pool.is_connected)
