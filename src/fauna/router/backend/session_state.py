@@ -8,7 +8,6 @@ from typing import Final
 from fauna.ddl.mariadb.programs import OWN_TRIGGERS
 
 _COM_STMT_EXECUTE: Final = 0x17
-_COM_STMT_RESET: Final = 0x1A
 _NUMBER_END: Final = 5
 _RUNS_TRIGGERS: Final = f"{OWN_TRIGGERS}=1"
 _HEAD_BYTES: Final = 10  # of COM_STMT_EXECUTE, before the NULL bitmap
@@ -87,8 +86,6 @@ class Prepared:
         """Translate the client's command on this statement for the server."""
         if payload[0] == _COM_STMT_EXECUTE:
             self.cursor = payload[_NUMBER_END] != 0
-        elif payload[0] == _COM_STMT_RESET:
-            self.cursor = False
         if payload[0] == _COM_STMT_EXECUTE and self.parameters:
             bound = _HEAD_BYTES + (self.parameters + 7 >> 3)
             types_end = bound + 1 + 2 * self.parameters

@@ -109,7 +109,7 @@ class Recovery:
                 rollback()
                 with suppress(SqlError):  # so that the next attempt succeeds
                     self.complete_all(shard)
-                raise error("ROLLED_BACK_ON_SHARDS", f"shard {shard} was recovering another transaction")
+                raise error("ROLLED_BACK_ON_SHARDS", f"shard {shard} has failed over, or was recovering another transaction")
 
     def _is_intact(self, shard: int, generation: int, status: ShardStatus) -> bool:
         """Tell whether the shard has had all committed and XA-prepared transactions ever since it had this generation.
