@@ -102,6 +102,10 @@ def _upper(name: str, value: Value) -> Value:
     return _text(name, value).upper()
 
 
+def _lower(name: str, value: Value) -> Value:
+    return _text(name, value).lower()
+
+
 def _engine(name: str, value: Value) -> Value:
     return None if value is None and name == "default_tmp_storage_engine" else engine_name(_text(name, value))
 
@@ -296,6 +300,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("innodb_strict_mode", True, check=_boolean),
     Variable("innodb_version", "10.11.14", "global", read_only=True),
     Variable("interactive_timeout", 28800, check=_integer(1, 31536000)),
+    Variable("join_cache_level", 2, check=_integer(0, 8)),
     Variable("join_buffer_size", 262144, check=_integer(128, UINT64_MAX)),
     Variable("last_insert_id", 0, "session", _integer(0, UINT64_MAX)),
     Variable("identity", 0, "session", _integer(0, UINT64_MAX)),
@@ -341,6 +346,8 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("optimizer_prune_level", 2, check=_integer(0, 2)),
     Variable("optimizer_search_depth", 62, check=_integer(0, 62)),
     Variable("optimizer_switch", "index_merge=on", check=_text),
+    Variable("optimizer_trace", "enabled=off", check=_only("enabled=off", _lower)),
+    Variable("optimizer_use_condition_selectivity", 4, check=_integer(1, 5)),
     Variable("performance_schema", False, "global", read_only=True),
     Variable("port", 3306, "global", read_only=True),
     Variable("profiling", False, check=_reset(False, _boolean)),
@@ -448,7 +455,7 @@ INERT: Final[Mapping[str, tuple[str, ...]]] = {
         net_buffer_size net_retry_count optimizer_prune_level optimizer_search_depth optimizer_switch query_cache_limit
         query_cache_size query_cache_type read_buffer_size read_rnd_buffer_size slow_launch_time sort_buffer_size
         sql_buffer_result table_definition_cache table_open_cache thread_cache_size tmp_table_size transaction_alloc_block_size
-        use_stat_tables max_length_for_sort_data old_alter_table""".split()),
+        use_stat_tables max_length_for_sort_data old_alter_table join_cache_level optimizer_use_condition_selectivity""".split()),
     "concerns a log that is off: the binary or the general log": (
         "binlog_format", "log_bin_trust_function_creators", "log_warnings", "server_id", "sql_log_bin", "sql_log_off",
     ),
