@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 
 import pymysql
@@ -243,11 +243,16 @@ def test_a_failover_while_row_security_is_enabled(group, root, application):
     assert run(application, "SELECT v FROM t") == [(10,)]
 
 
-@pytest.mark.xfail(strict=True, reason="the query node closes the client's connection once it has requested the file")
-def test_a_failover_during_load_data_keeps_the_connection(group, root):
-    root._read_timeout = 60
-    root._execute_command(COMMAND.COM_QUERY, "LOAD DATA LOCAL INFILE 'rows' INTO TABLE t (v)")
-    assert root._read_packet().is_load_local_packet()
+def _begin_upload(client):
+    client._read_timeout = 60
+    client._execute_command(COMMAND.COM_QUERY, "LOAD DATA LOCAL INFILE 'rows' INTO TABLE t (v)")
+    assert client._read_packet().is_load_local_packet()
+
+
+@pytest.mark.parametrize(("start", "expected"), [("DO 0", 1180), ("BEGIN", 1213), ("SET autocommit = 0", 1213)])
+def test_a_failover_during_load_data_keeps_the_connection(group, root, start, expected):
+    run(root, start)
+    _begin_upload(root)
     root.write_packet(b"1\n" * 1000)
     until(lambda: group.server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'LOAD DATA%'"))
     fail_over(group)
@@ -255,8 +260,42 @@ def test_a_failover_during_load_data_keeps_the_connection(group, root):
     root.write_packet(b"")
     with pytest.raises(pymysql.MySQLError) as lost:
         root._read_packet()
-    assert lost.value.args[0] in (1180, 1213)
+    assert lost.value.args[0] == expected
     assert run(root, "SELECT COUNT(*) FROM t") == [(3,)]
+
+
+def test_a_file_is_read_no_faster_than_the_data_node_loads_it(group, root):
+    """A row lock stops MariaDB at the first line. The query node must then stop reading instead of buffering the file."""
+    line, sent = b"1" + b" " * 1022 + b"\n", []
+
+    def upload():
+        for _ in range(128):
+            sent.append(root.write_packet(line * 1024))
+        root.write_packet(b"")
+        return root._read_packet().is_ok_packet()
+
+    def has_stalled():
+        before = len(sent)
+        return wait([uploading], 0.5).done or len(sent) == before > 0
+
+    with group.node.connect(database="relay") as holder, ThreadPoolExecutor() as threads:
+        run(holder, "BEGIN", "SELECT * FROM t FOR UPDATE")
+        _begin_upload(root)
+        uploading = threads.submit(upload)
+        try:
+            until(has_stalled)
+            assert len(sent) < 100
+        finally:
+            run(holder, "COMMIT")
+        assert uploading.result()
+    assert run(root, "SELECT COUNT(*) FROM t") == [(3 + 128 * 1024,)]
+
+
+def test_optimizer_variables_are_known(root):
+    assert run(root, "SET join_cache_level = 4, optimizer_trace = 'enabled=off'", "SELECT @@join_cache_level FROM t LIMIT 1") == [
+        (4,)
+    ]
+    assert errno(root, "SET optimizer_trace = 'enabled=on'") == 1235
 
 
 def test_the_slow_log_can_be_switched_on(group, root):

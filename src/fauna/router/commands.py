@@ -17,6 +17,7 @@ from fauna.router.backend.catalog_version import StaleCatalog
 from fauna.router.backend.session import BackendSession
 from fauna.router.classify import LOCAL, Route
 from fauna.router.dispatch import dispatch
+from fauna.router.file_upload import FileUpload
 from fauna.router.loop_bridge import LoopSteps
 from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import NOT_UNDERSTOOD, RouterPrepared, Then
@@ -30,7 +31,6 @@ from fauna.wire import commands, protocol
 from fauna.wire.backend import Session
 from fauna.wire.command_phase import CommandPhase
 from fauna.wire.connection import Connection
-from fauna.wire.framing import frame
 
 _Handler = Callable[[bytes], None]
 _NEED_CATALOG: Final = (protocol.COM_INIT_DB, protocol.COM_FIELD_LIST, protocol.COM_REFRESH)
@@ -61,6 +61,7 @@ class RouterCommands(CommandPhase):
         self._attempt: tuple[_Handler, bytes, int] | None = None  # the current command, should it have to be routed again
         self._fallback: tuple[Route, bytes] | None = None  # a text that the local session runs if MariaDB does not understand it
         self._task: asyncio.Task[Any] | None = None
+        self._upload: FileUpload | None = None
 
     @property
     def in_transaction(self) -> bool:
@@ -292,6 +293,8 @@ class RouterCommands(CommandPhase):
             return
         if isinstance(problem, StaleCatalog):
             self._route_again(problem)
+        elif self._upload is not None:
+            self._upload.fail(problem)
         else:
             self.reply.fail(problem)
 
@@ -302,19 +305,11 @@ class RouterCommands(CommandPhase):
     def wants_file(self, data: bytes) -> None:
         """Forward the file request.  The client's next payloads are the file, up to an empty one."""
         self._fallback = None
-        incoming = self._incoming
-        incoming.reader.expect(data[3] + 1)
-        incoming.on_payload = self._file_payload
-        self._connection.write(data)
-        incoming.busy = False
-        self.reply.workers.loop.call_soon(self.reply.resume, incoming.pump)
+        self._upload = FileUpload(self.reply, self._server, self._end_upload)
+        self._upload.start(data)
 
-    def _file_payload(self, payload: bytes) -> None:
-        incoming = self._incoming
-        self._server.send_file(frame(payload, incoming.reader.sequence - 1))
-        if not payload:
-            incoming.on_payload = self.payload
-            self.reply.begin_wait()
+    def _end_upload(self) -> None:
+        self._upload, self._incoming.on_payload = None, self.payload
 
     # --- reset and change of user ---
 

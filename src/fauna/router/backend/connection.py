@@ -71,6 +71,7 @@ class BackendConnection(asyncio.Protocol):
     address        the proxy's address
     reading        reads the last owner's `outcome`; the next user of the connection waits for it
     stopping       is done when the KILL that is under way can no longer arrive; the next command waits for it
+    on_writable    is called once, when `write_paused` ends
     commands       the number of commands whose replies it has expected
     proxy_version  the catalog version that the proxy reported for the last command, or 0: either it has not forwarded the
                    command, or the version rose before the reply began
@@ -93,6 +94,8 @@ class BackendConnection(asyncio.Protocol):
         self.reading: asyncio.Task[None] | None = None
         self.stopping: asyncio.Future[None] | None = None
         self.transport: asyncio.Transport
+        self.write_paused = False
+        self.on_writable: Callable[[], None] | None = None
         self.proxy_version = self.commands = 0
         self._takes_commands = False  # the proxy is of a release that has commands of its own
         self._version = UNCHECKED  # to which the proxy ties this connection's commands
@@ -180,6 +183,14 @@ class BackendConnection(asyncio.Protocol):
             self.end = ResponseParser(self.deprecate_eof)
             self.open = True
             self._greeted.set_result(None)
+
+    def pause_writing(self) -> None:
+        self.write_paused = True
+
+    def resume_writing(self) -> None:
+        resume, self.on_writable, self.write_paused = self.on_writable, None, False
+        if resume is not None:
+            resume()
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.open = False

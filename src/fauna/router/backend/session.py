@@ -181,6 +181,7 @@ class BackendSession:
         self._losses = 0  # of connections, while they ran the command
         self._began_s = 0.0  # when it was sent, unless it is a read
         self._begun = False  # the client has a part of the reply
+        self._wants_file = False  # that part ends with a request for a file, which an error may follow
         self._transaction_lost = False  # these two losses are not yet reported
         self._state_lost: dict[str, None] = {}
         self._ended = False
@@ -283,7 +284,7 @@ class BackendSession:
         self._client = client
         self._command = command
         self.running = True
-        self._begun = self._cancelled = False
+        self._begun = self._wants_file = self._cancelled = False
         self._losses = 0
         if command is not READ:
             self._began_s = monotonic()
@@ -568,10 +569,10 @@ class BackendSession:
                 self._backends.wake()
             self._client.answer(data, last=True)
         elif verdict == FILE_WANTED:
-            self._begun = True
+            self._begun = self._wants_file = True
             self._client.wants_file(data)
         else:
-            self._begun = True
+            self._begun, self._wants_file = True, False
             self._client.answer(data, last=False)
 
     def _failed(self, backend: BackendConnection, reply: bytes) -> bytes:
@@ -614,7 +615,7 @@ class BackendSession:
             self._begun = False
         if self._stale is not None:
             self._fail_as_stale()
-        elif self._begun:
+        elif self._begun and not self._wants_file:
             self.running = False
             self._client.break_off()
         elif kept_at_once or command.commits and (in_transaction or command.writes):
@@ -624,6 +625,9 @@ class BackendSession:
             if self.unread:
                 self.leaving(self, None)  # the next connection does not have this statement's outcome
             self.refused(error("OUTCOME_UNKNOWN"))
+        elif self._wants_file:  # the client cannot send its file again
+            self._transaction_lost = True
+            self._run_again()
         elif self._losses >= _RESENDS_MAX and not in_transaction:
             self.refused(error("SERVER_LOST_REPEATEDLY", self._losses + 1))
         else:
@@ -657,10 +661,14 @@ class BackendSession:
         if self.backend is not None and self.backend.open:
             self.backend.send_without_reply(_COM_STMT_CLOSE + prepared.backend_id.to_bytes(4, "little"))
 
-    def send_file(self, packet: bytes) -> None:
-        """Forward a packet of the requested file."""
-        if self.backend is not None:
-            self.backend.transport.write(packet)
+    def send_file(self, packet: bytes, on_writable: Callable[[], None]) -> bool:
+        """Forward a packet of the requested file.  Return False if the next one must wait for the call of `on_writable`."""
+        backend = self.backend
+        if backend is None:
+            return True
+        backend.transport.write(packet)
+        backend.on_writable = on_writable if backend.write_paused else None
+        return not backend.write_paused
 
     # --- the end -------------------------------------------------------------------------------------------------------
 
