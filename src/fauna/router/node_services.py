@@ -69,8 +69,8 @@ class NodeServices:
         return connection in self._first.kills.ids or connection <= 0
 
     def kill(self, connection: int, account: tuple[str, str] | None, *, query_only: bool) -> None:
-        bridge, _, kills, _ = self._first
-        bridge.wait_for(lambda: kills.elsewhere(connection, account and Name(*account), query_only=query_only))
+        kills = self._first.kills
+        self._first.bridge.wait_for(lambda: kills.elsewhere(connection, account and Name(*account), query_only=query_only))
 
     def share_globals(self, changes: Mapping[str, Any]) -> None:
         self._first.bridge.wait_for(lambda: self._settings.share(changes))

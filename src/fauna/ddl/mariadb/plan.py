@@ -84,8 +84,8 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     _must_not_be_aliases(change)
     planner = _PLANNERS.get(type(statement))
     script = planner(statement, change) if planner is not None else Script()
-    defines_table = isinstance(statement, (ast.CreateTable, ast.AlterTable))
-    if defines_table and any(map(takes_sequence_values, difference.made_tables(change.before, change.after))):
+    made = difference.made_tables(change.before, change.after)
+    if isinstance(statement, (ast.CreateTable, ast.AlterTable)) and any(map(takes_sequence_values, made)):
         # A default may name its sequence without the database.
         return in_database(script, change.database or change.resolve(statement.table)[0])
     if not isinstance(statement, _WITH_PROGRAMS):
