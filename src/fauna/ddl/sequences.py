@@ -5,7 +5,7 @@ The settings are in the catalog; the next value is the one row of s<id>(next, cy
 
 from __future__ import annotations
 
-from fauna.catalog.schema import Sequence
+from fauna.catalog.schema import Sequence, View
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.parser import ast
@@ -79,6 +79,10 @@ def drop_sequences(work: DdlWork, statement: ast.DropSequence) -> None:
         relation = None if statement.temporary else work.find(name)  # there are no temporary sequences
         if isinstance(relation, Sequence):
             work.drop(relation)
+        elif isinstance(relation, View) and statement.if_exists:
+            work.notes.add("IT_IS_A_VIEW", f"{relation.schema}.{relation.name}")
+        elif relation is not None and statement.if_exists:
+            work.notes.add("NOT_SEQUENCE2", relation.schema, relation.name)
         elif relation is not None:
             raise error("NOT_SEQUENCE2", work.schema_of(name), name.name)
         else:
