@@ -385,6 +385,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "Table '{}' is specified twice, both as a target for '{}' and as a separate source for data",
     ),
+    "VIEW_PREVENT_UPDATE": (1443, "HY000", "The definition of table '{}' prevents operation {} on table '{}'"),
     "MULTI_UPDATE_KEY_CONFLICT": (
         1706,
         "HY000",

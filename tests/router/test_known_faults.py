@@ -311,3 +311,10 @@ def test_the_slow_log_can_be_switched_on(group, root):
 
 def test_a_statement_may_be_larger_than_16_megabytes(root):
     assert run(root, f"SELECT LENGTH('{'a' * 20_000_000}') AS n FROM t WHERE id = 1") == [(20_000_000,)]
+
+
+def test_a_table_is_not_replaced_by_a_query_whose_policy_reads_it(root):
+    run(root, "CREATE TABLE allowed AS SELECT 10 AS v", "CREATE POLICY p ON t USING (v IN (SELECT v FROM allowed))")
+    run(root, "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+    assert errno(root, "CREATE OR REPLACE TABLE allowed AS SELECT v FROM t") == 1093
+    assert run(root, "SELECT v FROM allowed") == [(10,)]

@@ -16,6 +16,7 @@ from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, poli
 from fauna.ddl.column_definition import define_column, moved_columns
 from fauna.ddl.column_revisions import in_revision_of_database
 from fauna.ddl.ddl_work import DdlWork
+from fauna.ddl.dependencies import uses_of
 from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
 from fauna.ddl.sqlite import tables
@@ -64,8 +65,10 @@ def _check_replacement(work: DdlWork, statement: ast.CreateTable, schema: str) -
     like = statement.like
     if like is not None and (work.schema_of(like), like.name) == (schema, name) and work.find(like) is existing:
         raise error("NONUNIQ_TABLE", name)
-    for node in walk(statement.query) if existing is not None else ():
-        if isinstance(node, ast.NamedTable) and node.table.name == name and work.find(node.table) is existing:
+    for use in uses_of(work, statement.query) if existing is not None and statement.query is not None else ():
+        if use.relation is existing and use.view:
+            raise error("VIEW_PREVENT_UPDATE", use.view, "CREATE", name)
+        if use.relation is existing:
             raise error("UPDATE_TABLE_USED", name, "CREATE")
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypeVar
 
 from fauna.ddl.planned import SelectedColumn
 from fauna.ddl.qualified_names import bare_names, item_name, merges_columns
@@ -16,6 +16,7 @@ from fauna.parser import ast
 from fauna.parser.trees import rebuilt, replaced, walk
 
 SelectColumns = Callable[[ast.Query], Sequence[SelectedColumn]]
+_Tree = TypeVar("_Tree")
 
 
 def settled(query: ast.Query, select_columns: SelectColumns, schema: str | None) -> ast.Query:
@@ -36,7 +37,7 @@ def settled(query: ast.Query, select_columns: SelectColumns, schema: str | None)
     return placed
 
 
-def with_hidden_tables_qualified(query: ast.Query, schema: str) -> ast.Query:
+def with_hidden_tables_qualified(query: _Tree, schema: str) -> _Tree:
     """Add `schema` to each table that has the name of a common table expression, where that is not in scope."""
     names = {node.name.lower() for node in walk(query) if isinstance(node, ast.Cte)}
 
@@ -52,7 +53,7 @@ def with_hidden_tables_qualified(query: ast.Query, schema: str) -> ast.Query:
 
         return replaced(tree, change)
 
-    found: ast.Query = visit(query, frozenset()) if names else query
+    found: _Tree = visit(query, frozenset()) if names else query
     return found
 
 

@@ -12,6 +12,7 @@ from fauna.catalog.view_names import kept
 from fauna.ddl.column_definition import check_column_name
 from fauna.ddl.create_table import inheriting, selected_column, with_implicit_default
 from fauna.ddl.ddl_work import DdlWork
+from fauna.ddl.dependencies import uses_of
 from fauna.ddl.planned import SelectedColumn
 from fauna.ddl.qualified_names import with_resolved_names
 from fauna.ddl.view_text import settled, uses_names, with_hidden_tables_qualified, with_names
@@ -39,6 +40,8 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
         if not statement.or_replace and not statement.alter:
             raise error("TABLE_EXISTS", name)
     _check_query(work, statement.query)
+    if existing is not None and any(use.relation is existing for use in uses_of(work, statement.query)):
+        raise error("NO_SUCH_TABLE", schema, name)  # the view would read itself
     selected = work.context.select_columns(statement.query)
     if statement.columns and len(statement.columns) != len(selected):
         raise error("VIEW_WRONG_LIST")

@@ -54,7 +54,11 @@ def _accesses(requirements: Iterable[RequiredPrivilege], *, writes: bool = False
 
 def check_plan(session: State, requirements: RequiredPrivileges, *, writes: bool = False) -> None:
     """Check a query or a write.  writes: it locks the rows that it reads exclusively."""
-    _check(session, accesses_of_plan(session, requirements, writes=writes))
+    wanted = accesses_of_plan(session, requirements, writes=writes)
+    for key in session.table_locks.reserved_by(session.client.connection_id) if session.transactions.within else ():
+        if key in wanted:  # a function of CREATE TABLE … SELECT must not see the half-filled table
+            raise error("NO_SUCH_TABLE", *key)
+    _check(session, wanted)
 
 
 def check_statement(session: State, statement: ast.Statement, requirements: Iterable[RequiredPrivilege]) -> None:

@@ -505,17 +505,10 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: Onlin
     run = replace(run, explain=partial(run_plans.explain, session, catalog=catalog))
     if locks:
         run = locking_reads.with_parts_locked(session, run, locks, ())
-    try:
-        with session.hashes.at_once():
-            counts = session.executor.insert(run, [(insert, ((),))], ())
-        run_plans.keep_generated_id(session, insert, statement, counts)
-        return counts.affected, counts.insert_id
-    except SqlError as problem:
-        # A function has used the table that OR REPLACE has just dropped.
-        for table in difference.lost_tables(session.storage.catalog, plan.catalog):
-            if problem.message == f"no such table: {table.physical}":
-                raise error("UPDATE_TABLE_USED", table.name, "CREATE") from None
-        raise
+    with session.hashes.at_once():
+        counts = session.executor.insert(run, [(insert, ((),))], ())
+    run_plans.keep_generated_id(session, insert, statement, counts)
+    return counts.affected, counts.insert_id
 
 
 def drop_temporaries(session: State) -> None:

@@ -119,6 +119,11 @@ class TableLocks:
         """Drop the session's lock, and wake all waiting statements."""
         self._drop(self._locks, session)
 
+    def reserved_by(self, session: int) -> Accesses:
+        """Return the tables that the session is filling."""
+        found = self._reservations.get(session)
+        return {} if found is None or found.pending else found.tables
+
     def grant_reservation(self, session: int) -> None:
         """Make the session's pending reservation, if any, final."""
         with self._mutex:
