@@ -30,11 +30,14 @@ def test_writes_agree(mariadb_server: Server, faunadb_server: Server, four_shard
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("user", ["root", "ordinary"])
 @pytest.mark.parametrize("plans_all", [False, True])
-def test_writes_agree_through_a_query_node(mariadb_server: Server, faunadb_server: Server, plans_all: bool) -> None:
+def test_writes_agree_through_a_query_node(mariadb_server: Server, faunadb_server: Server, plans_all: bool, user: str) -> None:
     with mariadb.start() as behind, cluster(behind) as group:
         group.node.query(f"SET GLOBAL plan_all_statements = {plans_all}")
-        report = writes.run([mariadb_server.port, faunadb_server.port, group.node.port], 1, 3000, differences_max=1)
+        group.node.query(f"GRANT ALL ON {writes.DATABASE}.* TO ordinary IDENTIFIED BY '{group.node.password}'")
+        ports = [mariadb_server.port, faunadb_server.port, group.node.port]
+        report = writes.run(ports, 1, 3000, differences_max=1, last_user=user)
     assert not report.differences, str(report.differences[0])
 
 

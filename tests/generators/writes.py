@@ -74,9 +74,9 @@ class Report:
 class Client:
     """A connection that reads all tables with one statement, which returns one row per table."""
 
-    def __init__(self, port: int, is_mariadb: bool) -> None:
+    def __init__(self, port: int, is_mariadb: bool, user: str = "root") -> None:
         self.connection = pymysql.connect(
-            host="127.0.0.1", port=port, user="root", password=PASSWORD, autocommit=True, ssl_disabled=True, conv={},
+            host="127.0.0.1", port=port, user=user, password=PASSWORD, autocommit=True, ssl_disabled=True, conv={},
             read_timeout=120,
         )  # fmt: skip
         self.is_mariadb = is_mariadb
@@ -201,12 +201,13 @@ def _shrunk(
 
 def run(
     ports: Sequence[int], seed: int, writes: int, *, differences_max: int = 5, shrink_attempts: int = 300,
-    progress: Callable[[Report], None] = lambda report: None,
+    progress: Callable[[Report], None] = lambda report: None, last_user: str = "root",
 ) -> Report:  # fmt: skip
-    """Compare `writes` writes on the servers at `ports`, which are in the order of `SERVERS`."""
+    """Compare `writes` writes on the servers at `ports`, which are in the order of `SERVERS`.  `last_user` logs in to the last."""
     report = Report()
     with ExitStack() as stack:
-        clients = [stack.enter_context(closing(Client(port, is_mariadb=not i))) for i, port in enumerate(ports)]
+        users = [*["root"] * (len(ports) - 1), last_user]
+        clients = [stack.enter_context(closing(Client(port, not i, users[i]))) for i, port in enumerate(ports)]
         comparison = Comparison(clients)
         while report.writes < writes and len(report.differences) < differences_max:
             run_seed(comparison, seed + report.schemas, min(WRITES_PER_SCHEMA, writes - report.writes), report, shrink_attempts)
