@@ -169,7 +169,7 @@ async def _serve(
         return RouterHttpSession(session, RouterSession(session, CAPABILITIES, shared), as_text=as_text)
 
     backend = _Backend(instance, pool)
-    server = WireServer(backend, settings, commands_of, kills.ids)
+    server = WireServer(backend, settings, commands_of, kills.ids, lambda number: instance.sessions.owner(number) is not None)
     with contextlib.closing(mark):
         await initial.run_in_thread(open_session, server.new_connection_id())
     await server.start(ports.mysql)
@@ -181,7 +181,7 @@ async def _serve(
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
     watch = Watch(control, pool, accounts, globals_, catalog.cache, kills)
-    EventScheduler(instance)
+    EventScheduler(instance, server.new_connection_id)  # KILL finds a session's node by its id
     members = primary.group.members.values() if primary.group is not None else ()
     host, port = settings.advertised or (settings.host, None)
     address = await asyncio.to_thread(

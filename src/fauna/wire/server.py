@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import logging
 import sys
 import time
@@ -49,10 +50,11 @@ class WireServer:
     """
 
     def __init__(
-        self, backend: Backend, settings: Settings, commands_of: CommandsOf = CommandPhase, ids: range = ALL_IDS
-    ) -> None:
+        self, backend: Backend, settings: Settings, commands_of: CommandsOf = CommandPhase, ids: range = ALL_IDS,
+        is_in_use: Callable[[int], bool] = lambda number: False,
+    ) -> None:  # fmt: skip
         """Create the server. `commands_of` creates an authenticated client's command handler; `ids` is the range of
-        connection ids.
+        connection ids, and `is_in_use` tells which of them a session still has when the range starts over.
         """
         self.backend = backend
         self.commands_of = commands_of
@@ -69,7 +71,8 @@ class WireServer:
         self._variables: Callable[[], Mapping[str, Any]] = getattr(backend, "variables", None) or partial(variables, settings)
         self._connections: dict[Connection, Timeouts] = {}
         self.ids = ids
-        self._next_id = ids.start
+        self._ids_issued = itertools.count()
+        self._is_in_use = is_in_use
         self._listening: Port | None = None
         self._shutting_down = False
         self._sweep_timer: asyncio.TimerHandle | None = None
@@ -150,10 +153,11 @@ class WireServer:
         return Connection(self, self.new_connection_id())
 
     def new_connection_id(self) -> int:
-        """Return a connection id for a new session on any front end."""
-        number = self._next_id
-        self._next_id = number + 1 if number + 1 in self.ids else self.ids.start
-        return number
+        """Return a connection id for a new session on any front end.  Any thread may call this."""
+        while True:
+            number = self.ids[next(self._ids_issued) % len(self.ids)]
+            if not self._is_in_use(number):
+                return number
 
     def admit(self, connection: Connection) -> SqlError | None:
         """Register a new connection, or return the error that refuses it."""

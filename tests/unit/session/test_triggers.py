@@ -197,3 +197,15 @@ def test_an_event_runs_in_its_own_time_zone(tmp_path: Path) -> None:
         db.execute("SET GLOBAL event_scheduler = ON")
         until(lambda: db.query("SELECT COUNT(*) FROM t")[0][0])
         assert tuple(db.query("SELECT CONCAT(ts), zone FROM t")[0]) == ("2020-01-01 00:00:00", "Asia/Kolkata")
+
+
+@pytest.mark.parametrize("completion", ["PRESERVE", "NOT PRESERVE"])
+@pytest.mark.parametrize("ending", ["SIGNAL SQLSTATE '45000'", "SET SESSION TRANSACTION READ ONLY"])
+def test_an_events_last_run_rolls_back_what_it_leaves_open(tmp_path: Path, completion: str, ending: str) -> None:
+    body = f"BEGIN INSERT INTO t VALUES (1); START TRANSACTION; INSERT INTO t VALUES (2); {ending}; END"
+    with opened(tmp_path / "data") as db:
+        db.execute("CREATE TABLE t (a INT)")
+        db.execute(f"CREATE EVENT e ON SCHEDULE AT NOW() + INTERVAL 1 SECOND ON COMPLETION {completion} DO {body}")
+        db.execute("SET GLOBAL event_scheduler = ON")
+        until(lambda: not db.query("SELECT COUNT(*) FROM information_schema.events WHERE status = 'ENABLED'")[0][0])
+        assert [row[0] for row in db.query("SELECT a FROM t")] == [1]

@@ -9,7 +9,8 @@ from __future__ import annotations
 import itertools
 import logging
 import threading
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from typing import Final
 
@@ -50,8 +51,9 @@ _connection_ids: Final = itertools.count(1 << 31)
 class EventScheduler:
     """The event scheduler of an instance.  It is thread-safe."""
 
-    def __init__(self, instance: Instance) -> None:
+    def __init__(self, instance: Instance, new_connection_id: Callable[[], int] = lambda: next(_connection_ids)) -> None:
         self._instance = instance
+        self._new_connection_id = new_connection_id
         self._changed = threading.Condition()
         self._thread: threading.Thread | None = None
         self._closing = False
@@ -129,28 +131,31 @@ class EventScheduler:
     # ── execution ──
 
     def _run(self, entry: Entry, event: Event, due: str) -> None:
-        number = next(_connection_ids)
-        user, _, host = event.definer.rpartition("@")
         try:
             if not self._instance.event_runs.claim(event, due):
                 self._reschedule_if_altered(entry, event, due)
                 return
-            session = Session(self._instance, ClientInfo(number, user, host, event.schema))
-            self._running[number] = session
-            try:
-                with suppress(_Stopped):
-                    self._carry_out(session, event)
-                if not self._closing:
-                    self._complete(session, entry, due)
-            finally:
-                del self._running[number]
-                session.close()
+            with self._session(event) as session, suppress(_Stopped):
+                self._carry_out(session, event)
+            if not self._closing:
+                self._complete(entry, due)
         except SqlError as problem:
             self._log_failure(event, problem)
         except Exception:  # noqa: BLE001 (the thread has nobody to tell)
             _LOG.exception("event %s failed", printable(f"{event.schema}.{event.name}"))
         finally:
             self._room.release()
+
+    @contextmanager
+    def _session(self, event: Event) -> Iterator[Session]:
+        """Provide a session of the event's definer.  Its end rolls back a transaction that the body has left open."""
+        number = self._new_connection_id()
+        session = self._running[number] = Session(self._instance, ClientInfo(number, *_account(event), event.schema))
+        try:
+            yield session
+        finally:
+            del self._running[number]
+            session.close()
 
     def _carry_out(self, session: Session, event: Event) -> None:
         try:
@@ -185,8 +190,10 @@ class EventScheduler:
             message = f"error {problem.errno} ({problem.sqlstate}); the message is withheld because it may quote a secret value"
         _LOG.warning("event %s failed: %s", printable(f"{event.schema}.{event.name}"), printable(message))
 
-    def _complete(self, session: Session, entry: Entry, due: str) -> None:
-        """Drop an event after its last run, or disable it if it is preserved."""
+    def _complete(self, entry: Entry, due: str) -> None:
+        """Drop an event after its last run, or disable it if it is preserved.
+
+        This needs a new session: in the body's session, DDL would commit an open transaction and obey its settings and locks."""
         with self._changed:
             self._next()
             event = entry.event
@@ -196,13 +203,14 @@ class EventScheduler:
             return
         name = ast.TableName(event.name, event.schema)
         statement = AlterEvent(name, status="DISABLED", definer=_account(event)) if event.preserve else DropEvent(name, True)
-        while True:
-            try:
-                session.run_statement(statement, (), False)
-                return
-            except MustWait as waiting:
-                with suppress(FaunaError):
-                    waiting.ticket.wait()
+        with self._session(event) as session:
+            while True:
+                try:
+                    session.run_statement(statement, (), False)
+                    return
+                except MustWait as waiting:
+                    with suppress(FaunaError):
+                        waiting.ticket.wait()
 
 
 class _Stopped(Exception):
