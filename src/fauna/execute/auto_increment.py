@@ -6,7 +6,7 @@ With several shards the instance has one counter; each shard stores what its row
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from fauna.catalog import difference
@@ -18,6 +18,7 @@ from fauna.sqltypes import INT64_MAX, INTEGERS, UINT64_MAX, from_unsigned, integ
 
 DOUBLE_LIMIT: Final = 1 << 53
 INTERVAL_DOUBLINGS_MAX: Final = 15
+_TEMPORARY_COUNTERS_MAX: Final = 10_000
 _RAISE: Final = (
     "INSERT INTO auto_increment(next, table_id) VALUES (?1, ?2) ON CONFLICT(table_id) DO UPDATE SET next = max(next, ?1)"
 )
@@ -283,8 +284,13 @@ class AutoIncrement:
         """Drop the counters of tables that DDL has changed.  The others stay, because open transactions hold values that are
         in no file yet.
         """
-        changed = [table.id for table in difference.lost_tables(before, after)]
+        self.forget_tables(difference.lost_tables(before, after))
+
+    def forget_tables(self, tables: Iterable[Table]) -> None:
+        """Drop the counters of these tables, and those of all temporary tables if there are very many.
+
+        A rollback or a routine can end a temporary table without notice, which leaves its counter here."""
         with self._lock:
-            # Temporary tables are in no catalog that could tell which has changed.
-            for number in [*changed, *(number for number in self._counters if number >= TEMPORARY_IDS)]:
+            temporary = [number for number in self._counters if number >= TEMPORARY_IDS]
+            for number in [*[table.id for table in tables], *temporary * (len(temporary) > _TEMPORARY_COUNTERS_MAX)]:
                 self._counters.pop(number, None)

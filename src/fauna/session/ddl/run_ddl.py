@@ -178,7 +178,9 @@ def _run_locked(
 
     def publish() -> None:
         """Publish the new catalog.  The locks must be held, or it could replace a later catalog."""
-        session.instance.numbers.auto_increments.forget(session.storage.catalog, plan.catalog)
+        counters, temporaries = session.instance.numbers.auto_increments, session.temporaries.by_name
+        counters.forget(session.storage.catalog, plan.catalog)
+        counters.forget_tables([table for name, table in temporaries.items() if plan.temporaries.get(name) is not table])
         if session.remote is None:  # on a query node only temporary tables get here
             session.storage.catalog = plan.catalog
         if sequence is not None:
@@ -516,6 +518,8 @@ def drop_temporaries(session: State) -> None:
 
     It never waits for the write lock, because it may run on the event loop: the next session to close tries again.
     """
+    if session.temporaries.by_name:
+        session.instance.numbers.auto_increments.forget_tables(session.temporaries.by_name.values())
     if session.remote is not None:
         session.temporaries.by_name = {}
         session.remote.reset()
