@@ -13,6 +13,7 @@ from pymysql.constants import CLIENT, COMMAND
 
 from fauna.cli import main
 from fauna.cli.cluster_data_check import _connections
+from fauna.cluster.consistency.definitions import stored_tables
 from fauna.router.shards.groups import SHARED_MAX
 from tests.harness import faunadb
 from tests.importing.test_mysql_server import uri
@@ -318,3 +319,22 @@ def test_a_table_is_not_replaced_by_a_query_whose_policy_reads_it(root):
     run(root, "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
     assert errno(root, "CREATE OR REPLACE TABLE allowed AS SELECT v FROM t") == 1093
     assert run(root, "SELECT v FROM allowed") == [(10,)]
+
+
+def test_a_running_event_can_be_killed(group, root):
+    body = "BEGIN INSERT INTO t (v, s) VALUES (CONNECTION_ID(), 'event'); DO SLEEP(600); END"
+    run(root, f"CREATE EVENT e ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO {body}", "SET GLOBAL event_scheduler = ON")
+    try:
+        until(lambda: run(root, "SELECT v FROM t WHERE s = 'event'"))
+        [[number]] = run(root, "SELECT v FROM t WHERE s = 'event'")
+        run(root, f"KILL {number}")
+        until(lambda: not run(root, "SHOW EVENTS"))
+    finally:
+        run(root, "SET GLOBAL event_scheduler = OFF")
+
+
+def test_a_partitioned_table_with_a_hidden_key_counts_as_keyed(group, root):
+    run(root, "CREATE TABLE parts (a INT) PARTITION BY RANGE (a) (PARTITION low VALUES LESS THAN (10))")
+    with group.server.connect(cursorclass=pymysql.cursors.DictCursor) as server:
+        found = stored_tables(lambda text: run(server, text))
+    assert [has_key for _, name, _, has_key in found if name == "parts"] == [True]

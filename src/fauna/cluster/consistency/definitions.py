@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, Final
 
+from fauna.catalog.mariadb import ROW_KEY
 from fauna.parser.deparse import quote_name, quote_string
 
 Ask = Callable[[str], list[dict[str, Any]]]
@@ -60,7 +61,7 @@ def stored_tables(ask: Ask) -> list[tuple[str, str, int, bool]]:
         (row["TABLE_SCHEMA"], row["TABLE_NAME"])
         for row in ask(
             "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.COLUMNS "
-            f"WHERE COLUMN_KEY = 'PRI' AND TABLE_SCHEMA NOT IN {_OWN}"
+            f"WHERE (COLUMN_KEY = 'PRI' OR COLUMN_NAME = '{ROW_KEY}' AND COLUMN_KEY <> '') AND TABLE_SCHEMA NOT IN {_OWN}"
         )
     }
     found = ask(
