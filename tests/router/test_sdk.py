@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import socket
 import threading
 import time
 from collections.abc import Iterator
@@ -113,3 +114,41 @@ def test_when_the_query_node_is_lost(group: Cluster, other: Server) -> None:
     time.sleep(0.1)
     with database.connect(uri=uri(other.port)) as db:
         assert db.query("SELECT 1 AS one")
+
+
+def _lose(db: Any) -> None:
+    """End the connection as the death of its query node would."""
+    db._link._connection._sock.shutdown(socket.SHUT_RDWR)
+
+
+@pytest.mark.parametrize("is_idle", [False, True])
+def test_a_retry_on_another_host_has_the_sessions_settings(group: Cluster, is_idle: bool) -> None:
+    attempts = []
+
+    def work(tx: Any) -> Any:
+        attempts.append(tx.query("SELECT 1"))
+        if len(attempts) == 1 and not is_idle:
+            _lose(db)
+        return tuple(tx.query("SELECT DATABASE(), @@time_zone, @who")[0])
+
+    with database.connect(uri=uri(group.node.port, group.node.port)) as db:
+        db.execute("USE information_schema")
+        db.execute("SET time_zone = '+05:00'")
+        for who in range(100):
+            db.execute("SET @who = %s", [who])
+        if is_idle:
+            _lose(db)
+        assert db.run(work) == ("information_schema", "+05:00", 99)
+
+
+@pytest.mark.parametrize(
+    "state", ["CREATE TEMPORARY TABLE t (a INT)", "DO GET_LOCK('a', 0)", "SET @a = NOW()", "SELECT 1 INTO @a"]
+)
+def test_work_is_not_retried_without_state_that_it_may_need(group: Cluster, state: str) -> None:
+    with database.connect(uri=uri(group.node.port, group.node.port)) as db:
+        db.execute(state)
+        _lose(db)
+        with pytest.raises(OperationalError, match="are lost") as lost:
+            db.run(lambda tx: tx.query("SELECT 1"))
+        assert not lost.value.retryable
+        assert db.query("SELECT 1 AS one")[0].one == 1

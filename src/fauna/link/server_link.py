@@ -9,6 +9,7 @@ go as text.
 from __future__ import annotations
 
 import contextlib
+import re
 import socket
 import struct
 from collections import OrderedDict
@@ -28,6 +29,7 @@ from fauna.link.exceptions import Error, InterfaceError, OperationalError, Progr
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.invalidation import first_keyword, keeps_prepared_valid, may_set_charset
 from fauna.link.placeholders import arrange, statement_of
+from fauna.link.session_record import SessionRecord
 from fauna.link.surrogate_utf8 import ANY_BYTES
 
 STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the least used is closed first
@@ -39,6 +41,7 @@ _NEVER_COMMITS: Final = frozenset(
     {"SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "LOAD", "SHOW", "EXPLAIN", "DESCRIBE",
      "DESC", "SAVEPOINT", "RELEASE", "ROLLBACK"}
 )  # fmt: skip
+_OPENS_TRANSACTION: Final = re.compile(r"\s*(?:BEGIN|(?:START|SET)\s+TRANSACTION[\w\s,]*)", re.IGNORECASE)
 _UNREADABLE: Final = 2027
 _PLUGIN_FAILED: Final = 2061
 # The authentication methods that reveal the password.
@@ -75,6 +78,7 @@ class ServerLink:
         self._outdated = False  # a statement may have invalidated the prepared statements
         self._connection: Any = None
         self._decoders: dict[int, Any] = {}
+        self._record = SessionRecord()  # kept only if there are several hosts
         self._begin()
 
     def _begin(self) -> None:
@@ -89,12 +93,20 @@ class ServerLink:
                 raise _translated(problem) from None
 
     def _reconnect_if_lost(self) -> None:
-        """Reconnect to another host if the current one is gone. Only the autocommit setting is carried over."""
-        if self._address.others and not self._connection.open:
-            commits = self._commits
-            self._begin()
-            if not commits:
-                self._connection.autocommit(False)
+        """Reconnect to another host if the current one is gone, and repeat the session's settings there."""
+        if not self._address.others or self._connection.open:
+            return
+        commits = self._commits
+        self._begin()
+        try:
+            for sql, params in self._record.settings.items():
+                self._run(sql, params)
+            self._connection.autocommit(commits)
+        except BaseException:
+            self._connection._force_close()  # no statement may run with only some of the settings
+            self._connection.server_status = SERVER_STATUS.SERVER_STATUS_AUTOCOMMIT * commits
+            raise
+        self._record.restart()
 
     # ── one statement ──────────────────────────────────────────────────────────────────────────────────────────
 
@@ -102,31 +114,45 @@ class ServerLink:
         if self._connection is None:
             raise InterfaceError(0, "the connection is closed")
         with self._guard:
+            held = succeeded = False
             try:
                 self._reconnect_if_lost()
                 held = self.in_transaction or not self._commits
-                if params is None:
-                    return self._run_text(sql, stream, as_text)
-                escapes = not self._connection.server_status & SERVER_STATUS.SERVER_STATUS_NO_BACKSLASH_ESCAPES
-                text, values = arrange(statement_of(sql, escapes=escapes), params)
-                if not values:
-                    return self._run_text(text, stream, as_text)
-                return self._run_prepared(text, values, stream)
+                answer = self._run(sql, params, stream, as_text)
+                succeeded = True
+                return answer
             except pymysql.err.Error as problem:
                 raise self._lost(_translated(problem), sql, held=held) from None
             except UnicodeDecodeError as problem:  # in the middle of a result, whose rest is still unread
                 self._connection._force_close()
                 raise error_of(_UNREADABLE, f"the server's reply is not valid UTF-8: {problem}", "HY000") from None
+            finally:
+                if self._address.others and self.open:
+                    is_script = self._is_script(sql.rstrip("; \n"))
+                    self._record.note(sql, params, is_script=is_script, succeeded=succeeded, in_transaction=self.in_transaction)
+
+    def _run(self, sql: str, params: Any, stream: bool = False, as_text: bool = False) -> Answer:
+        if params is None:
+            return self._run_text(sql, stream, as_text)
+        escapes = not self._connection.server_status & SERVER_STATUS.SERVER_STATUS_NO_BACKSLASH_ESCAPES
+        text, values = arrange(statement_of(sql, escapes=escapes), params)
+        if not values:
+            return self._run_text(text, stream, as_text)
+        return self._run_prepared(text, values, stream)
 
     def _lost(self, problem: Exception, sql: str, *, held: bool) -> Exception:
-        """Mark a lost connection's error as retryable on another host, unless the transaction may have committed.
+        """Mark a lost connection's error as retryable on another host, unless a commit or session state may have been lost.
 
         `held` means that the statement did not commit by itself.
         """
         if isinstance(problem, OperationalError) and problem.errno in (2006, _SERVER_LOST) and self._address.others:
-            problem.retryable = held and first_keyword(sql) in _NEVER_COMMITS and not self._is_script(sql)
-            if not problem.retryable:
+            is_undone = first_keyword(sql) in _NEVER_COMMITS if held else _OPENS_TRANSACTION.fullmatch(sql) is not None
+            is_undone = is_undone and not self._is_script(sql)
+            problem.retryable = is_undone and self._record.is_complete
+            if not is_undone:
                 problem.message += "; the last statement may or may not have been executed"
+            if not self._record.is_complete:
+                problem.message += "; the session's temporary tables, locks and computed variables are lost"
         return problem
 
     def run_bytes(self, sql: bytes, *, stream: bool = False, as_text: bool = False) -> Answer:
