@@ -42,7 +42,7 @@ class Alteration:
         self.draft = Draft(table, list(table.columns), old_keys, list(table.foreign_keys))
         self.kept_checks = list(table.checks)
         self.redefined: set[int] = set()  # numbers of columns whose expressions are in new names already
-        self.changed: set[int] = set()  # numbers of the old columns that CHANGE, MODIFY or RENAME COLUMN has named
+        self.defined: set[int] = set()  # numbers of the old columns that CHANGE or MODIFY has named
         self.auto_increment: int | None = None
         self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds unconditionally
         self.removed_names: set[str] = set()  # lower-case, of those that it drops and does not add again
@@ -73,18 +73,23 @@ class Alteration:
             raise error("BAD_FIELD", name, self.old.name)
         return at
 
-    def must_get_unchanged(self, name: str) -> int:
-        """Return the position of a column to change.  Only one action of a statement may change an old column."""
+    def position_to_change(self, name: str, *, defines: bool) -> int:
+        """Return the position of a column to define or rename.  An action may not undo an earlier one on the same old column."""
         old = self.old.column(name)
         if old is None:
             return self.must_get_position(name)
-        at = None if old.number in self.changed else self.position(name)
-        self.changed.add(old.number)
-        if at is None and name.lower() in self.added_names:
-            at = self.draft.find(name)
-        if at is None:
+        at = self.position(name)
+        if (
+            at is not None
+            and self.draft.columns[at].name.lower() == name.lower()
+            and not (defines and old.number in self.defined)
+        ):
+            self.defined |= {old.number} if defines else set()
+            return at
+        added = self.draft.find(name)
+        if added is None or any(each.number == self.draft.columns[added].number for each in self.old.columns):
             raise error("BAD_FIELD", name, self.old.name)
-        return at
+        return added
 
     def place(self, *, first: bool, after: str | None) -> int:
         """Return the position that FIRST or AFTER gives a column."""
@@ -173,7 +178,7 @@ def _drop_constraint(alteration: Alteration, action: ast.DropConstraint) -> None
 def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     if _is_skipped(alteration, action.old_name, action.if_exists):
         return
-    at = alteration.must_get_unchanged(action.old_name)
+    at = alteration.position_to_change(action.old_name, defines=True)
     old = alteration.draft.columns[at]
     work = alteration.work
     column = define_column(action.column, old.number, alteration.draft.table.collation, work.context, work.notes)
@@ -204,7 +209,7 @@ def _is_skipped(alteration: Alteration, name: str, if_exists: bool) -> bool:
 def _rename_column(alteration: Alteration, action: ast.RenameColumn) -> None:
     if _is_skipped(alteration, action.old_name, action.if_exists):
         return
-    at = alteration.must_get_unchanged(action.old_name)
+    at = alteration.position_to_change(action.old_name, defines=False)
     check_column_name(action.new_name)
     column = alteration.draft.columns[at]
     alteration.draft.columns[at] = replace(column, name=action.new_name)

@@ -228,7 +228,9 @@ def test_a_policy_follows_a_column_that_one_alter_names_twice(story: Story) -> N
         INSERT INTO t VALUES (1, 1, 2), (2, 2, 1)
         CREATE POLICY p ON t USING (o = 1)
         ALTER TABLE t ENABLE ROW LEVEL SECURITY
-        ALTER TABLE t RENAME COLUMN o TO z, MODIFY o BIGINT
+        ALTER TABLE t RENAME COLUMN o TO z, MODIFY o BIGINT => 1054
+        ALTER TABLE t MODIFY o BIGINT, RENAME COLUMN o TO x
+        ALTER TABLE t RENAME COLUMN x TO o
         ann: SELECT id FROM t => [(1,)]
         ALTER TABLE t RENAME COLUMN o TO n, RENAME COLUMN n TO y
         ann: SELECT id FROM t => [(1,)]
