@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from pymysql.constants import CLIENT
 
 from tests.harness import Server
 
@@ -40,3 +41,19 @@ def test_what_an_ok_says(database: Server, statement: str, told: str) -> None:
         result = connection._result  # type: ignore[attr-defined]
     database.query("DROP DATABASE IF EXISTS told")
     assert (result.message or b"").decode() == told
+
+
+@pytest.mark.parametrize("flags", [0, CLIENT.FOUND_ROWS])
+@pytest.mark.parametrize("verb", ["INSERT", "INSERT IGNORE"])
+@pytest.mark.parametrize("rows", ["VALUES (1, 1), (2, 2), (3, 9), (4, 4)", "SELECT seq, IF(seq = 3, 9, seq) FROM seq_1_to_4"])
+def test_an_upsert_counts_duplicates_as_mariadb_does(
+    database: Server, mariadb_server: Server, flags: int, verb: str, rows: str
+) -> None:
+    def message(server: Server) -> bytes:
+        with server.database("upserts"), server.connect(database="upserts", client_flag=flags) as connection:
+            connection.query("CREATE TABLE t (i INT PRIMARY KEY, v INT)")
+            connection.query("INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)")
+            connection.query(f"{verb} INTO t {rows} ON DUPLICATE KEY UPDATE v = VALUES(v)")
+            return connection._result.message
+
+    assert message(database) == message(mariadb_server)

@@ -614,6 +614,8 @@ class Inserter:
     def _count_update(self, changed: int | None) -> None:
         """Count one upsert update.  changed: None if IGNORE has skipped it."""
         self.counts.duplicates += 1
+        self.counts.matched += 1
+        self.counts.changed += bool(changed)
         self.numbering.left()
         self.counts.affected += upsert_affected(changed, found_rows=self.run.found_rows)
         if changed and self.plan.selected is None:

@@ -424,7 +424,10 @@ def inserted(session: State, plan: InsertPlan, context: StatementContext, counts
     session.status_counters.inserted(plan, counts)
     info = ""
     if many or context.warnings_count and session.variables.values["sql_warnings"]:
-        info = f"Records: {counts.records}  Duplicates: {counts.duplicates}  Warnings: {context.warnings_count}"
+        # Of the rows that an upsert has matched, MariaDB reports the changed ones; with IGNORE, the unchanged ones.
+        unchanged = 0 if session.client.found_rows and plan.selected is None else counts.matched - counts.changed
+        duplicates = counts.duplicates - (counts.changed if plan.ignore else unchanged)
+        info = f"Records: {counts.records}  Duplicates: {duplicates}  Warnings: {context.warnings_count}"
     return finished(session, counts, info, plan.returning)
 
 
