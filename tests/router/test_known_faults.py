@@ -338,3 +338,20 @@ def test_a_partitioned_table_with_a_hidden_key_counts_as_keyed(group, root):
     with group.server.connect(cursorclass=pymysql.cursors.DictCursor) as server:
         found = stored_tables(lambda text: run(server, text))
     assert [has_key for _, name, _, has_key in found if name == "parts"] == [True]
+
+
+def test_a_query_that_compares_a_key_with_null_fixes_the_snapshot(group, root):
+    run(root, "BEGIN", "SELECT v FROM t WHERE id = @unset")
+    group.node.query("UPDATE relay.t SET v = 0")
+    assert run(root, "SELECT SUM(v) FROM t") == [(60,)]
+
+
+def test_mariadbs_error_1180_ends_the_whole_transaction(group, root):
+    """MariaDB 10.11 rolls back and reports 1180 when SKIP LOCKED meets a lock with a timeout of 0."""
+    run(root, "CREATE TABLE w (v INT)", "CREATE TEMPORARY TABLE e (v INT)", "SET innodb_lock_wait_timeout = 0")
+    with group.node.connect(database="relay") as holder:
+        run(holder, "BEGIN", "DELETE FROM t")
+        run(root, "BEGIN", "INSERT INTO w VALUES (5)", "INSERT INTO e VALUES (5)")
+        answer(root, "SELECT id, @n FROM t FOR UPDATE SKIP LOCKED")
+        answer(root, "COMMIT")
+    assert run(root, "SELECT v FROM w") == run(root, "SELECT v FROM e")

@@ -57,6 +57,8 @@ class Fetcher:
             for (position, operator), argument in zip(scan.conditions, arguments, strict=True)
         ]
         if None in conditions:
+            if not lock and self._starts.total() == 1:  # a read that can match no row still fixes the transaction's snapshot
+                self._ask(layout, f"SELECT 1 FROM {layout.name} LIMIT 1")
             return iter(())
         if not scan.order and "" in conditions:  # it may find many rows after all
             scan = scan._replace(order=layout.key_order)

@@ -32,6 +32,7 @@ _IN_READ_ONLY_TRANSACTION: Final = 0x2000
 _INTERRUPTED: Final = 1317
 _RECORD_HAS_CHANGED: Final = 1020
 _ROLLED_BACK: Final = frozenset({_RECORD_HAS_CHANGED, 1206, 1213})
+_ERROR_DURING_COMMIT: Final = 1180
 _TRANS_CACHE_FULL: Final = 1197
 _CONFIRM_S_MAX: Final = 1.0
 _RESENDS_MAX: Final = 2  # of a command whose connection was lost, because the command itself may crash the server
@@ -581,6 +582,8 @@ class BackendSession:
         if backend.end.error in _ROLLED_BACK and self._command is not NAMED_LOCK:
             backend.end.status &= ~IN_TRANSACTION
             self.aborts += 1
+        if backend.end.error == _ERROR_DURING_COMMIT and self.in_transaction:
+            backend.abandon()  # MariaDB may have rolled back the whole transaction, and the error does not tell
         if backend.end.error == _RECORD_HAS_CHANGED:
             return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
         if backend.end.error == _TRANS_CACHE_FULL and b"max_binlog_cache_size" in reply:
