@@ -132,7 +132,8 @@ def test_a_retry_on_another_host_has_the_sessions_settings(group: Cluster, is_id
         return tuple(tx.query("SELECT DATABASE(), @@time_zone, @who")[0])
 
     with database.connect(uri=uri(group.node.port, group.node.port)) as db:
-        db.execute("USE information_schema")
+        for sql in ("CREATE DATABASE dropped", "USE dropped", "DROP DATABASE dropped", "USE information_schema"):
+            db.execute(sql)
         db.execute("SET time_zone = '+05:00'")
         for who in range(100):
             db.execute("SET @who = %s", [who])

@@ -48,6 +48,8 @@ class SessionRecord:
         if _REPEATABLE.fullmatch(sql) and not _CONSUMED.search(sql):
             if succeeded and (sql in self.settings or len(self.settings) < SETTINGS_MAX):
                 self.settings.pop(sql, None)
+                if first_keyword(sql) == "USE":  # an earlier database may have been dropped
+                    self.settings = {text: given for text, given in self.settings.items() if first_keyword(text) != "USE"}
                 self.settings[sql] = copy(params)
             else:
                 self._has_other_state |= succeeded
