@@ -79,12 +79,10 @@ class Alteration:
         if old is None:
             return self.must_get_position(name)
         at = self.position(name)
-        if (
-            at is not None
-            and self.draft.columns[at].name.lower() == name.lower()
-            and not (defines and old.number in self.defined)
-        ):
-            self.defined |= {old.number} if defines else set()
+        keeps_name = at is not None and self.draft.columns[at].name.lower() == name.lower()
+        if at is not None and keeps_name and not (defines and old.number in self.defined):
+            if defines:
+                self.defined.add(old.number)
             return at
         added = self.draft.find(name)
         if added is None or any(each.number == self.draft.columns[added].number for each in self.old.columns):

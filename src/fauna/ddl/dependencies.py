@@ -18,7 +18,6 @@ from fauna.sql.bind.functions import is_always_native
 class Use(NamedTuple):
     """A use of a relation.  `relation` is None if the name does not exist, and `view` names the outermost view on the way."""
 
-    name: tuple[str, str]
     relation: Relation | None
     view: str
 
@@ -57,7 +56,7 @@ def uses_of(work: DdlWork, query: ast.Query) -> Iterator[Use]:
 def _use(work: DdlWork, text: _Text, name: ast.TableName) -> Use:
     key = name.schema or text.schema, name.name
     temporary = work.temporaries.get(key) if text.sees_temporaries else None
-    return Use(key, temporary or work.catalog.relation(*key), text.view)
+    return Use(temporary or work.catalog.relation(*key), text.view)
 
 
 def _written(node: object) -> list[ast.TableName]:
