@@ -217,3 +217,15 @@ def test_a_default_with_a_sequence_cannot_read_the_columns_of_existing_rows(clie
     assert errno(client, "ALTER TABLE t ADD x INT DEFAULT (id + NEXTVAL(s))") == 1235
     run(client, "SET timestamp = 1700000000", "ALTER TABLE t ADD x TEXT DEFAULT (CONCAT(YEAR(NOW()), '-', NEXTVAL(s)))")
     assert run(client, "SELECT x FROM t") == [("2023-1",)]
+
+
+@pytest.mark.parametrize(
+    "column",
+    ["CHAR(36) DEFAULT UUID() CHECK (LENGTH(x) = 32)", "JSON DEFAULT UUID()", "INT DEFAULT (NEXTVAL(s)) CHECK (x > 5)",
+     "INT DEFAULT (@v) CHECK (x > 5)"],
+)  # fmt: skip
+def test_a_filled_column_must_meet_its_own_check(client, column):
+    run(client, "CREATE SEQUENCE s", "SET @v = 1")
+    assert errno(client, f"ALTER TABLE t ADD x {column}") == 4025
+    run(client, "ALTER TABLE t ADD x CHAR(36) DEFAULT UUID() CHECK (LENGTH(x) = 36)")
+    assert run(client, "SELECT LENGTH(x) FROM t") == [(36,)]

@@ -54,6 +54,10 @@ def alter_table(
         return Script()
     if change.has_filled and (statement.algorithm in ("INSTANT", "NOCOPY") or statement.lock in ("SHARED", "EXCLUSIVE")):
         raise unsupported_method(statement, "for a column that a cluster fills by UPDATE")
+    if change.has_checked_fill:  # MariaDB tests a column's CHECK on the existing rows only when it copies them
+        if statement.algorithm == "INPLACE" or statement.lock == "NONE":
+            raise unsupported_method(statement, "for a column with a CHECK that a cluster fills by UPDATE")
+        statement = replace(statement, algorithm="COPY")
     text = ", ".join([*clauses, *method_clauses(statement)]) + change.partitioning()
     main = Step(f"ALTER {'IGNORE ' * statement.ignore}TABLE {name_of(old)} {text}")
     check = replicated_check() if zone == "SYSTEM" else []
@@ -125,7 +129,7 @@ class _Change:
 
     def __init__(self, old: Table, new: Table, zone: str, fills: Mapping[int, Fill]) -> None:
         self.prepare: list[Step] = []
-        self.has_filled = False
+        self.has_filled = self.has_checked_fill = False
         self._old, self._new, self._zone, self._fills = old, new, zone, fills
         self._before = {column.number: column for column in old.columns}
         renamed = [(self._before[each.number].name, each.name) for each in new.columns if each.number in self._before]
@@ -164,6 +168,8 @@ class _Change:
         elif fill := self._fill_for_old_rows(column):
             name = f"fauna_new_{column.number}"
             self._add_filled(name, definitions.column_type(column), fill)
+            has_check = any(check.column.lower() == column.name.lower() for check in self._new.checks)
+            self.has_checked_fill |= has_check or bool(column.declared_json and column.default_expr)
         else:
             return [f"ADD COLUMN {quote_name(column.name)} {definition} {place}"]
         return [f"CHANGE COLUMN {quote_name(name)} {quote_name(column.name)} {definition} {place}".rstrip()]
