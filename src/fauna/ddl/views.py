@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fauna.catalog.expressions import with_json_type
+from fauna.catalog.expressions import with_json_type, with_sequences_in
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Column, View
 from fauna.catalog.view_names import kept
@@ -49,7 +49,8 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     _check_names(names)
     elsewhere = work.context.database if work.context.database != schema else None
     database = work.context.database or ""
-    resolved = with_resolved_names(work.catalog, database, with_hidden_tables_qualified(statement.query, database))
+    written = with_sequences_in(statement.query, elsewhere or "")
+    resolved = with_resolved_names(work.catalog, database, with_hidden_tables_qualified(written, database))
     query = settled(resolved, work.context.select_columns, elsewhere)
     named = None if statement.columns and uses_names(query, names) else with_names(query, names)
     columns = described_columns(names, selected)
