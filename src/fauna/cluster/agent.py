@@ -238,7 +238,7 @@ class Agent:
             )
         source = self._observer.group.members[primary]
         with self.server.control_lock, self._peers.asked(source.address, {"copy": True}, _COPY_IDLE_S_MAX) as (_, line):
-            replace_with(self.server.process, pieces(line))
+            replace_with(self.server.process, pieces(line), can_repeat=True)
         self.server.failed = False
         self.server.start(is_primary=False)
         self.server.follow(source.replication, replica_user(self.node.name))

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fauna.cli.serve import ignored_by_query_node
-from fauna.cluster.mariadb.clone import CopyFailed, pieces, replace_with
+from fauna.cluster.mariadb.clone import CopyFailed, missing_tables, pieces, replace_with
 from fauna.cluster.mariadb.process import Place, ServerProcess
 from fauna.cluster.mariadb.run_as import RunAs
 from fauna.cluster.mariadb.settings import DEFAULTS, SAFE, defaults, differences, must_be_safe, must_be_understood
@@ -98,3 +98,9 @@ def test_a_query_node_warns_of_the_settings_that_it_ignores() -> None:
     assert list(ignored_by_query_node(Settings())) == []
     warnings = list(ignored_by_query_node(Settings(chain=False, innodb_ft_min_token_size=1, encrypt_key_file="key")))
     assert len(warnings) == 3 and "--chain" in warnings[0] and "not the cluster's data" in warnings[2]
+
+
+def test_a_table_that_a_copy_lacks_is_recognised() -> None:
+    warning = "[Warning] InnoDB: Tablespace 17 was not found at {} when restoring a (partial?) backup. All redo log for this file"
+    output = "\n".join(warning.format(path) for path in ("./d/#sql-alter-742f-f.ibd", "./d/q.ibd"))
+    assert missing_tables(output) == ["./d/q.ibd"]

@@ -5,6 +5,8 @@ The stream consists of pieces, each preceded by a four-byte length. An empty pie
 
 from __future__ import annotations
 
+import logging
+import re
 import shutil
 import struct
 import subprocess
@@ -21,6 +23,8 @@ from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
 from fauna.cluster.mariadb.xbstream import RepeatedFiles
 from fauna.errors import FaunaError
 
+log = logging.getLogger("fauna")
+_NOT_COPIED: Final = re.compile(r"Tablespace \d+ was not found at (\S+) when restoring")
 _PIECE_BYTES: Final = 256 * 1024
 _LENGTH: Final = struct.Struct("<I")
 _INFO: Final = ("mariadb_backup_binlog_info", "xtrabackup_binlog_info")
@@ -51,11 +55,11 @@ def take(process: ServerProcess, sql: ServerSql, admit: Callable[[], None]) -> I
 def stream(process: ServerProcess, sql: ServerSql, *options: str) -> Iterator[bytes]:
     """Run mariadb-backup with extra `options` and yield its output. The caller holds `process.copying`."""
     data = process.run_as.seen(process.place.data)
-    with (process.place.directory / "backup.log").open("ab") as log:
+    with (process.place.directory / "backup.log").open("ab") as output:
         backup = subprocess.Popen(
             process.run_as.command("mariadb-backup", "--no-defaults", "--backup", "--stream=xbstream", f"--datadir={data}",
                                    "--socket=socket", "--user=root", f"--target-dir={data}", f"--tmpdir={data}", *options),
-            cwd=process.place.data, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL, env=client_environment(),
+            cwd=process.place.data, stdout=subprocess.PIPE, stderr=output, stdin=subprocess.DEVNULL, env=client_environment(),
         )  # fmt: skip
         try:
             assert backup.stdout is not None
@@ -103,10 +107,12 @@ def pieces(line: IO[bytes]) -> Iterator[bytes]:
         yield piece
 
 
-def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
+def replace_with(process: ServerProcess, copy: Iterator[bytes], *, can_repeat: bool = False) -> None:
     """Kill the server and replace its files with the copy. A crash in between leaves no server.
 
-    Nothing is deleted before the copy has begun to arrive: the source may be down for the same reason as this server."""
+    Nothing is deleted before the copy has begun to arrive: the source may be down for the same reason as this server.
+
+    can_repeat: another copy can be taken, so one that lacks a table is refused instead of reported."""
     data, first = process.place.data, next(copy, None)
     if first is None:
         raise CopyFailed("the sending node's copy of its data directory is empty")
@@ -118,9 +124,9 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
     (data / "incomplete").touch()
     process.run_as.own(data)
     seen = process.run_as.seen(data)
-    with (process.place.directory / "copy.log").open("wb") as log:
+    with (process.place.directory / "copy.log").open("wb") as output:
         unpack = subprocess.Popen(
-            process.run_as.command("mbstream", "-x", "-C", seen), cwd=data, stdin=subprocess.PIPE, stdout=log, stderr=log
+            process.run_as.command("mbstream", "-x", "-C", seen), cwd=data, stdin=subprocess.PIPE, stdout=output, stderr=output
         )
         assert unpack.stdin is not None
         try:
@@ -136,11 +142,20 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
         prepare = process.run_as.command(
             "mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}", f"--tmpdir={seen}"
         )
-        if unpack.returncode or subprocess.run(prepare, cwd=data, stdout=log, stderr=log, check=False).returncode:
+        if unpack.returncode or subprocess.run(prepare, cwd=data, stdout=output, stderr=output, check=False).returncode:
             details = (process.place.directory / "copy.log").read_text("utf-8", "replace")[-300:].strip()
             raise CopyFailed(f"cannot install the copy: {details}")
+    if missing := ", ".join(missing_tables((process.place.directory / "copy.log").read_text("utf-8", "replace"))):
+        if can_repeat:
+            raise CopyFailed(f"mariadb-backup did not copy {missing}, which was created during the copy")
+        log.warning("The copy lacks %s, which was created while it was taken; that table may have to be created again.", missing)
     (data / POSITION_FILE).write_text(copied_position(data))
     (data / "incomplete").unlink()
+
+
+def missing_tables(output: str) -> list[str]:
+    """Return the table files that `mariadb-backup --prepare` has missed, other than those of unfinished DDL."""
+    return [path for path in _NOT_COPIED.findall(output) if "/#sql" not in path]
 
 
 def copied_position(data: Path) -> str:
