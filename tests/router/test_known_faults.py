@@ -355,3 +355,9 @@ def test_mariadbs_error_1180_ends_the_whole_transaction(group, root):
         answer(root, "SELECT id, @n FROM t FOR UPDATE SKIP LOCKED")
         answer(root, "COMMIT")
     assert run(root, "SELECT v FROM w") == run(root, "SELECT v FROM e")
+
+
+def test_a_sequence_advances_once_the_session_is_read_write_again(root):
+    run(root, "CREATE SEQUENCE s NOCACHE", "SET SESSION TRANSACTION READ ONLY", "SELECT * FROM t")
+    assert errno(root, "SELECT NEXTVAL(s)") == 1792
+    assert run(root, "SET SESSION TRANSACTION READ WRITE", "SELECT NEXTVAL(s)") == [(1,)]

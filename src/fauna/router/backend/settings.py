@@ -33,6 +33,7 @@ SHARED: Final = frozenset([
     name for name, variable in VARIABLES.items()
     if variable.scope != "global" and not variable.read_only and name not in _LOCAL and not name.startswith(_LOCAL_PREFIXES)
 ]) | {"character_set_database"}  # fmt: skip
+_READ_ONLY: Final = "transaction_read_only"
 _ALWAYS: Final = ("sql_mode", "time_zone", "innodb_snapshot_isolation", "autocommit", "transaction_isolation")
 
 
@@ -65,6 +66,8 @@ class SharedSettings:
         is_utf8 = is_utf8 and ("collation_connection" not in names or "collation_connection=utf8mb4" in names)
         values = self._session.variables.values
         wanted = {} if in_transaction else _between_transactions(values["autocommit"], values["transaction_isolation"])
+        if not in_transaction and _READ_ONLY in current:  # a sequence is written outside the row store's transactions
+            wanted = {**wanted, _READ_ONLY: _assignment(_READ_ONLY, _written(values[_READ_ONLY]))}
         if not values["innodb_snapshot_isolation"]:
             wanted = {**wanted, "innodb_snapshot_isolation": _assignment("innodb_snapshot_isolation", "0")}
         return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
