@@ -229,3 +229,19 @@ def test_a_filled_column_must_meet_its_own_check(client, column):
     assert errno(client, f"ALTER TABLE t ADD x {column}") == 4025
     run(client, "ALTER TABLE t ADD x CHAR(36) DEFAULT UUID() CHECK (LENGTH(x) = 36)")
     assert run(client, "SELECT LENGTH(x) FROM t") == [(36,)]
+
+
+@pytest.mark.parametrize(
+    "change",
+    ["ADD x INT DEFAULT (NEXTVAL(s)), ADD y INT DEFAULT (x * 2)", "ADD x CHAR(36) DEFAULT UUID(), ADD y CHAR(36) DEFAULT (x)",
+     "ADD x CHAR(36) DEFAULT UUID(), PAGE_COMPRESSED = 1, ADD y INT DEFAULT (COLUMN_EXISTS(COLUMN_CREATE('a', 1), 'a'))"],
+)  # fmt: skip
+def test_a_random_default_never_reaches_the_replicas_as_a_statement(client, change):
+    run(client, "CREATE SEQUENCE s")
+    assert errno(client, f"ALTER TABLE t {change}") == 1235
+
+
+def test_a_default_that_repeats_a_random_default_is_filled(client):
+    run(client, "ALTER TABLE t ADD x CHAR(36) DEFAULT UUID()")
+    assert errno(client, "ALTER TABLE t ADD y CHAR(36) DEFAULT (DEFAULT(x)), ALGORITHM=INSTANT") == 1235
+    assert run(client, "ALTER TABLE t ADD y CHAR(36) DEFAULT (DEFAULT(x))", "SELECT LENGTH(y), x = y FROM t") == [(36, 0)]

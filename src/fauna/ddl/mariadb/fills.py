@@ -34,10 +34,20 @@ def fills_default(column: Column, fills: Mapping[int, Fill]) -> bool:
     """Tell whether UPDATE must compute an added column's default expression."""
     if not column.default_expr or column.is_encrypted:
         return False
-    expr = parse_expression(column.default_expr)
+    return _varies_by_server(parse_expression(column.default_expr)) or column.number in fills
+
+
+def adds_varying_default(statement: ast.AlterTable) -> bool:
+    """Tell whether each replica would compute other values for a column if it ran the statement as written."""
+    defaults = [action.column.default for action in statement.actions if isinstance(action, ast.AddColumn)]
+    return any(default is not None and _varies_by_server(default) for default in defaults)
+
+
+def _varies_by_server(expr: ast.Expr) -> bool:
+    """DEFAULT(column) counts as varying, because the other column's default may be random."""
     timeless = rebuilt(expr, lambda node: _NULL if isinstance(node, ast.Call) and node.name in CLOCK_FUNCTIONS else node)
     assert isinstance(timeless, ast.Expr)
-    return find_nondeterministic(timeless) is not None or column.number in fills
+    return find_nondeterministic(timeless) is not None or any(isinstance(node, ast.DefaultValue) for node in walk(expr))
 
 
 def locked_for_fill(old: Table, new: Table, fills: Mapping[int, Fill], has_rows: Callable[[str, str], bool]) -> list[Name]:

@@ -16,7 +16,7 @@ from fauna.catalog.schema import Table, View
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb import server_expressions
 from fauna.ddl.mariadb.alter import converts_timestamps, unsupported_method
-from fauna.ddl.mariadb.fills import locked_for_fill
+from fauna.ddl.mariadb.fills import adds_varying_default, locked_for_fill
 from fauna.ddl.mariadb.plan import Change, server_plan
 from fauna.ddl.mariadb.script import Name, Script
 from fauna.ddl.mariadb.secrets import must_keep_secrets
@@ -219,6 +219,11 @@ class ClusterDdl:
             found = native_ddl.as_written(statement, session.statement.text, str(session.variables.values["sql_mode"]), change)
             if found is None:
                 raise refusal
+            if isinstance(statement, ast.AlterTable) and adds_varying_default(statement) and self._intents.has_rows(*found.name):
+                raise unsupported(
+                    "adding a column with a nondeterministic default in an ALTER TABLE that only MariaDB understands, on a "
+                    "cluster; add the column, set its default, then fill it with UPDATE"
+                )
             planned = DdlPlan(draft, temporaries=change.temporaries, database=change.database)
             return _Work(Loaded(), planned, Intent(found.script, (), draft.next_id, (found.name,)), refusal)
         if native_ddl.would_see_secrets(statement, change):
