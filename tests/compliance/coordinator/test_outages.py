@@ -73,12 +73,14 @@ def test_any_one_member_may_die(members: CoordinatorServers, shared: Coordinator
     assert held is not None
     for number in range(MEMBERS_COUNT):
         members.kill(number)
-        told.clear()
-        stored = written(shared, b"without %d" % number)
-        assert told.wait(SOON_S)
-        assert shared.read("topology") == stored
-        assert shared.renew_lease(held, 15)
-        members.start(number)
+        try:
+            told.clear()
+            stored = written(shared, b"without %d" % number)
+            assert told.wait(SOON_S)
+            assert shared.read("topology") == stored
+            assert shared.renew_lease(held, 15)
+        finally:
+            members.start(number)  # the module's later tests share the members
         members.wait_ready()
 
 
