@@ -290,7 +290,10 @@ class AutoIncrement:
         """Drop the counters of these tables, and those of all temporary tables if there are very many.
 
         A rollback or a routine can end a temporary table without notice, which leaves its counter here."""
+        forgotten = [table.id for table in tables]
         with self._lock:
             temporary = [number for number in self._counters if number >= TEMPORARY_IDS]
-            for number in [*[table.id for table in tables], *temporary * (len(temporary) > _TEMPORARY_COUNTERS_MAX)]:
+            if len(temporary) > _TEMPORARY_COUNTERS_MAX:
+                forgotten += temporary
+            for number in forgotten:
                 self._counters.pop(number, None)

@@ -142,10 +142,11 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes], *, can_repeat: b
         prepare = process.run_as.command(
             "mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}", f"--tmpdir={seen}"
         )
-        if unpack.returncode or subprocess.run(prepare, cwd=data, stdout=output, stderr=output, check=False).returncode:
-            details = (process.place.directory / "copy.log").read_text("utf-8", "replace")[-300:].strip()
-            raise CopyFailed(f"cannot install the copy: {details}")
-    if missing := ", ".join(missing_tables((process.place.directory / "copy.log").read_text("utf-8", "replace"))):
+        failed = unpack.returncode or subprocess.run(prepare, cwd=data, stdout=output, stderr=output, check=False).returncode
+    logged = (process.place.directory / "copy.log").read_text("utf-8", "replace")
+    if failed:
+        raise CopyFailed(f"cannot install the copy: {logged[-300:].strip()}")
+    if missing := ", ".join(missing_tables(logged)):
         if can_repeat:
             raise CopyFailed(f"mariadb-backup did not copy {missing}, which was created during the copy")
         log.warning("The copy lacks %s, which was created while it was taken; that table may have to be created again.", missing)

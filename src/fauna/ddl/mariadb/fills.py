@@ -44,7 +44,7 @@ def adds_varying_default(statement: ast.AlterTable) -> bool:
 
 
 def _varies_by_server(expr: ast.Expr) -> bool:
-    """DEFAULT(column) counts as varying, because the other column's default may be random."""
+    """Tell whether replicas may compute different values.  DEFAULT(column) may, because that default may be random."""
     timeless = rebuilt(expr, lambda node: _NULL if isinstance(node, ast.Call) and node.name in CLOCK_FUNCTIONS else node)
     assert isinstance(timeless, ast.Expr)
     return find_nondeterministic(timeless) is not None or any(isinstance(node, ast.DefaultValue) for node in walk(expr))

@@ -84,10 +84,10 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     _must_not_be_aliases(change)
     planner = _PLANNERS.get(type(statement))
     script = planner(statement, change) if planner is not None else Script()
-    made = difference.made_tables(change.before, change.after)
-    if isinstance(statement, (ast.CreateTable, ast.AlterTable)) and any(map(takes_sequence_values, made)):
-        # A default may name its sequence without the database.
-        return in_database(script, change.database or change.resolve(statement.table)[0])
+    if isinstance(statement, (ast.CreateTable, ast.AlterTable)):
+        made = difference.made_tables(change.before, change.after)
+        if any(map(takes_sequence_values, made)):  # a default may name its sequence without the database
+            return in_database(script, change.database or change.resolve(statement.table)[0])
     if not isinstance(statement, _WITH_PROGRAMS):
         return script
     copies = programs.routine_copies(change.before, change.after)
