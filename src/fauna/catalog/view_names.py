@@ -11,19 +11,21 @@ from dataclasses import fields, is_dataclass, replace
 
 from fauna.catalog.schema import Catalog, View
 from fauna.parser import ast
+from fauna.parser.cte_scope import cte_names, table_references, with_database
 from fauna.parser.trees import walk
 
 
 def kept(query: ast.Query, schema: str, catalog: Catalog) -> ast.Query:
     """Return the query in the form that the catalog stores for a view in `schema`."""
-    return without_database(query, schema) or with_databases(query, schema, catalog)
+    ctes = cte_names(query)
+    has_namesake = any(table.name.lower() in ctes for table, _ in table_references(query))  # the database tells them apart
+    return (None if has_namesake else without_database(query, schema)) or with_databases(query, schema, catalog)
 
 
 def without_database(query: ast.Query, schema: str) -> ast.Query | None:
     """Return the query without its own database's name; None if it reads another database, or a WITH would hide a table."""
-    ctes = {node.name.lower() for node in walk(query) if isinstance(node, ast.Cte)}
-    qualified = [node for node in walk(query) if isinstance(node, ast.TableName) and node.schema is not None]
-    if any(table.schema != schema or table.name.lower() in ctes for table in qualified):
+    is_foreign = any(isinstance(node, ast.TableName) and node.schema not in (None, schema) for node in walk(query))
+    if is_foreign or any(is_hidden for _, is_hidden in table_references(query)):
         return None
     changed = _rewritten(query, _Own(schema), {})
     assert isinstance(changed, ast.Query)
@@ -32,8 +34,7 @@ def without_database(query: ast.Query, schema: str) -> ast.Query | None:
 
 def with_databases(query: ast.Query, schema: str, catalog: Catalog) -> ast.Query:
     """Return the query with every table, and every column of a base table, qualified by its database."""
-    ctes = frozenset(node.name.lower() for node in walk(query) if isinstance(node, ast.Cte))
-    changed = _rewritten(query, _All(schema, ctes, catalog), {})
+    changed = _rewritten(with_database(query, schema), _All(schema, catalog), {})
     assert isinstance(changed, ast.Query)
     return changed
 
@@ -53,24 +54,25 @@ class _Own:
     def table(self, table: ast.TableName) -> ast.TableName:
         return ast.TableName(table.name) if table.schema == self._schema else table
 
+    sequence = table
+
     def name(self, name: ast.Name, homes: _Homes) -> ast.Name:
         return ast.Name(name.parts[1:]) if len(name.parts) == 3 and name.parts[0] == self._schema else name
 
 
 class _All:
-    """A rewriter that qualifies every table and column with its database."""
+    """A rewriter that qualifies columns and sequences, in a query whose tables are qualified already."""
 
-    def __init__(self, schema: str, ctes: frozenset[str], catalog: Catalog) -> None:
+    def __init__(self, schema: str, catalog: Catalog) -> None:
         self._schema = schema
         self._catalog = catalog
-        self._ctes = ctes
 
     def homes(self, source: ast.TableRef | None) -> _Homes:
         """Return the databases of the tables in `source`.  An alias hides an outer table of the same name."""
         if isinstance(source, ast.Join):
             return _merged(self.homes(source.left), self.homes(source.right))
         if isinstance(source, ast.NamedTable):
-            table = self.table(source.table)
+            table = source.table
             home = table.schema or ""
             named = source.alias in (None, table.name) and not isinstance(self._catalog.relation(home, table.name), View)
             return {source.alias or table.name: home if named else ""}
@@ -79,9 +81,10 @@ class _All:
         return {}
 
     def table(self, table: ast.TableName) -> ast.TableName:
-        if table.schema is not None or table.name.lower() in self._ctes:
-            return table
-        return ast.TableName(table.name, self._schema)
+        return table
+
+    def sequence(self, sequence: ast.TableName) -> ast.TableName:
+        return ast.TableName(sequence.name, sequence.schema or self._schema)
 
     def name(self, name: ast.Name, homes: _Homes) -> ast.Name:
         home = homes.get(name.parts[0]) if len(name.parts) == 2 else None
@@ -107,7 +110,7 @@ def _rewritten(node: object, names: _Own | _All, homes: _Homes) -> object:
     changes = {}
     for each in fields(node):
         before = getattr(node, each.name)
-        after = _rewritten(before, names, homes)
+        after = names.sequence(before) if each.name == "sequence" else _rewritten(before, names, homes)
         if after is not before and after != before:
             changes[each.name] = after
     if isinstance(node, ast.NamedTable) and node.alias == node.table.name:

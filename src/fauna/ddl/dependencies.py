@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from fauna.catalog.schema import Procedure, Relation, Table, View
 from fauna.ddl.ddl_work import DdlWork
-from fauna.ddl.view_text import with_hidden_tables_qualified
 from fauna.errors import SqlError
 from fauna.parser import ast, parse, parse_body, parse_flags_of
+from fauna.parser.cte_scope import table_references
 from fauna.parser.trees import walk
 from fauna.sql.bind.functions import is_always_native
 
@@ -35,11 +35,8 @@ def uses_of(work: DdlWork, query: ast.Query) -> Iterator[Use]:
     """Yield the uses, the query's own first.  Like MariaDB, ignore which of a routine's statements would run."""
     texts, seen = [_Text(query, work.context.database or "", "", True)], set()
     for text in texts:  # grows in the loop
-        tree = with_hidden_tables_qualified(text.tree, text.schema)
-        nodes = list(walk(tree))
-        ctes = {node.name.lower() for node in nodes if isinstance(node, ast.Cte)}
-        named = [node.table for node in nodes if isinstance(node, ast.NamedTable)]
-        named = [each for each in named if each.schema or each.name.lower() not in ctes]
+        nodes = list(walk(text.tree))
+        named = [table for table, _ in table_references(text.tree)]
         written = [name for node in nodes for name in _written(node)]
         uses = [_use(work, text, name) for name in (*named, *[node.table for node in nodes if isinstance(node, ast.Insert)])]
         yield from uses

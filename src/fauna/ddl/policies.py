@@ -19,6 +19,7 @@ from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast, parse
 from fauna.parser.ast.accounts import UNSAID, AccountName
 from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy, SetGrantees
+from fauna.parser.cte_scope import with_database
 from fauna.parser.trees import rebuilt, replaced, walk
 from fauna.sql.show.policies import fits_comment
 
@@ -114,17 +115,9 @@ def _table(work: DdlWork, name: ast.TableName) -> Table:
 def _placed(work: DdlWork, table: Table, statement: _Defining) -> _Defining:
     """Qualify the tables that the policy reads if the current database is not the table's."""
     database = work.context.database
-    if database in (None, table.schema):
+    if database is None or database == table.schema:
         return statement
-    common = {node.name.lower() for node in walk(statement) if isinstance(node, ast.Cte)}
-
-    def place(node: object) -> object:
-        if isinstance(node, ast.NamedTable) and node.table.schema is None and node.table.name.lower() not in common:
-            return replace(node, table=ast.TableName(node.table.name, database))
-        return node
-
-    using, check = rebuilt(statement.using, place), rebuilt(statement.check, place)
-    return replace(statement, using=using, check=check)  # type: ignore[arg-type]
+    return replace(statement, using=with_database(statement.using, database), check=with_database(statement.check, database))
 
 
 def _find(table: Table, name: str) -> Policy | None:

@@ -8,15 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
 
 from fauna.ddl.planned import SelectedColumn
 from fauna.ddl.qualified_names import bare_names, item_name, merges_columns
 from fauna.parser import ast
-from fauna.parser.trees import rebuilt, replaced, walk
+from fauna.parser.cte_scope import with_changed_tables
+from fauna.parser.trees import rebuilt, walk
 
 SelectColumns = Callable[[ast.Query], Sequence[SelectedColumn]]
-_Tree = TypeVar("_Tree")
 
 
 def settled(query: ast.Query, select_columns: SelectColumns, schema: str | None) -> ast.Query:
@@ -24,37 +23,13 @@ def settled(query: ast.Query, select_columns: SelectColumns, schema: str | None)
     query = _settled(query, select_columns)
     if schema is None:
         return query
-    ctes = {node.name.lower() for node in walk(query) if isinstance(node, ast.Cte)}
 
-    def place(node: object) -> object:
-        if isinstance(node, ast.NamedTable) and node.table.schema is None and node.table.name.lower() not in ctes:
-            alias = node.alias or node.table.name
-            return replace(node, table=ast.TableName(node.table.name, schema), alias=alias)
-        return node
+    def place(node: ast.NamedTable, _: bool) -> ast.NamedTable:
+        if node.table.schema is not None:
+            return node
+        return replace(node, table=ast.TableName(node.table.name, schema), alias=node.alias or node.table.name)
 
-    placed = rebuilt(query, place)
-    assert isinstance(placed, ast.Query)
-    return placed
-
-
-def with_hidden_tables_qualified(query: _Tree, schema: str) -> _Tree:
-    """Add `schema` to each table that has the name of a common table expression, where that is not in scope."""
-    names = {node.name.lower() for node in walk(query) if isinstance(node, ast.Cte)}
-
-    def visit(tree: Any, visible: frozenset[str]) -> Any:
-        def change(node: Any) -> Any:
-            if isinstance(node, ast.NamedTable) and node.table.schema is None and node.table.name.lower() in names - visible:
-                return replace(node, table=ast.TableName(node.table.name, schema))
-            if not isinstance(node, (ast.Select, ast.SetOperation, ast.ValuesQuery)) or (with_ := node.with_) is None:
-                return None
-            own = [cte.name.lower() for cte in with_.ctes]
-            ctes = [visit(cte, visible.union(own if with_.recursive else own[:at])) for at, cte in enumerate(with_.ctes)]
-            return replace(visit(replace(node, with_=None), visible.union(own)), with_=replace(with_, ctes=tuple(ctes)))
-
-        return replaced(tree, change)
-
-    found: _Tree = visit(query, frozenset()) if names else query
-    return found
+    return with_changed_tables(query, place)
 
 
 def with_names(query: ast.Query, names: Sequence[str]) -> ast.Query | None:

@@ -15,9 +15,10 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.dependencies import uses_of
 from fauna.ddl.planned import SelectedColumn
 from fauna.ddl.qualified_names import with_resolved_names
-from fauna.ddl.view_text import settled, uses_names, with_hidden_tables_qualified, with_names
+from fauna.ddl.view_text import settled, uses_names, with_names
 from fauna.errors import error
 from fauna.parser import ast
+from fauna.parser.cte_scope import cte_names, with_database
 from fauna.parser.deparse import deparse_query
 from fauna.parser.trees import rebuilt, walk
 from fauna.sql.updatable_views import is_updatable
@@ -50,7 +51,7 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     elsewhere = work.context.database if work.context.database != schema else None
     database = work.context.database or ""
     written = with_sequences_in(statement.query, elsewhere or "")
-    resolved = with_resolved_names(work.catalog, database, with_hidden_tables_qualified(written, database))
+    resolved = with_resolved_names(work.catalog, database, with_database(written, database, cte_names(written)))
     query = settled(resolved, work.context.select_columns, elsewhere)
     named = None if statement.columns and uses_names(query, names) else with_names(query, names)
     columns = described_columns(names, selected)

@@ -12,7 +12,7 @@ from fauna.access.denied_errors import Who
 from fauna.access.privileges import ANY_OF_ROWS, GrantedPrivileges, RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser import ast
-from fauna.parser.trees import walk
+from fauna.parser.cte_scope import table_references
 from fauna.plan.hidden_values import HIDING
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.accounts.names import could_hold, lacks
@@ -139,14 +139,12 @@ def refusal_of_failed(
         return None
     found = context.needed
     known = {(requirement.database, requirement.table) for requirement in found.tables}
-    common = {cte.name.lower() for cte in walk(statement) if isinstance(cte, ast.Cte)}
     tables = list(found.tables)
-    for node in walk(statement):
-        if isinstance(node, ast.NamedTable) and (node.table.schema is not None or node.table.name.lower() not in common):
-            table = (node.table.schema or session.database or "", node.table.name)
-            is_free = table in session.temporaries.by_name or table[0].lower() in ("", "information_schema")
-            if table not in known and not is_free:
-                tables.append(RequiredPrivilege("SELECT", *table, ()))
+    for name, _ in table_references(statement):
+        table = (name.schema or session.database or "", name.name)
+        is_free = table in session.temporaries.by_name or table[0].lower() in ("", "information_schema")
+        if table not in known and not is_free:
+            tables.append(RequiredPrivilege("SELECT", *table, ()))
     try:
         ask(session, RequiredPrivileges(tuple(tables), (), tuple(found.columns)))
         unknown = _UNKNOWN_COLUMN.match(problem.message)
