@@ -606,6 +606,12 @@ class Session(State):
     def state_changes(self) -> StateChanges | None:
         return state_changes(self)
 
+    @property
+    def running_text(self) -> str:
+        """The text of the client's running or latest statement."""
+        current = self.routed or self.statement
+        return (current.outermost or current).text
+
     def interrupt(self) -> None:
         self.watch.interrupt()
 

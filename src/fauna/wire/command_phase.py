@@ -9,6 +9,7 @@ Suspending and resuming a command is the driver's job (`serving.driver`).
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Callable
 from functools import partial
 from typing import Final
@@ -32,6 +33,7 @@ from fauna.wire.protocol import (
     CLIENT_MULTI_STATEMENTS,
     MARIADB_CLIENT_EXTENDED_METADATA,
     MARIADB_CLIENT_STMT_BULK_OPERATIONS,
+    SERVER_STATUS_AUTOCOMMIT,
     SERVER_STATUS_IN_TRANS,
 )
 from fauna.wire.simple_commands import SimpleCommands
@@ -40,6 +42,10 @@ from fauna.wire.text_statements import TextStatements
 log = logging.getLogger("fauna")
 # Commands whose payload may arrive in pieces, which a worker thread joins first.
 _STATEMENTS: Final = frozenset({protocol.COM_QUERY, protocol.COM_STMT_PREPARE, protocol.COM_STMT_EXECUTE})
+_START: Final = re.compile(r"(?:\s|/\*.*?\*/|(?:--\s|#)[^\n]*)*+(\w+)", re.DOTALL)
+_START_CHARACTERS_MAX: Final = 4096
+_COMMITTING: Final = frozenset({"CALL", "EXECUTE", "COMMIT"})
+_WRITING: Final = frozenset({"INSERT", "REPLACE", "UPDATE", "DELETE"})
 
 
 class CommandPhase(Phase):
@@ -157,6 +163,15 @@ class CommandPhase(Phase):
         connection.server.change_user(connection, payload, self._capabilities)
 
     # --- ends and limits -------------------------------------------------------------------------------------------
+
+    def may_commit(self) -> bool:
+        text = self.session.running_text
+        if self.reply.following or ";" in text.rstrip("; \t\r\n"):
+            return True
+        start = _START.match(text, 0, _START_CHARACTERS_MAX)
+        keyword = start[1].upper() if start is not None else ""
+        is_autocommit = bool(self.session.status & SERVER_STATUS_AUTOCOMMIT) and not self.in_transaction
+        return keyword in _COMMITTING or is_autocommit and keyword in _WRITING
 
     def vanished(self) -> None:
         """Handle a disconnect at any stage of a command: stop it, roll back and free everything."""

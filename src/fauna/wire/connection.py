@@ -29,9 +29,11 @@ from fauna.wire.framing import frame
 from fauna.wire.incoming import Incoming, Phase
 from fauna.wire.layers import Layers
 from fauna.wire.offload import SocketOffloader
+from fauna.wire.traffic import bytes_of
 
 log = logging.getLogger("fauna")
 WRITE_BUFFER_HIGH: Final = 512 * 1024
+_QUIT_BYTES: Final = 5
 
 
 def host_of(transport: asyncio.BaseTransport) -> str:
@@ -70,6 +72,7 @@ class Connection(asyncio.Protocol):
     """The protocol object of one socket.
 
     write         sends bytes
+    lost          the client has disconnected, and no command runs for it any more
     write_paused  the client reads too slowly; `on_writable` is called when it has caught up
     since         the start time of the state that a timeout applies to: logging in, idle, not reading or closing
     """
@@ -80,6 +83,8 @@ class Connection(asyncio.Protocol):
         self.nonce = new_nonce()
         self.phase: Phase | None = None
         self.lost = False
+        self._final_traffic: tuple[int, int] | None = None
+        self._unread_bytes: int | None = None  # of replies, while commands run on after a disconnect
         self.closing = False
         self.close_when_done = False
         self.write_paused = False
@@ -93,7 +98,7 @@ class Connection(asyncio.Protocol):
         self.transport.set_write_buffer_limits(high=WRITE_BUFFER_HIGH)
         self.peer_host = host_of(self.transport)
         self._socket_writer = self.server.socket_writers.of(self.transport)
-        self.layers = Layers(self._socket_writer.write, self.close)
+        self.layers = Layers(self._socket_writer.write, self._tls_closed)
         self.write = self.layers.write
         self._unwrap = self.layers.unwrap
         self.incoming = Incoming(self.transport, self.server.loop, self.fail, self.broken)
@@ -141,8 +146,41 @@ class Connection(asyncio.Protocol):
     def eof_received(self) -> None:
         self._socket_writer.release()  # the transport closes, once it has sent what it has
 
+    def traffic(self) -> tuple[int, int]:
+        """Return the bytes received from and sent to the client."""
+        return self._final_traffic or bytes_of(self.transport)
+
     def connection_lost(self, exc: Exception | None) -> None:
+        self._final_traffic = bytes_of(self.transport)
         self._release()
+        if self.closing or self.write_paused or not self._has_work():
+            self._lose()
+        else:
+            self._unread_bytes, self.write, self.incoming.on_drained = 0, self._discard, self._lose
+            self.server.loop.call_soon(self.incoming.pump_again)
+
+    def _tls_closed(self) -> None:
+        if self._has_work():
+            self._release()
+            self.transport.close()
+        else:
+            self.close()
+
+    def _has_work(self) -> bool:
+        """Tell whether commands must run on after a disconnect, as in MariaDB, so that their effects are not cut short."""
+        if self.phase is None:
+            return False
+        return self.incoming.reader.buffered() > _QUIT_BYTES or self.incoming.busy and self.phase.may_commit()
+
+    def _discard(self, data: bytes) -> None:
+        """Drop a reply to a client that has gone.  A command that sends more than a socket would hold is stopped."""
+        self._unread_bytes = (self._unread_bytes or 0) + len(data)
+        if self._unread_bytes > WRITE_BUFFER_HIGH:
+            self.abort()
+
+    def _lose(self) -> None:
+        if self.lost:
+            return
         self.lost = True
         self.on_writable = None
         self.incoming.stop()
@@ -256,6 +294,8 @@ class Connection(asyncio.Protocol):
 
     def _release(self) -> None:
         """Take the socket back from all threads, so that it can be closed."""
+        if self._unread_bytes is not None:
+            self.server.loop.call_soon(self._lose)  # the transport has reported its end already
         self.offloader.end()
         self._socket_writer.release()
 

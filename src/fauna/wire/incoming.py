@@ -37,6 +37,10 @@ class Phase:
         """Return whether a payload that arrived in pieces is a statement, which a worker thread joins first."""
         raise NotImplementedError
 
+    def may_commit(self) -> bool:
+        """Return whether the running command may commit changes without any further command."""
+        raise NotImplementedError
+
     def vanished(self) -> None:
         """Handle a disconnect of the client."""
         raise NotImplementedError
@@ -49,6 +53,7 @@ class Incoming:
     """The input state of a connection, from bytes to payloads.
 
     on_payload  the handler of the next payload
+    on_drained  called when all input has been handled; set after a disconnect
     run_single_packet  the client is idle in the command phase with nothing buffered, so a packet may go directly to `dispatch`
     busy        a command or a password check is running, so payloads wait
     idle        no command is running, and payloads are commands (not the file of a LOAD DATA LOCAL)
@@ -68,6 +73,7 @@ class Incoming:
         self.reader = PacketReader(LOGIN_PACKET_BYTES_MAX)
         self.on_payload: Callable[[bytes], None] = ignore
         self.dispatch: Callable[[bytes], None] = ignore
+        self.on_drained: Callable[[], None] | None = None
         self.straight_bytes_max = 0
         self.run_single_packet = False
         self.busy = False
@@ -128,7 +134,9 @@ class Incoming:
     def drained(self) -> None:
         """Resume reading once all buffered input has been handled."""
         self.run_single_packet = self.idle and not self.reader.inside_packet()
-        if self._reading_paused and not self._transport.is_closing():
+        if self.on_drained is not None:
+            self._loop.call_soon(self.on_drained)
+        elif self._reading_paused and not self._transport.is_closing():
             self._reading_paused = False
             self._transport.resume_reading()
 

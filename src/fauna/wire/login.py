@@ -27,7 +27,6 @@ from fauna.wire.protocol import (
     CLIENT_SSL,
     SERVER_CAPABILITIES,
 )
-from fauna.wire.traffic import bytes_of
 
 ANSWER_BYTES_MAX: Final = 1024  # no authentication answer is longer
 
@@ -198,7 +197,7 @@ class Login:
             tls_version=connection.layers.tls_version,
             tls_certificate=connection.layers.tls_certificate,
             account=Name(*self._attempt.account) if self._attempt.account is not None else None,
-            traffic=partial(bytes_of, connection.transport),
+            traffic=connection.traffic,
             knows_autocommit=True,
         )
         session = self._server.backend.open_session(info)

@@ -27,7 +27,6 @@ from fauna.wire.command_phase import CommandPhase
 from fauna.wire.connection import Connection
 from fauna.wire.login import Login
 from fauna.wire.timeouts import Timeouts
-from fauna.wire.traffic import bytes_of
 
 CommandsOf = Callable[[Connection, Any, int], CommandPhase]
 log = logging.getLogger("fauna")
@@ -184,13 +183,13 @@ class WireServer:
             self.counters.aborted_connects += 1
         elif not connection.closing:
             self.counters.aborted_clients += 1
-        received, sent = bytes_of(connection.transport)
+        received, sent = connection.traffic()
         self._gone = self._gone[0] + received, self._gone[1] + sent
         self._connections.pop(connection, None)
 
     def _traffic(self) -> tuple[int, int]:
         """Return the bytes received from and sent to all clients since startup."""
-        open_ones = [bytes_of(connection.transport) for connection in list(self._connections)]
+        open_ones = [connection.traffic() for connection in list(self._connections)]
         received, sent = sum([each[0] for each in open_ones]), sum([each[1] for each in open_ones])
         return self._gone[0] + received, self._gone[1] + sent
 

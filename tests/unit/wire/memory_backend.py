@@ -271,6 +271,8 @@ class MemorySession:
     def state_changes(self) -> None:
         return None
 
+    running_text = ""
+
     def interrupt(self) -> None:
         self.interrupted.set()
 
