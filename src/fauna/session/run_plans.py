@@ -114,6 +114,8 @@ def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | Non
     transactions = session.transactions
     transaction = transactions.for_locking() if plan.locking else transactions.for_reading(tables=bool(plan.tables))
     if not plan.tables and not plan.locking:
+        if plan.sequences:
+            transactions.count_as_read()
         transaction = None  # it must not open the snapshot
     if plan.distribution is None:
         step: ReadStep = ON_FIRST
@@ -177,8 +179,7 @@ def _with_known_hashes(session: State, plan: QueryPlan, args: Args) -> Result:
 def _past_query(session: State, plan: QueryPlan, statement: ShardStatement, args: Args, sort: ShortSort | None) -> Result:
     """Run a historical query, whose result is the same in every transaction."""
     session.transactions.must_open_tables()
-    if not session.transactions.explicit:
-        session.transactions.end_autocommit_read()
+    session.transactions.end_autocommit_read()
     executor, shards = session.executor, session.scope.slots.shards
     step = to_read(plan.distribution, args, session.supply, shards)
     rows = executor.read_past(step, statement, args, inline=session.statement.inline)

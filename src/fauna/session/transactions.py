@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
 from typing import Final, cast
 
 from fauna.catalog.placement import SINGLE_SHARD
@@ -288,8 +289,14 @@ class Transactions:
         return self.snapshot.depth > 0 and not self.explicit and self.autocommit
 
     def end_autocommit_read(self) -> None:
-        """Clear the SET TRANSACTION settings, which an autocommit query has consumed."""
-        self.next.clear()
+        """Clear the SET TRANSACTION settings, which a statement outside a transaction has consumed."""
+        if not self.explicit:
+            self.next.clear()
+
+    def count_as_read(self) -> None:
+        """Let a statement that opens tables without reading rows, such as EXPLAIN, begin or be the next transaction."""
+        if self.for_reading() is None and not self.within:
+            self.end_autocommit_read()
 
     def end_autocommit_write(self, ticket: Ticket | None) -> None:
         """Report the commit of an autocommit write that opened no transaction here."""
@@ -370,6 +377,18 @@ class Transactions:
         if self.current is None:
             self.current = self._open(READ_COMMITTED, alone=True)
         return self.current
+
+    @contextmanager
+    def keeping_next(self) -> Iterator[None]:
+        """Run a statement that is no transaction to the client, and so leaves SET TRANSACTION in force."""
+        isolation, read_only = self.next.isolation, self.next.read_only
+        try:
+            yield
+        except SqlError as problem:
+            self.statement_failed(problem)
+            raise
+        finally:
+            self.next.isolation, self.next.read_only = isolation, read_only
 
     def _begun(self) -> Transaction:
         if self.current is None:

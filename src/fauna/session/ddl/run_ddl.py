@@ -109,9 +109,18 @@ def _run(
         session.transactions.must_repeat()
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
     if temporary:
-        return attempt(None)
+        is_apart = _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
+        with session.transactions.keeping_next() if is_apart else nullcontext():
+            return attempt(None)
     online = _online(session, statement)
     return _counting_waits(session, partial(attempt, None) if online is None else partial(online.run, attempt))
+
+
+def _is_outside_transactions(session: State, statement: ast.Statement, *, ends_transaction: bool) -> bool:
+    """Tell whether DDL on a temporary table neither joins nor begins a transaction: it writes no rows, and none is open."""
+    transactions = session.transactions
+    fills = isinstance(statement, ast.CreateTable) and statement.query is not None
+    return not (fills or ends_transaction or transactions.explicit or transactions.within or transactions.is_read_only)
 
 
 def _online(session: State, statement: ast.Statement) -> OnlineDdl[Any] | None:
@@ -159,7 +168,8 @@ def _run_locked(
     """Lock the shards, then plan, run and commit the statement."""
     from fauna.session.ddl import temporaries_apart  # on first use, which keeps it out of an idle server's memory
 
-    transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
+    joins = temporary and not _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
+    transaction = session.transactions.for_writing() if joins else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     may_be_reading = session.transactions.within > 0 and (transaction.holds_lock or session.remote is not None)
     _lock_shards(session, transaction, temporary=temporary)

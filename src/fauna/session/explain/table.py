@@ -254,6 +254,8 @@ def explain(session: State, statement: ast.Explain) -> Result:
         raise error("POLICY_HOLDS", "ANALYZE", table.schema, table.name)
     if not isinstance(plan, QueryPlan) or plan.tables:
         session.transactions.must_open_tables()
+        if not statement.analyze:
+            session.transactions.count_as_read()
     if statement.analyze and session.security.audited:
         hooks.planned(session, plan)
     if statement.analyze and not statement.format:

@@ -148,7 +148,7 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
         table_access.check_commit(session)
     last_commit = session.transactions.last_commit
     before = last_commit.ticket
-    result = kind.run(session, statement)
+    result = _run_as_transaction(session, statement, kind) if kind.ends else kind.run(session, statement)
     if isinstance(result, Result) and result.durable is None and last_commit.ticket is not before:
         result.durable = last_commit.ticket  # a part of the statement has committed, as in ANALYZE UPDATE
     name = counted(statement)
@@ -156,6 +156,20 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
         session.status_counters.count(name)
     if isinstance(result, Result) and result.columns:
         session.diagnostics.row_count = -1  # for any statement that returns rows
+    return result
+
+
+def _run_as_transaction(session: State, statement: ast.Statement, kind: Kind) -> Result | LocalInfile:
+    """Run a statement with an implicit commit, which uses up SET TRANSACTION unless READ ONLY refuses the statement."""
+    transactions = session.transactions
+    if kind.writes and (transactions.next.is_read_only or not run_ddl.commits_first(session, statement)):
+        return kind.run(session, statement)
+    try:
+        result = kind.run(session, statement)
+    except SqlError:
+        transactions.end_autocommit_read()
+        raise
+    transactions.end_autocommit_read()
     return result
 
 
