@@ -333,6 +333,18 @@ def test_a_running_event_can_be_killed(group, root):
         run(root, "SET GLOBAL event_scheduler = OFF")
 
 
+def test_an_event_that_is_scheduled_again_within_a_second_runs_again(group, root):
+    again = "IF (SELECT COUNT(*) FROM t) < 12 THEN ALTER EVENT e ON SCHEDULE AT NOW() ENABLE; END IF"
+    body = f"BEGIN INSERT INTO t (s) VALUES ('event'); {again}; END"
+    run(root, "SET GLOBAL event_scheduler = ON")
+    try:
+        run(root, f"CREATE EVENT e ON SCHEDULE AT NOW() + INTERVAL 1 SECOND ON COMPLETION PRESERVE DO {body}")
+        until(lambda: run(root, "SHOW EVENTS WHERE Status = 'DISABLED'"))
+        assert run(root, "SELECT COUNT(*) FROM t") == [(12,)]
+    finally:
+        run(root, "SET GLOBAL event_scheduler = OFF")
+
+
 def test_a_partitioned_table_with_a_hidden_key_counts_as_keyed(group, root):
     run(root, "CREATE TABLE parts (a INT) PARTITION BY RANGE (a) (PARTITION low VALUES LESS THAN (10))")
     with group.server.connect(cursorclass=pymysql.cursors.DictCursor) as server:

@@ -16,6 +16,8 @@ class Event:
     execute_at      the time of a one-time event; all times are 'YYYY-MM-DD HH:MM:SS' in UTC
     interval, unit  the value of EVERY as written, and its unit
     time_zone       the creating session's time zone, which defines day boundaries
+    series          the catalog version in which it was created, or last given a single time; it tells apart events and
+                    runs whose times are equal to the second
     """
 
     schema: str
@@ -37,6 +39,7 @@ class Event:
     character_set_client: str = ""
     collation_connection: str = ""
     database_collation: str = ""
+    series: int = 0
 
 
 def saved(event: Event) -> dict[str, Any]:

@@ -32,7 +32,7 @@ def create_event(work: DdlWork, statement: CreateEvent) -> None:
     event = Event(
         database.name, name, statement.text, "@".join(work.context.user), created=now, status=statement.status or "ENABLED",
         preserve=bool(statement.preserve), comment=statement.comment or "", **_scheduled(statement.times),
-        **_made(work, database),
+        series=work.catalog.version + 1, **_made(work, database),
     )  # fmt: skip
     if _is_past(event, now):
         if not event.preserve:
@@ -51,6 +51,7 @@ def alter_event(work: DdlWork, statement: AlterEvent) -> None:
     if statement.times is not None:
         event = replace(event, **_scheduled(statement.times))
         event = event if event.execute_at or statement.times.ends else replace(event, ends=before.ends)
+        event = replace(event, series=work.catalog.version + 1) if event.execute_at else event
     if statement.preserve is not None:
         event = replace(event, preserve=statement.preserve)
     if statement.status is not None:

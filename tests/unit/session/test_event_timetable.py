@@ -65,3 +65,12 @@ def test_a_run_whose_claim_met_an_alter_is_due_again():
     timetable.update([replace(event, altered=at(5))], is_on=True, now=at(5))
     timetable.cancel(entry, at(5))
     assert started(timetable, at(6)) == [at(5)]
+
+
+@pytest.mark.parametrize("name", ["e", "other"])
+def test_a_new_event_of_the_same_second_runs_too(name):
+    event = Event("d", "e", "DO 1", created=at(0), altered=at(0), execute_at=at(0), series=1)
+    timetable = Timetable()
+    for each in (event, replace(event, name=name, series=2)):
+        timetable.update([each], is_on=True, now=at(0))
+        assert started(timetable, at(0)) == [at(0)]

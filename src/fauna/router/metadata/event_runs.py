@@ -14,7 +14,8 @@ from fauna.router.metadata.catalog_cache import CatalogCache
 from fauna.router.metadata.intents import Ask
 
 _RUNS: Final = f"{SHARED}.event_runs"
-_IS_LATER: Final = "due < VALUES(due)"
+_RANDOM_BITS: Final = 31  # of a token, below the event's series
+_IS_LATER: Final = f"due < VALUES(due) OR token >> {_RANDOM_BITS} < VALUES(token) >> {_RANDOM_BITS}"
 _IS_RESCHEDULED: Final = "due <> VALUES(due) AND altered < VALUES(altered)"
 
 
@@ -23,7 +24,7 @@ def claim_run(cache: CatalogCache, ask: Ask, event: Event, due: str) -> bool:
     cache.refresh()
     if cache.loaded.catalog.event(event.schema, event.name) != event:
         return False
-    token = secrets.randbits(62)
+    token = event.series << _RANDOM_BITS | secrets.randbits(_RANDOM_BITS)
     is_new = f"{_IS_LATER} OR {_IS_RESCHEDULED}" if event.execute_at else _IS_LATER  # only a one-time event runs late
     values = ", ".join([quote_text(each) for each in (event.schema, event.name.lower(), event.altered, due)])
     try:

@@ -26,7 +26,7 @@ class Entry:
 
 
 class Timetable:
-    """The due times of an instance's events.  No ALTER, and no pause of the scheduler, makes a past run due again."""
+    """The due times of an instance's events.  Only a new single time makes a past run due again; no other ALTER or pause does."""
 
     def __init__(self) -> None:
         self._entries: dict[Key, Entry] = {}
@@ -41,8 +41,8 @@ class Timetable:
         entries: dict[Key, Entry] = {}
         for key, event in current.items():
             entry = self._entries.get(key)
-            if entry is None or entry.event.created != event.created:
-                entry = _take_created_with(renamed, event) or Entry(event)
+            if entry is None or _identity(entry.event) != _identity(event):
+                entry = _take_renamed(renamed, event) or Entry(event)
             elif entry.event == event and not is_switched:
                 entries[key] = entry
                 continue
@@ -78,9 +78,13 @@ def key_of(event: Event) -> Key:
     return event.schema, event.name.lower()
 
 
-def _take_created_with(entries: list[Entry], event: Event) -> Entry | None:
-    """Remove and return the entry that an event had under its previous name.  Events have no id but their creation time."""
-    place = next((at for at, each in enumerate(entries) if each.event.created == event.created), None)
+def _identity(event: Event) -> tuple[str, int]:
+    return event.created, event.series
+
+
+def _take_renamed(entries: list[Entry], event: Event) -> Entry | None:
+    """Remove and return the entry that an event had under its previous name."""
+    place = next((at for at, each in enumerate(entries) if _identity(each.event) == _identity(event)), None)
     return None if place is None else entries.pop(place)
 
 
