@@ -105,7 +105,7 @@ TESTED_IN = {
 REFUSED = {
     "character_set_filesystem": "latin1", "check_constraint_checks": 0, "explicit_defaults_for_timestamp": 0, "general_log": 1,
     "init_connect": "'SET @a = 1'", "max_user_connections": 5, "old_mode": "''", "old_passwords": 1, "optimizer_trace": "'enabled=on'",
-    "rand_seed1": 1, "rand_seed2": 1,
+    "idle_readonly_transaction_timeout": 1, "idle_write_transaction_timeout": 1, "rand_seed1": 1, "rand_seed2": 1,
     "session_track_transaction_info": "STATE", "sql_auto_is_null": 1, "standard_compliant_cte": 0,
     "updatable_views_with_limit": "'NO'", "wsrep_on": 1,
 }  # fmt: skip

@@ -19,7 +19,7 @@ UTF8MB4: Final = "NAMES utf8mb4 COLLATE utf8mb4_general_ci"
 _SERVER_NAMES: Final = {"transaction_isolation": "tx_isolation", "transaction_read_only": "tx_read_only"}
 # Variables that MariaDB lacks, or that affect only statements of the local session.
 _LOCAL: Final = STEERING | {
-    "read_from", "max_execution_time", "show_compatibility_56", "idle_transaction_timeout", "innodb_strict_mode", "wait_timeout",
+    "read_from", "max_execution_time", "show_compatibility_56", "innodb_strict_mode", "wait_timeout",
     "interactive_timeout", "net_read_timeout", "net_write_timeout", "net_buffer_size", "explicit_defaults_for_timestamp",
     "max_allowed_packet", "net_buffer_length", "note_verbosity", "standard_compliant_cte", "mask_secrets", "completion_type",
     "default_storage_engine", "default_tmp_storage_engine", "insert_id", "last_insert_id", "identity", "rand_seed1",
@@ -28,7 +28,7 @@ _LOCAL: Final = STEERING | {
     # transaction's earlier rows, but the binlog keeps them, so the replicas and the chain would differ from the primary.
     "unique_checks",
 }  # fmt: skip
-_LOCAL_PREFIXES: Final = ("character_set_", "collation_", "session_track_", "log_slow_", "innodb_ft_")
+_LOCAL_PREFIXES: Final = ("character_set_", "collation_", "session_track_", "log_slow_", "innodb_ft_", "idle_")
 SHARED: Final = frozenset([
     name for name, variable in VARIABLES.items()
     if variable.scope != "global" and not variable.read_only and name not in _LOCAL and not name.startswith(_LOCAL_PREFIXES)
