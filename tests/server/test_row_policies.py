@@ -132,3 +132,22 @@ def test_counters_do_not_tell_how_many_rows_there_are(server: Server) -> None:
     assert ann(server) == SEEN and int(ann(server, asked)[0][1]) == before
     rows = len(server.query(READ, database="shop"))
     assert int(ann(server, asked)[0][1]) == before + rows
+
+
+@pytest.mark.parametrize("key", ["INT PRIMARY KEY", "INT"])
+def test_a_policy_inside_two_levels_of_parentheses(faunadb_server, key):
+    server = faunadb_server
+    server.query("CREATE OR REPLACE DATABASE nested")
+    for name in "abcd":
+        server.query(f"CREATE TABLE nested.{name} (id {key}) SELECT 1 AS id UNION SELECT 2")
+    server.query("CREATE POLICY p ON nested.c USING (id = 1)")
+    server.query("ALTER TABLE nested.c ENABLE ROW LEVEL SECURITY")
+    server.query("GRANT SELECT ON nested.* TO nested_reader IDENTIFIED BY 'pw'")
+    try:
+        with server.connect(user="nested_reader", password="pw", database="nested") as reader, reader.cursor() as cursor:
+            joined = "a LEFT JOIN (b LEFT JOIN (c JOIN d ON c.id = d.id) ON b.id = c.id) ON a.id = b.id"
+            cursor.execute(f"SELECT a.id, c.id FROM {joined} WHERE IFNULL(c.id + 1, 2) = 2 ORDER BY a.id")
+            assert cursor.fetchall() == ((1, 1), (2, None))
+    finally:
+        server.query("DROP USER nested_reader")
+        server.query("DROP DATABASE nested")

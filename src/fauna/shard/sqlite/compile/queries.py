@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna import native
-from fauna.catalog.sqlite.columns import column_collation
+from fauna.catalog.sqlite.columns import ROWID, column_collation
 from fauna.catalog.sqlite.encrypted_columns import granted, looked_for, revealed
 from fauna.ir.ciphertext import searched
 from fauna.ir.expressions import (
@@ -149,6 +149,7 @@ class Emitter:
         self._numbers: dict[ParamSource, int] = {}
         self._copies = MergedCopies()
         self._unindexed_ctes: set[str] = set()
+        self._rowid_columns: dict[str, str] = {}  # by alias: SQLite has no `_rowid_` for a table in nested parentheses
         self._cte_columns: dict[str, tuple[str, ...]] = {}
         self._has_sorted = False  # a query with ORDER BY has been written
         self._counted_lists = 0  # how many lists have been written with memory accounting
@@ -227,7 +228,7 @@ class Emitter:
                 if node.authority:
                     return granted(node.table, node.column, source, node.authority)
                 return (known if node.unmasked else revealed)(node.table, node.column, source)
-            return source + node.physical
+            return source + (self._rowid_columns.get(node.source, "_rowid_") if node.physical == "_rowid_" else node.physical)
         if isinstance(node, Op):
             operation = node.operation
             if isinstance(operation, Case) and operation.is_barrier:
@@ -453,7 +454,16 @@ class Emitter:
             texts.append(f"{cte.name}({', '.join(cte.columns)}) AS {hint}({text})")
         return "WITH RECURSIVE " + ", ".join(texts) + " "
 
+    def _note_nested_tables(self, source: Source | None, depth: int = 0) -> None:
+        if isinstance(source, JoinSource):
+            self._note_nested_tables(source.left, depth)
+            self._note_nested_tables(source.right, depth + isinstance(source.right, JoinSource))
+        elif isinstance(source, TableSource) and depth > 1 and source.past is None:
+            column = source.table.rowid_column
+            self._rowid_columns[source.alias] = column.physical if column is not None else ROWID
+
     def _select(self, select: BoundSelect) -> str:
+        self._note_nested_tables(select.source)
         if select is self.whole and native.compiled() is not None and counts_texts(select):
             return self._count_of_texts(select)
         grouped = select.distinct and not select.aggregate and self._distinct_by_key(select)
