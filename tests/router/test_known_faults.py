@@ -373,3 +373,28 @@ def test_a_sequence_advances_once_the_session_is_read_write_again(root):
     run(root, "CREATE SEQUENCE s NOCACHE", "SET SESSION TRANSACTION READ ONLY", "SELECT * FROM t")
     assert errno(root, "SELECT NEXTVAL(s)") == 1792
     assert run(root, "SET SESSION TRANSACTION READ WRITE", "SELECT NEXTVAL(s)") == [(1,)]
+
+
+@pytest.mark.parametrize(
+    "upsert", ["INSERT INTO t (id) VALUES ({}) ON DUPLICATE KEY UPDATE v = 1", "REPLACE INTO t (id) VALUES ({})"]
+)
+def test_a_planned_upsert_of_a_new_key_locks_no_gap(group, root, upsert):
+    with group.node.connect(database="relay") as other:
+        for turn, client in enumerate([root, other] * 2):
+            if turn < 2:
+                run(client, "SET plan_all_statements = ON, innodb_lock_wait_timeout = 1", "BEGIN")
+            run(client, upsert.format(100 + turn))
+        run(other, "COMMIT")
+    assert run(root, "COMMIT", "SELECT COUNT(*) FROM t") == [(7,)]
+
+
+def test_planned_upserts_of_one_key_take_turns(group, root):
+    def count(_):
+        with group.node.connect(database="relay") as client:
+            run(client, "SET plan_all_statements = ON, innodb_snapshot_isolation = OFF")
+            for _ in range(20):
+                run(client, "BEGIN", "INSERT INTO t (id) VALUES (1) ON DUPLICATE KEY UPDATE v = v + 1", "COMMIT")
+
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(count, range(4)))
+    assert run(root, "SELECT v FROM t WHERE id = 1") == [(90,)]

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
 from itertools import islice
 from typing import Final
 
@@ -432,7 +432,9 @@ class Inserter:
         self.run.context.matched = 0
         number = self.run.context.row
         try:
-            if plan.replacement is not None:
+            if self._inserted_as_new(row):
+                pass
+            elif plan.replacement is not None:
                 self._replace(plan.replacement, row)
             else:
                 self._insert_or_update(row)
@@ -452,6 +454,18 @@ class Inserter:
             self.run.context.warn_error(found)
             self.numbering.left()
         self.run.context.row = number  # an update sets it to its own count of rows
+
+    def _inserted_as_new(self, row: Sequence[Stored]) -> bool:
+        """Try to insert the row of an upsert or a REPLACE before searching for conflicts, where that search would lock gaps."""
+        plan, locking = self.plan, self.run.locking_duplicates
+        if locking is None or plan.table.temporary or plan.replacement is None and plan.upsert is None:
+            return False
+        self.run.context.row_values = row
+        try:
+            self._insert(row[: len(plan.columns)], _FIRST, locking)
+        except UniqueViolation:
+            return False
+        return True
 
     def _replace(self, replacement: Replacement, row: Sequence[Stored]) -> None:
         """Delete the conflicting rows and insert. Without gap locks, a cluster's other clients can take each key in between."""
@@ -488,7 +502,9 @@ class Inserter:
         else:
             self._insert(row, shards)
 
-    def _insert(self, row: Sequence[Stored], shards: Sequence[int]) -> None:
+    def _insert(
+        self, row: Sequence[Stored], shards: Sequence[int], writing: Callable[[], AbstractContextManager[None]] = nullcontext
+    ) -> None:
         plan, transaction = self.plan, self.run.transaction
         # A row that can be refused after it is written is a nested statement, which is undone on every shard.
         nested = plan.ignore and bool(self.parents or plan.late_keys or plan.view_check is not None)
@@ -496,7 +512,8 @@ class Inserter:
             transaction.begin_statement()
         kept = False
         try:
-            written = self._write(plan.insert, row, shards)
+            with writing():
+                written = self._write(plan.insert, row, shards)
             self._check_inserted(row, shards[0], written.last_rowid)
             kept = True
         finally:
@@ -678,7 +695,10 @@ class Inserter:
     def _key_matches(self, given: Mapping[str, Stored]) -> Iterator[tuple[int, MatchCheck]]:
         """Yield the position of each unique key for which an upsert's row has a value, and the search for that value."""
         assert self.plan.upsert is not None
-        for place, (names, find) in enumerate(self.plan.upsert.finds):
+        keys = list(enumerate(self.plan.upsert.finds))
+        if self.run.locking_duplicates is not None and self.numbering.generated:  # a search for a new id locks the table's end
+            keys.sort(key=lambda key: self.names[self.plan.auto] in key[1][0])
+        for place, (names, find) in keys:
             values = [given.get(name) for name in names]
             if None not in values:
                 yield place, MatchCheck(find, values, self.plan.table.physical)

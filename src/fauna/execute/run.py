@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any, Protocol
 
@@ -95,6 +96,8 @@ class Run:
     reserve_ids      on a cluster, reserves AUTO_INCREMENT values; `autos` then serves only temporary tables
     next_row_id      on a cluster, replaces `row_ids`
     unique_probes    on a cluster with several shards, looks up many unique values at once
+    locking_duplicates  on a cluster, if a search for a missing row locks its gap: a context in which an insert locks the row
+                     that it conflicts with, so that upserts can insert first
     check_found      raises error 1213 for target rows that others have changed; see `session.missed_conflicts`
     """
 
@@ -121,6 +124,7 @@ class Run:
     next_row_id: Callable[[Table], int] | None = None
     check_found: Callable[[Sequence[tuple[str, int]], Iterable[Row], Search | None], None] | None = None
     unique_probes: UniqueProbes | None = None
+    locking_duplicates: Callable[[], AbstractContextManager[None]] | None = None
 
     def counts_ids(self, table: Table) -> bool:
         """Tell whether `autos` has the table's counter."""

@@ -22,6 +22,8 @@ _KEPT_BY_CASE: Final = frozenset({*INTEGERS, *FLOATS, *CHARS, *BYTES, *DATETIMES
 """The types whose literals store the same value when they are results of a CASE."""
 _ROW_KEY: Final = Column(ROW_KEY, -1, varbinary(16), nullable=False)
 _ABORT: Final = "~0 + 1"  # an overflow
+_TWO_ROWS: Final = "(SELECT 1 UNION ALL SELECT 2)"
+DUPLICATE_LOCKED: Final = 1242  # the error of `_TWO_ROWS` as a value
 FIRST_ROW_ID: Final = 1 << 61
 """The first hidden row id that a query node assigns. Lower ones are the times in the UUIDs of a cluster with one shard."""
 
@@ -122,9 +124,9 @@ class Layout:
     def declaration(self) -> str:
         """Return the SQLite definition of the virtual table. A column without a type has no affinity, like ANY when STRICT.
 
-        The last column is the name by which plans for several shards write the rowid."""
+        The last column is the name by which plans for several shards, and nested joins, refer to the rowid."""
         columns = [f"{c.physical} {column_class(c).replace('ANY', '')}{column_collation(c)}" for c in self.table.columns]
-        return f"CREATE TABLE x({', '.join(columns)}, {ROWID} INTEGER HIDDEN)"
+        return f"CREATE TABLE x({', '.join(columns)}, {ROWID} INTEGER)"
 
     def selected(self, positions: Sequence[int]) -> str:
         return ", ".join([self.codecs[at].selected for at in positions])
@@ -153,9 +155,15 @@ class Layout:
         """Return a row of VALUES, given a value for each position that is `written`."""
         return f"({', '.join([self.codecs[at].literal(values[at]) for at in self.written])})"
 
-    def insert(self, rows: Sequence[str], returned: Sequence[int] = ()) -> str:
-        returning = f" RETURNING {self.selected(returned)}" if returned else ""
-        return f"INSERT INTO {self.name} ({self._columns}) VALUES {', '.join(rows)}{returning}"
+    def insert(self, rows: Sequence[str], returned: Sequence[int] = (), *, locks_duplicate: bool = False) -> str:
+        """Return an INSERT.  locks_duplicate: a conflicting row is locked exclusively, and the error is `DUPLICATE_LOCKED`.
+
+        A plain INSERT takes a shared lock on that row, so two transactions that then update it would deadlock."""
+        tail = f" RETURNING {self.selected(returned)}" if returned else ""
+        if locks_duplicate:
+            column = next(each for each in self.table.columns if not each.generated)
+            tail = f" ON DUPLICATE KEY UPDATE {quote_name(column.name)} = {_TWO_ROWS}{tail}"
+        return f"INSERT INTO {self.name} ({self._columns}) VALUES {', '.join(rows)}{tail}"
 
     def update(self, key: Key, values: Mapping[int, Stored]) -> str:
         sets = self._assignments({at: self.codecs[at].literal(value) for at, value in values.items()})

@@ -6,10 +6,10 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fauna.catalog.schema import Table
-from fauna.errors import unsupported
+from fauna.errors import SqlError, unsupported
 from fauna.execute.auto_increment import counted_as
 from fauna.plan.context import current
-from fauna.rowstore.layout import Change, Key, Layout, row_key_of
+from fauna.rowstore.layout import DUPLICATE_LOCKED, Change, Key, Layout, row_key_of
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import Reply
 from fauna.rowstore.server_warnings import relayed
@@ -40,6 +40,7 @@ class RowWriter:
     note_keys   if set, receives the keys of the rows of a sharded table that are new or may have another slot
     highest_id  the table, and the highest value that was written to its AUTO_INCREMENT column
     is_from_sjis  the connection's character set is sjis
+    locks_duplicate  see `Layout.insert`
     """
 
     def __init__(self, send: Send, numbers: RowNumbers, next_row_id: Callable[[Table], int], *, batches_inserts: bool) -> None:
@@ -49,7 +50,7 @@ class RowWriter:
         self.highest_id: tuple[Table, int] | None = None
         self.note_keys: Callable[[Layout, Sequence[Key]], None] | None = None
         self.new_row_key: Callable[[Layout], Stored] = lambda layout: None
-        self.is_from_sjis = False
+        self.is_from_sjis = self.locks_duplicate = False
         self._keys: list[Key] = []
         self._keys_of: Layout | None = None
         self._send = send
@@ -81,7 +82,14 @@ class RowWriter:
         key = tuple([values[at] if at < len(values) else None for at in layout.identity])
         # MariaDB computes the hidden row key and generated columns, and its own triggers may change the key.
         asked = layout.key if None in key or any(trigger.native for trigger in layout.table.triggers) else ()
-        (reply,) = self._send(layout, [layout.insert([row], asked)], self._has_enum_error)
+        try:
+            (reply,) = self._send(
+                layout, [layout.insert([row], asked, locks_duplicate=self.locks_duplicate)], self._has_enum_error
+            )
+        except SqlError as problem:
+            if self.locks_duplicate and problem.errno == DUPLICATE_LOCKED:
+                raise UniqueViolation("duplicate key", layout.table.physical, ()) from None
+            raise
         _warn(layout, reply, [current().row])
         if asked:
             key = tuple([layout.codecs[at].decode(raw or b"") for at, raw in zip(asked, reply.rows[0], strict=True)])

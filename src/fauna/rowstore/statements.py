@@ -101,6 +101,7 @@ class Transaction(RemoteTransaction):
         self.host = host
         self.writing: list[RowWriter] = []  # of the running statements
         self.batches_inserts = False  # computing a row of the running INSERT cannot observe the rows before it
+        self.locks_duplicates = False  # see `locking_duplicates`
         self.peeked: set[Stored] = set()  # the rowids that the last scan by `peek` has met
         self._pinned: set[int] = set()  # tables whose metadata lock keeps running DDL from finishing
         self._always_locks_sources = False
@@ -128,6 +129,15 @@ class Transaction(RemoteTransaction):
             yield
         finally:
             self.targets, self._always_locks_sources = outer
+
+    @contextmanager
+    def locking_duplicates(self) -> Iterator[None]:
+        """Have an insert lock a conflicting row exclusively, as an upsert does, before it raises UniqueViolation."""
+        self.locks_duplicates = True
+        try:
+            yield
+        finally:
+            self.locks_duplicates = False
 
     def rollback_to(self, name: str | None) -> None:
         super().rollback_to(name)
@@ -534,6 +544,7 @@ class RemoteStatements:
         if inline:
             raise MustMove
         execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST))
+        execution.writer.locks_duplicate = self.branch.locks_duplicates
         with self._atomic(execution), self._running(sql, params, execution, Mode.LATER_WRITE) as (cursor, text):
             rows: list[Row] = list(cursor.execute(text, params))
             changes, rowid = cursor.connection.changes(), cursor.connection.last_insert_rowid()
