@@ -398,3 +398,13 @@ def test_planned_upserts_of_one_key_take_turns(group, root):
     with ThreadPoolExecutor(4) as threads:
         list(threads.map(count, range(4)))
     assert run(root, "SELECT v FROM t WHERE id = 1") == [(90,)]
+
+
+@pytest.mark.parametrize("collation", ["utf8mb4_nopad_bin", "utf8mb4_general_nopad_ci", "latin1_nopad_bin"])
+def test_a_trailing_nul_does_not_misorder_a_planned_scan(root, collation):
+    run(root, f"CREATE TABLE n (id INT, a VARCHAR(8) COLLATE {collation}, KEY (a))")
+    run(root, "INSERT INTO n VALUES " + ", ".join(f"({n}, 'a{chr(0) * (n % 2)}')" for n in range(1, 3001)))
+    run(root, "SET plan_all_statements = ON")
+    assert run(root, "SELECT COUNT(*) FROM n WHERE @x IS NULL AND a >= 'a' GROUP BY a") == [(1500,), (1500,)]
+    assert run(root, "SELECT HEX(a) FROM n ORDER BY a LIMIT 1") == [("61",)]
+    assert run(root, "SELECT HEX(a) FROM n ORDER BY a DESC LIMIT 1") == [("6100",)]

@@ -85,7 +85,7 @@ class Fetcher:
         decoders = [layout.codecs[at].decode for at in scan.fetched]
         wanted = self._first_rows if layout.long.isdisjoint(scan.fetched) else min(self._first_rows, _FIRST_LONG_ROWS)
         last: dict[int, Stored] | None = None
-        fetched, places = 0, [scan.fetched.index(at) for at in layout.key] if layout.padded else []
+        fetched, places = 0, [scan.fetched.index(at) for at in layout.key] if layout.misordered else []
         returned: set[FetchedRow] = set()  # the keys of the first page, if the scan has restarted in another order
         while True:
             page = self._ask(layout, page_text(layout, scan, conditions, last, wanted if scan.order else UNPAGED) + lock)

@@ -65,7 +65,7 @@ class Layout:
     zoned  a generated column, a CHECK or a trigger on MariaDB may depend on the time zone
     long   the positions of columns whose values may take megabytes
     prefixes  by position, the length of each part of the primary key that holds only a prefix
-    padded    the positions of the columns that are `Codec.padded`
+    misordered  the positions of the columns that MariaDB may return out of order: see `Codec.padded` and `ties_nul`
     """
 
     def __init__(self, table: Table, *, sharded: bool = False, writes_row_key: bool = False) -> None:
@@ -90,7 +90,7 @@ class Layout:
         self.long = frozenset([at for at, column in enumerate(table.columns) if column.sql_type.kind in _LONG])
         key_parts = table.primary_key.parts if table.primary_key is not None else ()
         self.prefixes = {self._positions[part.column.lower()]: part.length for part in key_parts if part.length}
-        self.padded = frozenset([at for at, codec in enumerate(self.codecs) if codec.padded])
+        self.misordered = frozenset([at for at, codec in enumerate(self.codecs) if codec.padded or codec.ties_nul])
         self.written = tuple([at for at, column in enumerate(table.columns) if not column.generated])
         self.written += (self.width,) * (self.stores_rowid or writes_row_key)
         self.stored_generated = tuple([at for at, column in enumerate(table.columns) if column.generated and column.stored])

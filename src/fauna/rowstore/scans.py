@@ -40,7 +40,7 @@ class Scan(NamedTuple):
     order     a total order; empty if the table has no key or the scan finds at most one row
     is_sorted `order` is also the order that the query asks for
     indexed   an index serves the conditions
-    by_bytes  `Layout.padded` columns are ordered by their bytes, so MariaDB sorts for each page
+    by_bytes  `Layout.misordered` columns are ordered by their bytes, so MariaDB sorts for each page
     ignored   the quoted names of the indexes that MariaDB must not use, separated by commas
     """
 
@@ -98,7 +98,7 @@ def _sorted(
     layout: Layout, order: tuple[OrderPart, ...], wanted: Sequence[OrderPart], fixed: Collection[int]
 ) -> tuple[OrderPart, ...]:
     """Return the order or its reverse if that begins with the wanted order, not counting `fixed` columns; else nothing."""
-    unordered = {ROWID, *layout.long, *layout.prefixes, *layout.padded}
+    unordered = {ROWID, *layout.long, *layout.prefixes, *layout.misordered}
     if not wanted or any(at in unordered or not layout.codecs[at].ordered for at, _ in wanted):
         return ()
     # Fixed columns go last, so that the order is right even if MariaDB cannot test their conditions.
@@ -164,7 +164,7 @@ def _sort_value(layout: Layout, scan: Scan, position: int, value: str) -> str:
     A key prefix is ordered by its bytes. Index ranges would lose rows: 'Straße' equals 'Strasse', but their prefixes differ."""
     if position in layout.prefixes:
         value = f"LEFT({value}, {layout.prefixes[position]})"
-    elif not (scan.by_bytes and position in layout.padded):
+    elif not (scan.by_bytes and position in layout.misordered):
         return value
     return as_utf8_bytes(value) if layout.codecs[position].column.sql_type.kind in CHARS else value
 
@@ -173,6 +173,10 @@ def misordered_probe(layout: Layout, scan: Scan, conditions: Sequence[str]) -> s
     """Return a query that finds a row if the scan must be `by_bytes`, or "" if it never must.
 
     The index of a `padded` column agrees with comparisons on printable ASCII, but not on tabs, accents or ligatures."""
-    tests = [f"{as_utf8_bytes(layout.codecs[at].name)} REGEXP _binary'[^ -~]'" for at, _ in scan.order if at in layout.padded]
+    codecs = [layout.codecs[at] for at, _ in scan.order if at in layout.misordered]
+    tests = [
+        f"{as_utf8_bytes(each.name)} REGEXP _binary'[^ -~]'" if each.padded else f"RIGHT({as_utf8_bytes(each.name)}, 1) = x'00'"
+        for each in codecs
+    ]
     where = " AND ".join([*conditions, f"({' OR '.join(tests)})"])
     return f"SELECT 1 FROM {_source(layout, scan)} WHERE {where} LIMIT 1" if tests else ""

@@ -58,11 +58,12 @@ class Codec:
     decode    converts a result that is not NULL
     may_refuse  `decode` raises error 1235 for text without an exact Unicode form
     ordered   MariaDB orders the values as SQLite does, so that ranges and ORDER BY can be pushed down
+    ties_nul  MariaDB's sort, unlike its indexes and comparisons, takes 'a' and 'a\\0' for equal
     padded    it is a CHAR with a NO PAD collation. An index orders its values with their trailing spaces, unlike a comparison,
               so only equalities may use the index
     """
 
-    __slots__ = ("_encode", "_type", "column", "decode", "may_refuse", "name", "ordered", "padded", "selected")
+    __slots__ = ("_encode", "_type", "column", "decode", "may_refuse", "name", "ordered", "padded", "selected", "ties_nul")
 
     def __init__(self, column: Column, *, zoned: bool = False) -> None:
         """zoned: statements run in the session's time zone instead of UTC."""
@@ -83,7 +84,9 @@ class Codec:
             self._encode = _local_time
         is_substitute = server_collation(held.collation) != public_name(held.collation) or is_outdated(held.collation)
         self.ordered = not (column.is_encrypted or column.declared or held.kind in CHARS and is_substitute)
-        self.padded = held.kind is Kind.CHAR and "nopad" in server_collation(held.collation)
+        collation = server_collation(held.collation) if held.kind in CHARS else ""
+        self.padded = held.kind is Kind.CHAR and "nopad" in collation
+        self.ties_nul = "nopad" in collation and not ("uca" in collation or "unicode" in collation or column.is_encrypted)
 
     def literal(self, value: Stored) -> str:
         return "NULL" if value is None else self._encode(value)

@@ -75,7 +75,7 @@ from fauna.sql.functions.time_zone import (
     utc_now_fields,
     zone_of,
 )
-from fauna.sqltypes import CHARS, DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, from_unsigned, time_type
+from fauna.sqltypes import CHARS, DATE_TYPE, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, from_unsigned, time_type
 
 _PLAIN_MAX: Final = 10_000_000  # interval quantities that Python's dates take without a thought
 FRACTION_UNITS: Final = (1_000_000, 100_000, 10_000, 1_000, 100, 10, 1)  # microseconds of the last digit of DATETIME(n)
@@ -735,7 +735,7 @@ register(
 
 
 def _period_months(period: int) -> int:
-    if period == 0:
+    if not 0 < period <= 999_912:
         return 0
     year, month = divmod(period, 100)
     if year < 70:
@@ -748,13 +748,13 @@ def _period_months(period: int) -> int:
 def _period_add(period: int, months: int) -> int:
     if period == 0:
         return 0
-    total = _period_months(period) + months
-    if total <= 0:
+    total = (_period_months(period) + months) % (1 << 32)  # as in MariaDB, the count wraps around
+    if total == 0:
         return 0
     year, month = divmod(total, 12)
     if year < 100:
         year += 2000 if year < 70 else 1900
-    return (year * 100 + month + 1) & INT64_MAX
+    return year * 100 + month + 1
 
 
 register(Function("PERIOD_ADD", (Arg.INTEGER, Arg.INTEGER), 2, 2, int_type(6), _period_add, nullable=False))
