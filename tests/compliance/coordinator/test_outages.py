@@ -82,6 +82,7 @@ def test_any_one_member_may_die(members: CoordinatorServers, shared: Coordinator
         finally:
             members.start(number)  # the module's later tests share the members
         members.wait_ready()
+        assert shared.renew_lease(held, 15)  # a restart and an election together can outlast the lease
 
 
 def test_a_watch_at_a_silent_member_tells(members: CoordinatorServers, shared: Coordinator) -> None:
