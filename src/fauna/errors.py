@@ -544,7 +544,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "TRANSACTION_LOST": (
         1213,
         "40001",
-        "The primary was replaced, and the transaction is rolled back; try restarting transaction",
+        "The primary was replaced or disconnected, and the transaction is rolled back; try restarting transaction",
     ),
     "SERVER_LOST_REPEATEDLY": (1317, "70100", "The data node was lost {} times during this statement, which may have crashed it"),
     "SESSION_LOST": (1927, "70100", "The primary was replaced, and this session's state there was lost: {}"),
