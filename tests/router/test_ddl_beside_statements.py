@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor, wait
+from functools import partial
 
 import pymysql
 import pytest
@@ -69,6 +70,27 @@ def test_trigger_ddl_times_out_and_restarts_the_writes_behind_it(group, client):
             run(client, "COMMIT")
         assert not (creating.result() or writing.result())
     assert run(client, "SELECT v FROM log") == [(2,)]
+
+
+@pytest.mark.parametrize(
+    "write", ["INSERT IGNORE INTO t SELECT 2 + IFNULL(@a, 0)", "LOAD DATA LOCAL INFILE '{}' INTO TABLE t (@a) SET v = @a"]
+)
+def test_a_write_with_ignore_behind_trigger_ddl_does_not_skip_the_trigger(group, client, tmp_path, write):
+    (tmp_path / "rows").write_text("2\n")
+    run(client, "CREATE TABLE t (v INT)", "CREATE TABLE log (v INT)", "BEGIN", "INSERT INTO t VALUES (1)")
+    connect = partial(group.node.connect, database="relay", local_infile=True)
+    with connect() as b, connect() as c, ThreadPoolExecutor() as pool:
+        try:
+            creating = pool.submit(run, b, LOGGING)
+            until(lambda: group.server.query(WAITING))
+            writing = pool.submit(answer, c, write.format(tmp_path / "rows"))
+            until(lambda: len(group.server.query(WAITING)) == 2)
+        finally:
+            run(client, "ROLLBACK")
+        assert not creating.result()
+        if writing.result() == 1412:
+            run(c, write.format(tmp_path / "rows"))
+    assert run(client, "SELECT v FROM log") == run(client, "SELECT v FROM t") == [(2,)]
 
 
 PAUSE = "SLEEP(IF(id = 2, 0.4, 0))"

@@ -32,6 +32,7 @@ from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, Ta
 from fauna.shard.engine_errors import (
     CheckViolation,
     EngineError,
+    NoSuchObject,
     RaisedByTrigger,
     UniqueViolation,
 )
@@ -345,6 +346,8 @@ class Inserter:
             self.last_writer = self.run.transaction.writer(shard)
             try:
                 counts.affected += self.last_writer.write_many(plan.insert, self._in_turn(part), into).changes
+            except NoSuchObject:
+                raise
             except EngineError as problem:
                 place = part[problem.row - 1][0]
                 if first is None or place < first[0]:
@@ -378,6 +381,8 @@ class Inserter:
                 if not batch:
                     return
                 written = home.write_many(self.plan.insert, numbered, self.plan.into)
+            except NoSuchObject:
+                raise
             except (EngineError, CounterExhausted):
                 numbering.rewind_to(before)
                 self._row_by_row(batch, begin)

@@ -29,7 +29,7 @@ from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
-from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
+from fauna.rowstore.server import CannotPeek, Effect, Evicted, RawRow, Reply
 from fauna.rowstore.server_warnings import SHOW_WARNINGS, WARNINGS_MAX
 from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
@@ -266,7 +266,8 @@ class Transaction(RemoteTransaction):
             except _ShardsAreAdded:
                 raise self._ended_for_new_shards() from None
             else:
-                self._pinned.add(layout.table.id)
+                if not isinstance(replies[-1].error, Evicted):
+                    self._pinned.add(layout.table.id)
                 return replies
 
     def _pin(self, layout: Layout) -> None:
@@ -276,6 +277,7 @@ class Transaction(RemoteTransaction):
         self.host.await_definition(layout.table, _PINNED_WAIT_S)  # briefly, because the DDL's last steps may need that lock
         if problem is not None:
             raise engine_error(problem, layout.table, self.host.catalog)
+        self._must_be_unchanged(layout.table)
         self._pinned.add(layout.table.id)
 
     def _must_be_current(self, table: Table) -> None:
@@ -283,6 +285,9 @@ class Transaction(RemoteTransaction):
             raise _ShardsAreAdded
         if table.id not in self._pinned and self.host.is_changing(table):
             raise _DdlIsRunning
+        self._must_be_unchanged(table)
+
+    def _must_be_unchanged(self, table: Table) -> None:
         latest = self.host.catalog.table_by_id(table.id)
         if latest is table:
             return
