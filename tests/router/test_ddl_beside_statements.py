@@ -93,6 +93,21 @@ def test_a_write_with_ignore_behind_trigger_ddl_does_not_skip_the_trigger(group,
     assert run(client, "SELECT v FROM log") == run(client, "SELECT v FROM t") == [(2,)]
 
 
+def test_a_waiting_rename_does_not_hold_up_the_transaction_that_it_waits_for(group, client):
+    run(client, "CREATE TABLE u (v INT)", "CREATE TABLE n LIKE u", "BEGIN", "INSERT INTO u VALUES (1)")
+    with group.node.connect(database="relay") as other, ThreadPoolExecutor() as pool:
+        try:
+            renaming = pool.submit(run, other, "RENAME TABLE u TO o, n TO u")
+            until(lambda: group.server.query(WAITING))
+            shown = group.server.query("SHOW GLOBAL STATUS LIKE 'Com_show_create_table'")
+            run(client, "INSERT INTO u VALUES (2)")
+            assert group.server.query("SHOW GLOBAL STATUS LIKE 'Com_show_create_table'") == shown  # which would wait for `n`
+        finally:
+            run(client, "COMMIT")
+        renaming.result()
+    assert run(client, "SELECT v FROM o ORDER BY v") == [(1,), (2,)]
+
+
 PAUSE = "SLEEP(IF(id = 2, 0.4, 0))"
 FUNCTION = "CREATE OR REPLACE FUNCTION f() RETURNS INT RETURN {}"
 VIEW = "CREATE OR REPLACE VIEW w AS SELECT {} AS a"

@@ -31,7 +31,7 @@ from fauna.router.chain.publisher import Publisher
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import CatalogStore, Reservation
 from fauna.router.metadata.ddl_connection import Runner, Stop
-from fauna.router.metadata.waiting_statements import evict_waiting
+from fauna.router.metadata.waiting_statements import evict_waiting, is_waiting_rename
 
 log = logging.getLogger("fauna")
 MISSING: Final = frozenset({1049, 1146})
@@ -189,6 +189,8 @@ class Intents:
         if found is None:
             return True
         intent = Intent.from_json(found[1])
+        if intent.script.main is not None and is_waiting_rename(self._ask, intent.script.main.text):
+            return False  # the digest would wait for it
         return intent.shown is not None and self._digest(intent.script.watched) != intent.shown
 
     def _settle(self, runner: Runner, id_: int, intent: Intent, *, failed: bool) -> bool:

@@ -36,6 +36,11 @@ def evict_waiting(ask: Callable[[str], Sequence[Row]], catalog: Catalog, changed
                 ask(f"KILL QUERY ID {query_id}")
 
 
+def is_waiting_rename(ask: Callable[[str], Sequence[Row]], text: str) -> bool:
+    """Tell whether `text` is a RENAME that still waits for a table.  It has renamed nothing yet, but may hold the other names."""
+    return text.startswith("RENAME TABLE ") and any(waiting == text for _, waiting in ask(_WAITING))
+
+
 def _words(text: str) -> set[str]:
     """Return the parts of a text that read the same whatever its quoting and character set."""
     return set(_WORD.findall(text))
