@@ -65,7 +65,8 @@ class RouterCommands(CommandPhase):
 
     @property
     def in_transaction(self) -> bool:
-        return self._server.in_transaction or super().in_transaction
+        """Whether the client has a transaction open, unlike the one that a planned autocommit write opens on the server."""
+        return self._server.in_transaction and not self.reply.working or super().in_transaction
 
     def _function(self, command: int) -> _Handler:
         prepared = self._relayed_prepared

@@ -130,8 +130,12 @@ class Transaction(RemoteTransaction):
         finally:
             self.targets, self._always_locks_sources = outer
 
+    @property
+    def locking_duplicates(self) -> Callable[[], AbstractContextManager[None]] | None:
+        return None if self.reads_latest else self._locking_duplicates
+
     @contextmanager
-    def locking_duplicates(self) -> Iterator[None]:
+    def _locking_duplicates(self) -> Iterator[None]:
         """Have an insert lock a conflicting row exclusively, as an upsert does, before it raises UniqueViolation."""
         self.locks_duplicates = True
         try:

@@ -138,6 +138,11 @@ class ShardedTransaction:
         return sum([branch.changes_count for branch in self._branches.values()])
 
     @property
+    def locking_duplicates(self) -> None:
+        """Return None: a conflicting row may be on another shard, so an upsert must search first."""
+        return None
+
+    @property
     def reads_latest(self) -> bool:
         return self.isolation < Isolation.REPEATABLE_READ
 

@@ -16,7 +16,6 @@ from fauna.execute.run import Args, Counts, Run
 from fauna.plan.parameters import Grouping, ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
-from fauna.rowstore.statements import Transaction as OneServerTransaction
 from fauna.rowstore.store import RowStore, StoreTransaction
 from fauna.rowstore.table_names import calls_routines, names_tables
 from fauna.shard.engine_errors import NoSuchObject
@@ -202,8 +201,7 @@ class RemoteRows:
         self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
         run.unique_probes = transaction.unique_probes
-        if isinstance(transaction, OneServerTransaction) and not transaction.reads_latest and run.shards == 1:
-            run.locking_duplicates = transaction.locking_duplicates
+        run.locking_duplicates = transaction.locking_duplicates if run.shards == 1 else None
         if statement.calls:  # `lock` has compared the catalogs; DDL during a slow function matters only for the plan's tables
             run.must_be_current = _checked_by_store
 
