@@ -296,7 +296,7 @@ class Transaction(RemoteTransaction):
         if latest is table:
             return
         is_first_use = table.id not in self._pinned
-        if latest is None or shape_of(latest) != shape_of(table) or (is_first_use and _has_new_rules(table, latest)):
+        if latest is None or shape_of(latest) != shape_of(table) or (is_first_use and has_new_rules(table, latest)):
             raise NoSuchObject(f"the definition of {table.name} has changed")
 
     def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int:
@@ -356,7 +356,8 @@ def shape_of(table: Table) -> object:
     return table.schema, table.name, table.columns, table.primary_key, table.row_key
 
 
-def _has_new_rules(planned: Table, latest: Table) -> bool:
+def has_new_rules(planned: Table, latest: Table) -> bool:
+    """Tell whether triggers or row policies have changed, which a statement must follow unless it has locked the table."""
     return (planned.triggers, planned.row_security) != (latest.triggers, latest.row_security)
 
 

@@ -13,7 +13,7 @@ from typing import TypeVar
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.shards.connections import ShardConnections
-from fauna.rowstore.statements import shape_of
+from fauna.rowstore.statements import has_new_rules, shape_of
 from fauna.shard.engine_errors import NoSuchObject
 
 _Reply = TypeVar("_Reply")
@@ -69,7 +69,9 @@ class PinnedTables:
     def _must_be_usable(self, table: Table) -> None:
         if self._must_wait(table):
             raise _DdlIsRunning
-        if not _is_unchanged(table, self._store.planned_catalog, self._store.catalog):
+        latest = self._store.catalog.table_by_id(table.id)
+        is_outdated = table.id not in self._tables and latest is not None and has_new_rules(table, latest)
+        if is_outdated or not _is_unchanged(table, self._store.planned_catalog, self._store.catalog):
             raise NoSuchObject(f"the definition of {table.name} has changed")
 
     def _must_wait(self, table: Table) -> bool:
