@@ -18,7 +18,7 @@ from fauna.sql.functions.temporal_parse import Fields
 UNIX_EPOCH_DAY: Final = 719528  # TO_DAYS('1970-01-01')
 UNIX_SECONDS_MAX: Final = 2_147_483_647  # MariaDB 10.11's TIMESTAMP ends in 2038
 EPOCH_US: Final = UNIX_EPOCH_DAY * US_PER_DAY
-_OFFSET = re.compile(r"([+-])(\d{1,2}):(\d{1,2})", re.ASCII)
+_OFFSET = re.compile(r"(?=....)([+-])(\d*):(\d+)", re.ASCII)
 _NAME_MAX = 255  # a longer name must not stay in the cache
 _NAME = re.compile(r"[A-Za-z0-9_+\-]+(?:/[A-Za-z0-9_+\-]+)*")
 
@@ -34,11 +34,12 @@ def _zone_of(name: str) -> tzinfo | None:
         return timestamp.zone(name)
     match = _OFFSET.fullmatch(name)
     if match:
-        minutes = int(match[2]) * 60 + int(match[3])
+        minutes = int(match[2] or 0) * 60 + int(match[3])
         signed = -minutes if match[1] == "-" else minutes
         if int(match[3]) > 59 or not -780 < signed <= 780:
             return None
         return timezone(timedelta(minutes=signed))
+    name = name.rstrip(" ")  # MariaDB looks names up in a CHAR column
     if name.upper() == "UTC":
         return UTC
     return _named(name)
