@@ -59,6 +59,7 @@ _PROBE: Final = "fauna_reservation"
 _PINNED_WAIT_S: Final = 1.5
 _OFFSET: Final = re.compile(r"[+-][0-9]{1,2}:[0-9]{1,2}")
 _COUNTER_EXHAUSTED: Final = 167
+_COUNTER_UNREADABLE: Final = 1467
 _NOT_LOCKED: Final = 1100
 
 
@@ -272,7 +273,16 @@ class Transaction(RemoteTransaction):
             else:
                 if not isinstance(replies[-1].error, Evicted):
                     self._pinned.add(layout.table.id)
+                self._check_hidden_deadlock(replies[-1].error)
                 return replies
+
+    def _check_hidden_deadlock(self, problem: SqlError | None) -> None:
+        """Raise error 1213 for a deadlock on a table's AUTO_INCREMENT lock, which MariaDB reports like an exhausted counter."""
+        if problem is not None and problem.errno == _COUNTER_UNREADABLE:
+            reply = self.request(["SELECT @@in_transaction LIMIT 1"], Effect.READS, None)[-1]
+            if not (reply.rows and int(reply.rows[0][0] or 0)):
+                self.rollback()
+                raise error("LOCK_DEADLOCK")
 
     def _pin(self, layout: Layout) -> None:
         """Take the table's metadata lock, and make sure that running DDL has not changed the table before that."""
