@@ -22,7 +22,7 @@ from fauna.execute.run import Args, Counts, Run, assignments, find_row, replaced
 from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard, probe_batch
-from fauna.execute.writing import delete_row, depends_on_row, is_ignorable, rowid_after, update_row
+from fauna.execute.writing import delete_row, depends_on_row, is_ignorable, update_row
 from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
 from fauna.plan.parameters import ConstantRefused
@@ -524,8 +524,11 @@ class Inserter:
         finally:
             if nested:
                 transaction.end_statement(keep=kept)
+        if not plan.returns_last:
+            self._return(written.rows, written.last_rowid)
         self._after_insert(shards[0], written.last_rowid)
-        self._return(written.rows, written.last_rowid)
+        if plan.returns_last:
+            self._return(written.rows, written.last_rowid)
         self.counts.affected += written.changes
         self.numbering.inserted()
 
@@ -666,17 +669,22 @@ class Inserter:
             params = [*row, *([self.row_id] if plan.numbers_rows else []), rowid]
             params += assignments(by_row.values.params, self.tail, run.supply)
             (new,) = run.transaction.writer(shards[0]).query(by_row.values.sql, params, (), inline=False)
-        values = (rowid, *new)
-        changed = update_row(run, target, shards, values, ignore=plan.ignore, upsert=True)
-        if changed is not None and (by_row.returned or plan.auto >= 0):
-            rowid = rowid_after(target, values)
+        rows: list[Row] = []
+
+        def read_back(rowid: Stored) -> None:
             for shard in shards[:1] if target.move is None else range(run.shards):
                 writer = run.transaction.writer(shard)
-                now = find_row(writer, plan.table, rowid)
+                now = find_row(writer, plan.table, rowid) if by_row.returned or plan.auto >= 0 else None
                 if now is not None and plan.auto >= 0:
                     self.numbering.own_id = number_of(now[plan.columns[plan.auto].name.lower()])
                 if now is not None and by_row.returned:
-                    self._return(list(writer.query(by_row.returned, (rowid,), (), inline=False)))
+                    rows.extend(writer.query(by_row.returned, (rowid,), (), inline=False))
+            if not plan.returns_last:
+                self._return(rows)
+
+        changed = update_row(run, target, shards, (rowid, *new), ignore=plan.ignore, upserted=read_back)
+        if plan.returns_last:
+            self._return(rows)
         self._count_update(changed)
 
     def _check_unwritten(self, row: Sequence[Stored], shard: int) -> None:

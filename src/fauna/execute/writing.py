@@ -288,15 +288,20 @@ def _shards_now(run: Run, target: TargetUpdate | TargetDelete, row: Row, may_hav
 
 
 def update_row(
-    run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool, upsert: bool = False, found: Row = ()
-) -> int | None:
+    run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool, found: Row = (),
+    upserted: Callable[[Stored], None] | None = None,
+) -> int | None:  # fmt: skip
     """Update a row, of which each of `shards` has a copy.  values: its rowid, then those of the target's columns.
     found: the row of the statement's select that has matched it.
+    upserted: for an upsert, a function that is called with the row's final rowid, before its AFTER triggers.
 
     Return 1 if the row has changed, 0 if not, and None if IGNORE has skipped it and its AFTER triggers.  As in MariaDB, a
     row that UPDATE IGNORE skips because of a key counts as unchanged."""
     if not target.triggered:
-        return _update_row(run, target, shards, values, found, ignore=ignore, upsert=upsert)
+        changed = _update_row(run, target, shards, values, found, ignore=ignore, upsert=upserted is not None)
+        if upserted is not None and changed is not None:
+            upserted(_rowid_after(target, values))
+        return changed
     table, writer = target.table, run.transaction.writer(shards[0])
     old = find_row(writer, table, values[0])
     if old is None:
@@ -309,15 +314,17 @@ def update_row(
         target = replace(target, sql=target.sql_if_assigned)
     settle_nulls(run.context, run.supply, table, new, target.columns)
     values = (values[0], *[new[name] for name in target.columns])
-    changed = _update_row(run, target, shards, values, found, ignore=ignore, upsert=upsert)
+    changed = _update_row(run, target, shards, values, found, ignore=ignore, upsert=upserted is not None)
+    if upserted is not None and changed is not None:
+        upserted(_rowid_after(target, values))
     if changed and has_after(table, "UPDATE"):
-        new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, rowid_after(target, values))
+        new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, _rowid_after(target, values))
     if changed is not None:
         run.fire(table, "AFTER", "UPDATE", old, new)
     return changed
 
 
-def rowid_after(target: TargetUpdate, values: Row) -> Stored:
+def _rowid_after(target: TargetUpdate, values: Row) -> Stored:
     """Return the rowid that a row has once it is updated with `values`."""
     number = target.table.rowid_column
     if number is None or number.name.lower() not in target.columns:
@@ -353,11 +360,11 @@ def _update_row(
             for copy in shards[1:]:
                 transaction.writer(copy).write(target.sql, values)
             if settles:
-                _settle(run, target, shard, rowid_after(target, values), old)
+                _settle(run, target, shard, _rowid_after(target, values), old)
         for query in target.policy_checks if matched else ():
-            query_row(run, query, (), (rowid_after(target, values),))
+            query_row(run, query, (), (_rowid_after(target, values),))
         if matched and target.view_check is not None:
-            must_be_in_view(run, target.view_check, rowid_after(target, values), found)
+            must_be_in_view(run, target.view_check, _rowid_after(target, values), found)
         kept = True
         return changed
     except EngineError as problem:

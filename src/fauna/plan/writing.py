@@ -208,6 +208,7 @@ class InsertPlan:
     undefaulted: frozenset[str] = frozenset()
     locks: tuple[InnerLock, ...] = ()
     returned: RowQuery | None = None  # RETURNING with a subquery; `insert` then returns the rowid
+    returns_last: bool = False  # RETURNING reads other rows, and so follows the AFTER triggers
     view_check: ViewCheck | None = None
     generated: RowQuery | None = None  # the generated columns of a new row, where its keys are needed before it is written
     policy_check: RowQuery | None = None  # fails for a row that policies refuse as BEFORE triggers have left it

@@ -127,6 +127,7 @@ class InsertBinder:
         numbers_rows = place is not None and table.rowid_column is None
         returning: tuple[ResultColumn, ...] | None = None
         returned: tuple[Typed, ...] = ()
+        returns_last = False
         returned_by_query = None
         echoed: tuple[int, ...] = ()
         if statement.returning:
@@ -137,7 +138,7 @@ class InsertBinder:
             if echoed:
                 returned = ()
             # A subquery may read other shards, and a function cannot write while the engine's INSERT is running.
-            elif self.context.remote or needs_query(returned) or calls_have_effects(self.context):
+            elif (returns_last := needs_query(returned) or calls_have_effects(self.context)) or self.context.remote:
                 returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
             returned = unqualified(returned)
         row = Insert(table, tuple(written), numbers_rows, returned)
@@ -177,6 +178,7 @@ class InsertBinder:
             triggered=self._triggered,
             undefaulted=frozenset(self._undefaulted),
             returned=returned_by_query,
+            returns_last=returns_last,
             view_check=self.target.written.check(),
             generated=generated_query(self.context, table, written) if looks else None,
             has_unbounded_cost=_computes_on_write(table),
