@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
+from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
 from fauna.ddl.mariadb.definitions import has_long_float_default
 from fauna.ddl.mariadb.server_expressions import CASE_SENSITIVE, SETTINGS, ignores_case
@@ -106,7 +107,7 @@ class PassThrough:
         changed = [name for name in FIXED_AT_OPEN if session.variables.values[name] != VARIABLES[name].default]
         if changed and any(_depends_on(changed, table) for table in self._tables(session, route)):
             return False
-        if route.searches and not _server_can_search(route.searches, self._tables(session, route)):
+        if route.searches and not _server_can_search(session.storage.catalog, route.searches, self._tables(session, route)):
             return False
         if hazards and hazards.endangers_server and session.security.granted_privileges is not None:
             return False
@@ -173,7 +174,7 @@ class PassThrough:
             reads = reads and not any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
             return _Verdict(reads, reads and all(each.writes for each in verdicts), below=below)
         reads = reads and not (used.uses_session or used.functions)
-        reads = reads and (not used.searches or _server_can_search(used.searches, _tables_among(catalog, below)))
+        reads = reads and (not used.searches or _server_can_search(catalog, used.searches, _tables_among(catalog, below)))
         reads = reads and (not used.reads_defaults or _have_same_defaults(_tables_among(catalog, below)))
         collations = frozenset(used.collations).union(*[each.collations for each in verdicts])
         reads = reads and not (used.lists_text_rows and _mixes_charsets(collations, "utf8mb4_bin"))
@@ -219,8 +220,10 @@ def _tables_among(catalog: Catalog, keys: Iterable[Key]) -> list[Table]:
     return [found for key in keys if isinstance(found := catalog.relation(*key), Table)]
 
 
-def _server_can_search(searches: Set[frozenset[str]], tables: list[Table]) -> bool:
+def _server_can_search(catalog: Catalog, searches: Set[frozenset[str]], tables: list[Table]) -> bool:
     """Tell whether MATCH is left to the data nodes, which need a FULLTEXT index and know only the default stop words."""
+    if catalog.slots.shards > 1 and any(placement_of(table).kind == "HASH" for table in tables):
+        return False  # a shard would rank by its own word statistics
     if not tables or any(table.native for table in tables):
         return True
     indexes = [index for table in tables for index in table.indexes if index.kind == "FULLTEXT"]
