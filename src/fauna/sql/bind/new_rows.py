@@ -121,7 +121,7 @@ def only_into(
     alias = context.new_alias()
     outputs = [replace(output, expr=of_derived(output, alias)) for output in row.outputs]
     given = [(column, as_column(each.expr, table, column)) for column, each in zip(written, outputs[first:], strict=False)]
-    asked = in_partitions(context, table, table.name, columns_of(context, table, given), partitions)
+    asked = in_partitions(context, table, table.name, columns_of(context, table, given), partitions, written_by="INSERT")
     outputs[first] = replace(outputs[first], expr=refusing(asked, outputs[first].expr, table, PARTITION))
     return BoundSelect(tuple(outputs), DerivedSource(row, alias, materialized=True))
 
@@ -222,7 +222,9 @@ def staying_in(
     if not partitions or not all(_is_fixed(value, variables=not context.users.assignments) for _, value in sets):
         return sets
     given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]
-    asked = in_partitions(context, source.table, source.name, columns_of(context, source.table, given), partitions)
+    asked = in_partitions(
+        context, source.table, source.name, columns_of(context, source.table, given), partitions, written_by="UPDATE"
+    )
     column, value = sets[0]
     return [(column, refusing(asked, value, source.table, PARTITION)), *sets[1:]]
 

@@ -110,7 +110,7 @@ def check_columns(table: Table, body: Body) -> None:
             raise unsupported(f"the {column.secret} column {column.name} in a trigger")
 
 
-def assigned_columns(catalog: Catalog, table: Table) -> frozenset[str]:
-    """Return the columns that BEFORE UPDATE triggers may set, by lower-case name."""
-    bodies = [body_of(trigger) for trigger in of(table.triggers, "BEFORE", "UPDATE")]
+def assigned_columns(catalog: Catalog, table: Table, event: RowEvent = "UPDATE") -> frozenset[str]:
+    """Return the columns that the BEFORE triggers of an event may set, by lower-case name."""
+    bodies = [body_of(trigger) for trigger in of(table.triggers, "BEFORE", event)]
     return frozenset([name for body in bodies for name, _ in columns_set(catalog, table, body)])
