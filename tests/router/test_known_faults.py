@@ -408,3 +408,22 @@ def test_a_trailing_nul_does_not_misorder_a_planned_scan(root, collation):
     assert run(root, "SELECT COUNT(*) FROM n WHERE @x IS NULL AND a >= 'a' GROUP BY a") == [(1500,), (1500,)]
     assert run(root, "SELECT HEX(a) FROM n ORDER BY a LIMIT 1") == [("61",)]
     assert run(root, "SELECT HEX(a) FROM n ORDER BY a DESC LIMIT 1") == [("6100",)]
+
+
+@pytest.mark.parametrize("planned", [False, True])
+def test_a_deadlock_on_the_auto_increment_lock_ends_the_transaction(group, root, planned):
+    """MariaDB rolls the victim back but answers 1467, after which the rest of the transaction must not commit."""
+    run(
+        root, "CREATE TABLE w (v INT)", f"SET plan_all_statements = {planned}", "BEGIN", "SELECT * FROM t WHERE id = 3 FOR UPDATE"
+    )
+    with group.server.connect(database="relay") as other, ThreadPoolExecutor() as pool:
+        run(other, "BEGIN", "INSERT INTO w SELECT seq FROM seq_1_to_100")  # the heavier transaction survives
+        copying = pool.submit(run, other, "REPLACE INTO t (id) SELECT IF(seq = 1, NULL, 3) FROM seq_1_to_2")
+        until(
+            lambda: group.server.query("SELECT 1 FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT'"), every_s=0.2
+        )
+        assert errno(root, "INSERT INTO t (v) VALUES (0)") == (1213 if planned else 1467)
+        copying.result()
+    if not planned:
+        assert errno(root, "INSERT INTO w VALUES (0)") == 1213
+    assert run(root, "SELECT @@in_transaction") == [(0,)]

@@ -33,6 +33,7 @@ _INTERRUPTED: Final = 1317
 _RECORD_HAS_CHANGED: Final = 1020
 _ROLLED_BACK: Final = frozenset({_RECORD_HAS_CHANGED, 1206, 1213})
 _ERROR_DURING_COMMIT: Final = 1180
+_COUNTER_UNREADABLE: Final = 1467  # also for a deadlock on a table's AUTO_INCREMENT lock
 _TRANS_CACHE_FULL: Final = 1197
 _CONFIRM_S_MAX: Final = 1.0
 _RESENDS_MAX: Final = 2  # of a command whose connection was lost, because the command itself may crash the server
@@ -582,7 +583,8 @@ class BackendSession:
         if backend.end.error in _ROLLED_BACK and self._command is not NAMED_LOCK:
             backend.end.status &= ~IN_TRANSACTION
             self.aborts += 1
-        if backend.end.error == _ERROR_DURING_COMMIT and self.in_transaction:
+        may_be_deadlock = backend.end.error == _COUNTER_UNREADABLE and self.unread  # the row store asks for itself
+        if (backend.end.error == _ERROR_DURING_COMMIT or may_be_deadlock) and self.in_transaction:
             backend.abandon()  # MariaDB may have rolled back the whole transaction, and the error does not tell
         if backend.end.error == _RECORD_HAS_CHANGED:
             return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
