@@ -23,7 +23,7 @@ from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
 from fauna.rowstore.shards.logged import LoggedTransaction
-from fauna.rowstore.shards.missed_moves import Moves, Search, keeps_key_when_moved
+from fauna.rowstore.shards.missed_moves import Moves, Search, keeps_key_when_moved, spread_unique_columns
 from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_bytes
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
@@ -185,7 +185,7 @@ class Branch(LoggedTransaction):
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         if self.probes is None:
             search = self.whole.search
-            if search is None or not query.endswith((SHARED_LOCK, EXCLUSIVE)) or not keeps_key_when_moved(layout.table):
+            if search is None or not query.endswith((SHARED_LOCK, EXCLUSIVE)) or not _may_miss(layout.table, query):
                 return self._page(layout, query)
             search.before_scan(layout.table, query, self.shard)
             page = self._page(layout, query)
@@ -446,3 +446,8 @@ class BranchStatements(RemoteStatements):
         finally:
             if had_changes and local is not None and not local.in_transaction:  # an interruption has rolled them back
                 self.branch.rollback()
+
+
+def _may_miss(table: Table, query: str) -> bool:
+    """Tell whether a locking scan of several shards can miss a row that MariaDB would find."""
+    return keeps_key_when_moved(table) or query.endswith(_LOCKS_BY_KEY) and bool(spread_unique_columns(table))

@@ -1,4 +1,4 @@
-"""Detection of a row that a locking search misses because another transaction changes its shard key.
+"""Detection of a row that a locking search misses because another transaction moves it, or its unique value, to another shard.
 
 Below REPEATABLE READ a search locks no gaps. It visits the shards in ascending order, so a row can move from a shard that it has
 yet to visit to one that it has left. The mover raises the table's move counter after it has inserted the row and before it
@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from fauna.catalog.literals import quote_name
 from fauna.catalog.placement import placement_of
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Column, Table
 from fauna.rowstore.shards.counters import Counters
 
 
@@ -21,10 +22,25 @@ def keeps_key_when_moved(table: Table) -> bool:
     return placement.kind == "HASH" and any(column.name.lower() not in names for column in placement.columns)
 
 
+def spread_unique_columns(table: Table) -> list[Column]:
+    """Return the columns of the unique keys whose values can pass from a row on one shard to a row on another."""
+    placement = placement_of(table)
+    shard_key = {column.name.lower() for column in placement.columns}
+    keys = [{part.column.lower() for part in index.parts} for index in table.indexes if index.unique]
+    spread = [key for key in keys if placement.kind == "HASH" and not (shard_key and shard_key <= key)]
+    return [table.by_name[name] for key in spread for name in key]
+
+
+def _may_set(statement: str, columns: Sequence[Column]) -> bool:
+    return statement.startswith("UPDATE") and any(
+        each.generated or f"{quote_name(each.name)} = " in statement for each in columns
+    )
+
+
 class Moves:
     """The moves of one transaction. It may have moved a row once it has deleted on one shard and inserted on a lower one.
 
-    That covers UPDATE, cascades, REPLACE, and a DELETE with an INSERT.
+    That covers UPDATE, cascades, REPLACE, and a DELETE with an INSERT.  An UPDATE of a unique value counts as both.
 
     uncounted  the tables whose counters it must raise before its statement ends
     """
@@ -37,9 +53,11 @@ class Moves:
 
     def note(self, table: Table, shard: int, statements: Sequence[str]) -> None:
         """Note the statements that a branch has run."""
-        inserts, deletes = (any(each.startswith(verb) for each in statements) for verb in ("INSERT", "DELETE"))
-        if not (inserts or deletes) or not keeps_key_when_moved(table):
+        unique = spread_unique_columns(table)
+        if not (unique or keeps_key_when_moved(table)):
             return
+        updates = any(_may_set(each, unique) for each in statements)
+        inserts, deletes = (updates or any(each.startswith(verb) for each in statements) for verb in ("INSERT", "DELETE"))
         if inserts:
             self._lowest_insert[table.id] = min(shard, self._lowest_insert.get(table.id, shard))
         if deletes:
