@@ -31,6 +31,7 @@ from fauna.wire import commands, protocol
 from fauna.wire.backend import Session
 from fauna.wire.command_phase import CommandPhase
 from fauna.wire.connection import Connection
+from fauna.wire.parameter_types import EXECUTIONS
 
 _Handler = Callable[[bytes], None]
 _NEED_CATALOG: Final = (protocol.COM_INIT_DB, protocol.COM_FIELD_LIST, protocol.COM_REFRESH)
@@ -80,7 +81,9 @@ class RouterCommands(CommandPhase):
             protocol.COM_STMT_RESET: prepared.com_stmt_reset,
         }
         function: _Handler
-        if command in routed:
+        if command in EXECUTIONS:
+            function = partial(self._execute, routed[command])
+        elif command in routed:
             function = partial(self._route, routed[command])
         elif command in _NEED_CATALOG or command in _NEED_STATUS:
             route = LOCAL if command in _NEED_CATALOG else _OF_THE_NODE
@@ -101,6 +104,10 @@ class RouterCommands(CommandPhase):
         self._attempt, self._fallback = (handler, payload, attempt), None
         self._server.begin_routing(attempt)
         handler(payload)
+
+    def _execute(self, handler: _Handler, payload: bytes) -> None:
+        self._relayed_prepared.begin_execution(payload)
+        self._route(handler, payload)
 
     def _route_again(self, stale: StaleCatalog) -> None:
         """Reload the catalog, and then start the command again."""

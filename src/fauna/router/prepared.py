@@ -27,6 +27,7 @@ from fauna.session.long_planning import preparing
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.wire import protocol, replies
 from fauna.wire.client_charsets import ClientCharsets
+from fauna.wire.parameter_types import sent_types
 from fauna.wire.prepared_statements import PreparedStatements
 
 NOT_UNDERSTOOD: Final = frozenset({1046, 1064, 1093, 1109, 1235, 1273, 1305, 1582, 1630, 4017})
@@ -139,6 +140,14 @@ class RouterPrepared:
 
     # --- execute ---
 
+    def begin_execution(self, payload: bytes) -> None:
+        """Take the types and the long data of an execution, once, before it is routed: it may fail on its way."""
+        number = self._number(payload)
+        if number in self._on_server:
+            self._prepared[number].begin_execution(payload)
+        elif (statement := self._local_statements.find(number)) is not None:
+            statement.begin_execution(sent_types(payload, statement.param_count), self._charsets.client)
+
     def com_stmt_execute(self, payload: bytes) -> None:
         self._run(payload, self._local_statements.com_stmt_execute)
 
@@ -165,7 +174,7 @@ class RouterPrepared:
         is_lost = not prepared.backend_id  # its tables were missing when the session got its connection
         passes = not is_lost and self._passes(statement) and not prepared.exceeds(self._local_statements.long_bytes_max)
         if passes and statement.route.hazards is not Hazard.NONE:
-            passes = not has_too_many_groups(statement.route.hazards, statement.text, [payload, *prepared.pending_long_data])
+            passes = not has_too_many_groups(statement.route.hazards, statement.text, [payload, *prepared.long_data])
         route = statement.route if passes else replace(statement.route, passes=False)
         self._when_ready(route, statement.text, partial(self._execute, number, _with_number(payload, number), here))
 
@@ -179,8 +188,7 @@ class RouterPrepared:
         here(payload)
 
     def _execute(self, number: int, payload: bytes, here: Callable[[bytes], None], found: Forward | None) -> None:
-        statement, prepared = self._on_server[number], self._prepared[number]
-        prepared.begin_execution()
+        statement = self._on_server[number]
         statement.ran_locally = found is None
         if found is not None:
             self._statements.asked("Com_stmt_execute")
@@ -259,7 +267,7 @@ class RouterPrepared:
         number = self._number(payload)
         statement = self._on_server.get(number)
         if statement is not None:
-            self._prepared[number].long_data.clear()
+            self._prepared[number].next_long_data.clear()
             self._prepared[number].cursor = False
         if statement is None or statement.ran_locally and statement.is_local:
             self._in_session(number, payload, self._local_statements.com_stmt_reset)

@@ -66,8 +66,8 @@ class PreparedStatement:
     """
 
     __slots__ = (
-        "_charset", "_long_data", "columns", "cursor", "decoder", "kept", "kept_for", "long_bytes", "param_count",
-        "statement_id", "types", "written",
+        "_charset", "_is_long_data_taken", "_long_data", "columns", "cursor", "decoder", "kept", "kept_for", "long_bytes",
+        "param_count", "statement_id", "types", "written",
     )  # fmt: skip
 
     def __init__(self, prepared: Prepared) -> None:
@@ -83,6 +83,7 @@ class PreparedStatement:
         self.written: CachedWrite | None = None
         self._charset: Charset | None = None  # the character set of `decoder`
         self._long_data: dict[int, list[bytes]] = {}  # by parameter, in the pieces that came
+        self._is_long_data_taken = False  # it belongs to an execution that has begun
 
     def is_plain(self, kept_for: Charset, spoken: Charset) -> bool:
         """Return whether an execution depends only on its packet, and the client's character set is still the cached one."""
@@ -91,6 +92,17 @@ class PreparedStatement:
     @property
     def has_long_data(self) -> bool:
         return bool(self._long_data)
+
+    def begin_execution(self, types: bytes, charset: Charset) -> None:
+        """Note an execution that may fail before `params` reads it.  Its types stay, and its long data serves no other."""
+        self._drop_taken_long_data()
+        self._is_long_data_taken = True
+        if types and types != self.types:
+            self.take_types(types, charset)
+
+    def _drop_taken_long_data(self) -> None:
+        if self._is_long_data_taken:
+            self._long_data, self.long_bytes, self._is_long_data_taken = {}, 0, False
 
     def params(self, payload: bytes, charset: Charset, long_bytes_max: int) -> list[Param]:
         """Return the arguments of a COM_STMT_EXECUTE, including long data sent before it."""
@@ -135,6 +147,7 @@ class PreparedStatement:
 
     def add_long_data(self, param_id: int, data: bytes, bytes_max: int) -> None:
         """Buffer long data. Beyond `bytes_max` in total it is dropped, and the next execution reports the error."""
+        self._drop_taken_long_data()
         self.long_bytes += len(data)
         if self.long_bytes <= bytes_max:
             self._long_data.setdefault(param_id, []).append(data)

@@ -22,6 +22,7 @@ from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PREPA
 from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.backend.throttle import Throttle, WritePace
 from fauna.router.relay_threads import Left, Relayed, RelayThreads
+from fauna.wire.parameter_types import EXECUTIONS
 
 if TYPE_CHECKING:
     from fauna.native.library import RelayOffload
@@ -394,10 +395,9 @@ class BackendSession:
         """Send the command, translating the client's id of a prepared statement."""
         command = self._command
         if payload[0] in _OF_PREPARED:
-            prepared = self._prepared
-            for part in prepared.long_data:
-                backend.send_without_reply(prepared.for_server(part))
-            payload = prepared.for_server(payload)
+            *long_data, payload = self._prepared.for_server(payload)
+            for part in long_data:
+                backend.send_without_reply(part)
         backend.send(payload, self, command.kind, UNCHECKED if command.undoes else self._catalog_version)
 
     @property
@@ -460,7 +460,8 @@ class BackendSession:
                 return False
             self._mark_stale(backend.proxy_version)
             if self._payload[0] in _OF_PREPARED:
-                if verdict == NOT_FORWARDED and self._prepared.long_data:  # the server has it, and will get it again
+                has_long_data = self._payload[0] in EXECUTIONS and self._prepared.long_data
+                if verdict == NOT_FORWARDED and has_long_data:  # the server has it, and will get it again
                     backend.reader = None
                     backend.send(_COM_STMT_RESET + self._prepared.backend_id.to_bytes(4, "little"), self, FIRST)
                     return True
@@ -472,7 +473,7 @@ class BackendSession:
     def _mark_stale(self, version: int) -> None:
         self._stale = StaleCatalog(version) if self._may_route_again else error("TABLE_DEF_CHANGED")
         if self._payload[0] in _OF_PREPARED:
-            self._prepared.has_sent_types = self._prepared.executed = False
+            self._prepared.has_sent_types = False
 
     def _fail_as_stale(self) -> None:
         assert self._stale is not None
@@ -580,6 +581,8 @@ class BackendSession:
     def _failed(self, backend: BackendConnection, reply: bytes) -> bytes:
         """Return the reply with its error rewritten for the client."""
         self._note_unreported_id()
+        if self._payload[0] in EXECUTIONS:  # MariaDB may have refused it before reading the types
+            self._prepared.has_sent_types = False
         if backend.end.error in _ROLLED_BACK and self._command is not NAMED_LOCK:
             backend.end.status &= ~IN_TRANSACTION
             self.aborts += 1

@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from fauna.ddl.mariadb.programs import OWN_TRIGGERS
+from fauna.wire.parameter_types import EXECUTIONS, sent_types, with_types
+from fauna.wire.protocol import COM_STMT_EXECUTE
 
-_COM_STMT_EXECUTE: Final = 0x17
 _NUMBER_END: Final = 5
 _RUNS_TRIGGERS: Final = f"{OWN_TRIGGERS}=1"
-_HEAD_BYTES: Final = 10  # of COM_STMT_EXECUTE, before the NULL bitmap
 _LONG_DATA_HEAD_BYTES: Final = 7
 
 
@@ -25,8 +25,7 @@ class Prepared:
     modes       the session's `parsing_modes` then
     types       the parameter types that the client last sent; it need not send them again
     has_sent_types  the current server has those types
-    long_data   the COM_STMT_SEND_LONG_DATA commands for the next execution
-    executed    it has been executed with them
+    long_data   the COM_STMT_SEND_LONG_DATA commands of the current execution; `next_long_data` has those of the next
     cursor      it has an open cursor
     """
 
@@ -39,64 +38,47 @@ class Prepared:
     types: bytes = b""
     has_sent_types: bool = False
     long_data: list[bytes] = field(default_factory=list)
+    next_long_data: list[bytes] = field(default_factory=list)
     long_bytes: int = 0
-    executed: bool = False
     cursor: bool = False
 
     @property
     def is_ready(self) -> bool:
         """Return whether the server needs only the next COM_STMT_EXECUTE and holds no state from the last one."""
         knows_types = len(self.types) == 2 * self.parameters and (self.has_sent_types or not self.parameters)
-        return knows_types and not self.long_data and not self.cursor
+        return knows_types and not (self.long_data or self.next_long_data or self.cursor)
 
     def keep_long_data(self, command: bytes, bytes_max: int) -> None:
         """Buffer COM_STMT_SEND_LONG_DATA until the execution, which may run on another server.  Drop what follows the limit."""
-        self.begin_execution()
-        self.executed = False
-        if not self.long_data:
-            self.long_bytes = 0
+        if not self.next_long_data:
+            self.long_data, self.long_bytes = [], 0
         if self.long_bytes <= bytes_max:
-            self.long_data.append(command)
+            self.next_long_data.append(command)
             self.long_bytes += max(len(command) - _LONG_DATA_HEAD_BYTES, 1)
 
-    @property
-    def pending_long_data(self) -> list[bytes]:
-        """Return the long data of the next execution."""
-        return [] if self.executed else self.long_data
-
     def exceeds(self, bytes_max: int) -> bool:
-        """Tell whether the next execution has too much long data."""
-        return bool(self.long_data) and not self.executed and self.long_bytes > bytes_max
+        """Tell whether the current execution has too much long data."""
+        return bool(self.long_data) and self.long_bytes > bytes_max
 
-    def begin_execution(self) -> None:
-        """Discard the long data of the previous execution."""
-        if self.executed:
-            self.long_data.clear()
-        self.executed = True
+    def begin_execution(self, payload: bytes) -> None:
+        """Take a client's new execution.  Its types and its long data count even if it fails before any server sees it."""
+        self.long_data, self.next_long_data = self.next_long_data, []
+        self.cursor = False
+        if types := sent_types(payload, self.parameters):
+            self.types, self.has_sent_types = types, False
 
     def for_local_session(self, payload: bytes) -> bytes:
-        """Return an execution with its parameter types, which the client may have sent only to the server."""
-        self.has_sent_types = False
-        backend_id, self.backend_id = self.backend_id, self.number
-        payload = self.for_server(payload)
-        self.backend_id, self.has_sent_types, self.cursor = backend_id, False, False
-        return payload
+        """Return an execution with its parameter types, which the local session may not have seen."""
+        return with_types(payload, self.parameters, self.types)
 
-    def for_server(self, payload: bytes) -> bytes:
-        """Translate the client's command on this statement for the server."""
-        if payload[0] == _COM_STMT_EXECUTE:
-            self.cursor = payload[_NUMBER_END] != 0
-        if payload[0] == _COM_STMT_EXECUTE and self.parameters:
-            bound = _HEAD_BYTES + (self.parameters + 7 >> 3)
-            types_end = bound + 1 + 2 * self.parameters
-            if payload[bound : bound + 1] == b"\1":
-                self.types = payload[bound + 1 : types_end]
-            elif not self.has_sent_types and self.types:
-                payload = payload[:bound] + b"\1" + self.types + payload[bound + 1 :]
+    def for_server(self, payload: bytes) -> list[bytes]:
+        """Translate a command on this statement for the server.  Return the commands to send; only the last has a reply."""
+        commands = [payload]
+        if payload[0] in EXECUTIONS:
+            self.cursor = payload[0] == COM_STMT_EXECUTE and payload[_NUMBER_END] != 0
             self.has_sent_types = True
-        if self.backend_id == self.number:
-            return payload
-        return payload[:1] + self.backend_id.to_bytes(4, "little") + payload[_NUMBER_END:]
+            commands = [*self.long_data, with_types(payload, self.parameters, self.types)]
+        return [each[:1] + self.backend_id.to_bytes(4, "little") + each[_NUMBER_END:] for each in commands]
 
 
 @dataclass(slots=True)
