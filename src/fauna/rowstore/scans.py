@@ -42,6 +42,7 @@ class Scan(NamedTuple):
     indexed   an index serves the conditions
     by_bytes  `Layout.misordered` columns are ordered by their bytes, so MariaDB sorts for each page
     ignored   the quoted names of the indexes that MariaDB must not use, separated by commas
+    by_key    MariaDB must look the rows up by their primary key, because a scan would lock other rows too
     """
 
     conditions: tuple[Condition, ...]
@@ -53,6 +54,7 @@ class Scan(NamedTuple):
     cost: int
     by_bytes: bool = False
     ignored: str = ""
+    by_key: bool = False
 
 
 def is_usable(codec: Codec, operator: str, collation: str) -> bool:
@@ -139,6 +141,8 @@ def page_text(layout: Layout, scan: Scan, conditions: Sequence[str], last: Mappi
 
 
 def _source(layout: Layout, scan: Scan) -> str:
+    if scan.by_key and layout.table.primary_key is not None:
+        return f"{layout.name} FORCE INDEX (PRIMARY)"
     return f"{layout.name} IGNORE INDEX ({scan.ignored})" if scan.ignored else layout.name
 
 

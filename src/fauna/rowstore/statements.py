@@ -403,7 +403,7 @@ class _Execution:
         lock = self._transaction.before_scan(self._locks.clause(layout.table.physical))
         if self._locks.chosen is not None:  # SQLite tests the scan's own conditions
             here = self._transaction.peeked & self._locks.chosen
-            scan, arguments = scan._replace(conditions=(Condition(ROWID, "IN"),)), [here]
+            scan, arguments = scan._replace(conditions=(Condition(ROWID, "IN"),), by_key=True), [here]
         if not lock and (ignored := self._transaction.new_indexes(layout)):
             scan = scan._replace(ignored=", ".join(map(quote_name, ignored)))
         rows = self._fetcher.rows(layout, scan, arguments, lock)

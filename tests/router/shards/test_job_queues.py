@@ -43,3 +43,13 @@ def test_each_job_runs_once(shards, client):
     with ThreadPoolExecutor() as threads:
         list(threads.map(work, range(3)))
     assert run(client, "SELECT runs, COUNT(*) FROM jobs GROUP BY runs") == [(1, 30)]
+
+
+def test_a_large_batch_leaves_the_other_jobs_free(shards, client):
+    run(client, "CREATE TABLE q (id BIGINT PRIMARY KEY, s INT NOT NULL, worker VARCHAR(20), KEY (worker, s, id))")
+    run(client, "INSERT INTO q (id, s) SELECT seq, 0 FROM seq_1_to_40", "BEGIN")
+    try:
+        assert len(run(client, "SELECT id FROM q WHERE worker IS NULL ORDER BY s, id LIMIT 20 FOR UPDATE SKIP LOCKED")) == 20
+        assert len(shards.node.query("SELECT id FROM relay.q FOR UPDATE SKIP LOCKED")) == 20
+    finally:
+        run(client, "ROLLBACK")
