@@ -427,3 +427,9 @@ def test_a_deadlock_on_the_auto_increment_lock_ends_the_transaction(group, root,
     if not planned:
         assert errno(root, "INSERT INTO w VALUES (0)") == 1213
     assert run(root, "SELECT @@in_transaction") == [(0,)]
+
+
+def test_a_temporary_table_is_usable_after_a_rollback_to_before_its_creation(root):
+    run(root, "CREATE TEMPORARY TABLE m (v INT)", "BEGIN", "INSERT INTO m VALUES (8)", "SAVEPOINT s")
+    run(root, "CREATE TEMPORARY TABLE e (a INT AUTO_INCREMENT PRIMARY KEY)", "INSERT INTO e VALUES (), ()", "ROLLBACK TO s")
+    assert run(root, "INSERT INTO e VALUES ()", "COMMIT", "SELECT * FROM m, e") == [(8, 3)]

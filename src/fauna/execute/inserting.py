@@ -220,7 +220,7 @@ class Inserter:
                 self._check_unwritten(row, taken.shard)
                 raise taken.problem(plan.table)
             written = self._write(plan.insert, row, shards, inline=run.inline)
-        except MustMove:
+        except (MustMove, NoSuchObject):
             numbering.take_back()
             raise
         except EngineError as problem:

@@ -128,7 +128,8 @@ def _counter_value(wanted: int) -> int:
 def start_auto_increment(table: Table, first: int) -> list[ScriptLine]:
     if table.auto_column is None:
         return []
-    return [("INSERT INTO auto_increment(table_id, next) VALUES (?, ?)", (table.id, _counter_value(first)))]
+    insert = "INSERT OR IGNORE" if table.temporary else "INSERT"  # a write may have saved the counter of a rolled-back table
+    return [(f"{insert} INTO auto_increment(table_id, next) VALUES (?, ?)", (table.id, _counter_value(first)))]
 
 
 def raise_auto_increment(table: Table, least: int, before: Table | None = None) -> list[ScriptLine]:

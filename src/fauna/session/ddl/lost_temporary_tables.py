@@ -12,8 +12,9 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.ddl.sqlite import tables
 
 if TYPE_CHECKING:
+    from fauna.ddl.planned import DdlPlan
     from fauna.session.state import State
-    from fauna.shard.shard import Statements
+    from fauna.shard.shard import Statements, Transaction
 
 
 def restore(session: State) -> bool:
@@ -31,6 +32,13 @@ def restore(session: State) -> bool:
     session.transactions.end_statement()
     session.temporaries.missed = False
     return found
+
+
+def keep_counters(session: State, plan: DdlPlan, transaction: Transaction) -> None:
+    """Load the AUTO_INCREMENT counters of new temporary tables into memory, where a rollback leaves their start values."""
+    for name, table in plan.temporaries.items():
+        if table.auto_column is not None and session.temporaries.by_name.get(name) is not table:
+            session.instance.numbers.auto_increments.state(table, transaction, 1)
 
 
 def make_missing(session: State, writer: Statements) -> bool:

@@ -223,6 +223,8 @@ def _run_locked(
             affected, insert_id = _fill(session, transaction, plan, online)
     if not plan.commits:
         publish()  # only the version changes
+        if not is_apart:
+            lost_temporary_tables.keep_counters(session, plan, transaction)
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
     with session.storage.publishing if plan.commits else nullcontext():
         durable = session.transactions.commit() if commits else session.transactions.end_statement()
