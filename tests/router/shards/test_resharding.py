@@ -12,7 +12,7 @@ import pytest
 from tests.harness import NotAvailable, mariadb
 from tests.router.cluster import sharded_cluster
 from tests.router.shards import bank
-from tests.router.shards.support import errno, is_settled, on_each, run, until
+from tests.router.shards.support import answer, errno, is_settled, on_each, run, until
 
 
 @pytest.fixture
@@ -144,3 +144,16 @@ def _must_stop_before_rows_that_cannot_move(cluster, client):
         run(client, "CALL fauna.shards_move('0-16383', 1)")
         until(lambda: status(client)[0] == "stopped", 120, every_s=0.2)
         assert reason in str(status(client)) and run(client, "SELECT COUNT(*) FROM odd") == [(20,)]
+
+
+def test_resharding_stops_before_a_row_replaces_one_that_mariadb_takes_for_equal(growing):
+    with growing.node.connect(database="relay") as client:
+        reshard(client, "shards_add(1)")
+        for columns in ("k {} PRIMARY KEY, id INT", "k {} UNIQUE, id INT PRIMARY KEY"):
+            run(client, f"CREATE OR REPLACE TABLE t ({columns.format('VARCHAR(5) CHARSET gb2312')})")
+            for number in range(20):  # a pair is accepted if its two spellings are on different shards
+                answer(client, f"INSERT INTO t VALUES ('Y{number}', {2 * number}), ('~{number}', {2 * number + 1})")
+            before = run(client, "SELECT * FROM t ORDER BY id")
+            run(client, "CALL fauna.shards_move('0-16383', 0)")
+            until(lambda: status(client)[0] in ("stopped", "done"), 120, every_s=0.2)
+            assert status(client)[0] == "stopped" and run(client, "SELECT * FROM t ORDER BY id") == before

@@ -8,7 +8,7 @@ from itertools import chain, islice
 from typing import Final
 
 from fauna.catalog.mariadb import has_generated_key
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.slot_map import SLOTS, SlotMap
 from fauna.errors import SqlError, unsupported
@@ -21,6 +21,7 @@ from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.schema import MOVING_ROWS
 from fauna.sql.runtime.collation import casefold_key
+from fauna.sqltypes import CHARS
 
 _ENTRIES_AT_ONCE: Final = 2000
 _LONG_ROWS_AT_ONCE: Final = 50
@@ -81,21 +82,23 @@ class SlotRows:
         """Raise error 1235 if `move` would fail on a row, change it or replace another. A move cannot be undone."""
         for layout in self.layouts.values():
             writes = self._trial_writes(source, target, slots, layout)
-            if has_generated_key(layout.table):
+            if has_generated_key(layout.table) or _has_collated_key(layout.table):
                 self._must_not_collide(target, layout, writes)
             elif layout.stored_generated or any(codec.may_refuse for codec in layout.codecs):
                 deque(writes, maxlen=0)  # producing the writes checks the values
 
     def _trial_writes(self, source: int, target: int, slots: Sequence[int], layout: Layout) -> Iterator[str]:
-        """Yield the writes that copy a table's rows without REPLACE. The DELETE is for a row with several entries."""
+        """Yield the writes that copy a table's rows without REPLACE, each row once, although it may have several entries."""
         wanted, tag, last = frozenset(slots), moving_rows.tag_of(layout), (-1, 0)
+        seen: set[Key] = set()
         of_table = f"slot IN ({', '.join(map(str, slots))}) AND tag = {tag}"
         while entries := self._entries(source, f"{of_table} AND {_AFTER.format(*last)} ORDER BY slot, id", ""):
             last = int(entries[-1][0] or 0), int(entries[-1][1] or 0)
             [(_, keys)] = self._by_table(entries)
             for rows in self._whole_rows(source, layout, keys, wanted):
-                yield self._deletion_of(layout, rows)
-                yield from [text for _, text in self._rows.inserts(layout.table, rows, lambda row: (target,))]
+                new = [row for row in rows if _key(layout, row) not in seen]
+                seen.update([_key(layout, row) for row in new])
+                yield from [text for _, text in self._rows.inserts(layout.table, new, lambda row: (target,))]
 
     def _must_not_collide(self, shard: int, layout: Layout, writes: Iterable[str]) -> None:
         try:
@@ -106,9 +109,10 @@ class SlotRows:
         except SqlError as problem:
             if problem.errno != _DUPLICATE:
                 raise
+            key = problem.message.rpartition(" for key ")[2]
             raise unsupported(
-                f"moving rows of {layout.name} that would get equal values in a generated key "
-                "(a unique key on a generated column, which the new shard computes again)"
+                f"moving rows of {layout.name} that would get equal values in a key on the new shard, which computes "
+                f"generated columns again and compares texts itself; change one of the rows (key {key})"
             ) from None
 
     def _deletion_of(self, layout: Layout, rows: Sequence[Row]) -> str:
@@ -161,3 +165,9 @@ def _deletion(entries: Sequence[RawRow]) -> str:
         ids.setdefault(int(slot or 0), []).append(str(int(id_ or 0)))
     conditions = [f"slot = {slot} AND id IN ({', '.join(each)})" for slot, each in ids.items()]
     return f"DELETE FROM {MOVING_ROWS} WHERE {' OR '.join(conditions)}"
+
+
+def _has_collated_key(table: Table) -> bool:
+    """Tell whether a unique key has text, in which MariaDB may find two values equal that the query node has told apart."""
+    types = [table.by_name[part.column.lower()].sql_type for index in table.indexes if index.unique for part in index.parts]
+    return any(each.kind in CHARS and not each.collation.endswith("_bin") for each in types)
