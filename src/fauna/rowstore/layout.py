@@ -161,8 +161,8 @@ class Layout:
         A plain INSERT takes a shared lock on that row, so two transactions that then update it would deadlock."""
         tail = f" RETURNING {self.selected(returned)}" if returned else ""
         if locks_duplicate:
-            column = next(each for each in self.table.columns if not each.generated)
-            tail = f" ON DUPLICATE KEY UPDATE {quote_name(column.name)} = {_TWO_ROWS}{tail}"
+            name = quote_name(next(each for each in self.table.columns if not each.generated).name)
+            tail = f" ON DUPLICATE KEY UPDATE {name} = IF({_TWO_ROWS}, {name}, {name}){tail}"  # of the column's own type
         return f"INSERT INTO {self.name} ({self._columns}) VALUES {', '.join(rows)}{tail}"
 
     def update(self, key: Key, values: Mapping[int, Stored]) -> str:
