@@ -307,12 +307,23 @@ def _finish_on_cluster(session: State, statement: ast.Statement, plan: DdlPlan) 
     return session.done(affected=plan.affected_rows, info=info if _counts_records(statement) else "")
 
 
+def _follow_database(session: State, plan: DdlPlan) -> None:
+    """Take the plan's current database.  A session that has dropped its own falls back to the server's character set."""
+    if plan.database is None and session.database is not None:
+        values = session.variables.values
+        values["collation_database"], values["character_set_database"] = (
+            values["collation_server"],
+            values["character_set_server"],
+        )
+    session.database = plan.database
+    session.scope_changed()
+
+
 def _take_over(session: State, plan: DdlPlan) -> None:
     """Give the session the plan's temporary tables and current database."""
     session.temporaries.by_name = dict(plan.temporaries)
     session.variables.schema_chosen = session.variables.schema_chosen or session.database != plan.database
-    session.database = plan.database
-    session.scope_changed()
+    _follow_database(session, plan)
 
 
 def _plan(
@@ -399,8 +410,7 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     assert isinstance(statement, ast.CreateTable)
     session.table_locks.grant_reservation(session.client.connection_id)
     session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
-    session.database = plan.database
-    session.scope_changed()
+    _follow_database(session, plan)
     try:
         affected, insert_id = _fill_committed(session, plan)
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
