@@ -433,3 +433,19 @@ def test_a_temporary_table_is_usable_after_a_rollback_to_before_its_creation(roo
     run(root, "CREATE TEMPORARY TABLE m (v INT)", "BEGIN", "INSERT INTO m VALUES (8)", "SAVEPOINT s")
     run(root, "CREATE TEMPORARY TABLE e (a INT AUTO_INCREMENT PRIMARY KEY)", "INSERT INTO e VALUES (), ()", "ROLLBACK TO s")
     assert run(root, "INSERT INTO e VALUES ()", "COMMIT", "SELECT * FROM m, e") == [(8, 3)]
+
+
+def test_a_write_with_limit_finds_every_row_of_a_padded_key(root):
+    run(root, "CREATE TABLE q (k CHAR(4) COLLATE utf8mb4_nopad_bin PRIMARY KEY, v INT)")
+    run(
+        root,
+        "INSERT INTO q VALUES ('a', 1), ('a\\t', 2), ('b', 3)",
+        "SET @n = 0",
+        "UPDATE q SET v = v + 10 WHERE v > @n LIMIT 10",
+    )
+    assert run(root, "SELECT v FROM q ORDER BY v") == [(11,), (12,), (13,)]
+
+
+def test_dropping_the_current_database_restores_the_servers_character_set(root):
+    run(root, "CREATE DATABASE western CHARSET latin1", "USE western", "DROP DATABASE western")
+    assert run(root, "SELECT @@character_set_database = @@character_set_server") == [(1,)]

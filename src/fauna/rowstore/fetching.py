@@ -104,8 +104,9 @@ class Fetcher:
                 wanted = max(min(wanted * 4, PAGE_ROWS_MAX, _PAGE_BYTES // (row_bytes + 1)), 2)
 
     def _is_misordered(self, layout: Layout, scan: Scan, conditions: Sequence[str], lock: str) -> bool:
-        """Tell whether further pages in index order could lose rows. A scan that locks row by row must not look ahead."""
-        probe = "" if scan.by_bytes or self._first_rows == 1 else misordered_probe(layout, scan, conditions)
+        """Tell whether further pages in index order could lose rows. A job queue's scan must not look ahead and lock all jobs."""
+        is_queue = self._first_rows == 1 and lock.endswith("SKIP LOCKED")
+        probe = "" if scan.by_bytes or is_queue else misordered_probe(layout, scan, conditions)
         return bool(probe and self._ask(layout, probe + lock))
 
     def _cached_table(self, layout: Layout, scan: Scan) -> _CachedTable | None:
