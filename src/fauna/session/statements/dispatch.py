@@ -167,6 +167,8 @@ def _run_as_transaction(session: State, statement: ast.Statement, kind: Kind) ->
     try:
         result = kind.run(session, statement)
     except SqlError:
+        if kind.local:  # an account statement makes most of its checks before it commits
+            _commit_before_refused(session, statement, kind)
         transactions.end_autocommit_read()
         raise
     transactions.end_autocommit_read()
