@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from fauna.parser import parse
+from fauna.parser.cte_scope import table_references, with_database
 from tests.router.shards.support import run
 
 QUERIES = [
@@ -46,3 +48,9 @@ def test_a_policy_reads_the_database_in_which_it_was_defined(server, root, query
     run(root, "CREATE USER with_reader IDENTIFIED BY 'pw'", "GRANT SELECT ON *.* TO with_reader")
     with server.connect(user="with_reader", password="pw") as reader:
         assert run(reader, "SELECT id FROM two.guarded") == [(1,)]
+
+
+def test_the_tables_of_a_system_time_subquery_are_references_too():
+    query = parse("WITH c AS (SELECT 1) SELECT * FROM t FOR SYSTEM_TIME AS OF (SELECT MAX(at) FROM marks, c)")
+    found = {(table.schema, table.name) for table, _ in table_references(with_database(query, "one"))}
+    assert found == {("one", "t"), ("one", "marks")}

@@ -26,6 +26,8 @@ def with_changed_tables(tree: _Tree, change: Callable[[ast.NamedTable, bool], as
     def visit(part: Any, visible: frozenset[str]) -> Any:
         def changed(node: Any) -> Any:
             if isinstance(node, ast.NamedTable):
+                if node.system_time is not None:  # it may have a subquery
+                    node = replace(node, system_time=visit(node.system_time, visible))
                 is_hidden = node.table.name.lower() in visible
                 return node if is_hidden and node.table.schema is None else change(node, is_hidden)
             with_ = getattr(node, "with_", None)
