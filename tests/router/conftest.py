@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
-from tests.harness import Server
+from tests.harness import Server, faunadb
 from tests.router.cluster import Cluster, cluster
 
 
@@ -27,3 +27,10 @@ def group(_cluster: Cluster) -> Iterator[Cluster]:
 def client(group: Cluster) -> Iterator[pymysql.Connection]:
     with group.node.connect(database="relay") as connection:
         yield connection
+
+
+@pytest.fixture(scope="module")
+def standalone():
+    """Provide a standalone server, for tests that also run without a cluster."""
+    with faunadb.start() as server:
+        yield server

@@ -8,17 +8,10 @@ from functools import partial
 import pymysql
 import pytest
 
-from tests.harness import faunadb
 from tests.router.shards.support import answer, errno, run, until
 
 WAITING = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 LOGGING = "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.v)"
-
-
-@pytest.fixture(scope="module")
-def standalone():
-    with faunadb.start() as server:
-        yield server
 
 
 @pytest.fixture(params=["cluster", "standalone"])

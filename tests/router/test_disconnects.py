@@ -8,17 +8,10 @@ import struct
 import pytest
 from pymysql.constants import CLIENT
 
-from tests.harness import faunadb
 from tests.router.shards.support import run, until
 
 TRANSFER = "UPDATE acc SET b = b - 10 WHERE id = 1; UPDATE acc SET b = b + 10 WHERE id = 2"
 QUIT = b"\x01\x00\x00\x00\x01"
-
-
-@pytest.fixture(scope="module")
-def standalone():
-    with faunadb.start() as server:
-        yield server
 
 
 @pytest.fixture(params=["standalone", "query node"])

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass, replace
 
+from fauna.catalog.expressions import with_sequences_in
 from fauna.catalog.schema import Catalog, View
 from fauna.parser import ast
 from fauna.parser.cte_scope import cte_names, table_references, with_database
@@ -34,7 +35,7 @@ def without_database(query: ast.Query, schema: str) -> ast.Query | None:
 
 def with_databases(query: ast.Query, schema: str, catalog: Catalog) -> ast.Query:
     """Return the query with every table, and every column of a base table, qualified by its database."""
-    changed = _rewritten(with_database(query, schema), _All(schema, catalog), {})
+    changed = _rewritten(with_sequences_in(with_database(query, schema), schema), _All(catalog), {})
     assert isinstance(changed, ast.Query)
     return changed
 
@@ -54,17 +55,14 @@ class _Own:
     def table(self, table: ast.TableName) -> ast.TableName:
         return ast.TableName(table.name) if table.schema == self._schema else table
 
-    sequence = table
-
     def name(self, name: ast.Name, homes: _Homes) -> ast.Name:
         return ast.Name(name.parts[1:]) if len(name.parts) == 3 and name.parts[0] == self._schema else name
 
 
 class _All:
-    """A rewriter that qualifies columns and sequences, in a query whose tables are qualified already."""
+    """A rewriter that qualifies the columns of a query whose tables are qualified already."""
 
-    def __init__(self, schema: str, catalog: Catalog) -> None:
-        self._schema = schema
+    def __init__(self, catalog: Catalog) -> None:
         self._catalog = catalog
 
     def homes(self, source: ast.TableRef | None) -> _Homes:
@@ -82,9 +80,6 @@ class _All:
 
     def table(self, table: ast.TableName) -> ast.TableName:
         return table
-
-    def sequence(self, sequence: ast.TableName) -> ast.TableName:
-        return ast.TableName(sequence.name, sequence.schema or self._schema)
 
     def name(self, name: ast.Name, homes: _Homes) -> ast.Name:
         home = homes.get(name.parts[0]) if len(name.parts) == 2 else None
@@ -110,7 +105,7 @@ def _rewritten(node: object, names: _Own | _All, homes: _Homes) -> object:
     changes = {}
     for each in fields(node):
         before = getattr(node, each.name)
-        after = names.sequence(before) if each.name == "sequence" else _rewritten(before, names, homes)
+        after = _rewritten(before, names, homes)
         if after is not before and after != before:
             changes[each.name] = after
     if isinstance(node, ast.NamedTable) and node.alias == node.table.name:

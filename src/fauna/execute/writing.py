@@ -297,11 +297,15 @@ def update_row(
 
     Return 1 if the row has changed, 0 if not, and None if IGNORE has skipped it and its AFTER triggers.  As in MariaDB, a
     row that UPDATE IGNORE skips because of a key counts as unchanged."""
-    if not target.triggered:
+
+    def write(target: TargetUpdate, values: Row) -> int | None:
         changed = _update_row(run, target, shards, values, found, ignore=ignore, upsert=upserted is not None)
         if upserted is not None and changed is not None:
             upserted(_rowid_after(target, values))
         return changed
+
+    if not target.triggered:
+        return write(target, values)
     table, writer = target.table, run.transaction.writer(shards[0])
     old = find_row(writer, table, values[0])
     if old is None:
@@ -314,9 +318,7 @@ def update_row(
         target = replace(target, sql=target.sql_if_assigned)
     settle_nulls(run.context, run.supply, table, new, target.columns)
     values = (values[0], *[new[name] for name in target.columns])
-    changed = _update_row(run, target, shards, values, found, ignore=ignore, upsert=upserted is not None)
-    if upserted is not None and changed is not None:
-        upserted(_rowid_after(target, values))
+    changed = write(target, values)
     if changed and has_after(table, "UPDATE"):
         new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, _rowid_after(target, values))
     if changed is not None:

@@ -66,7 +66,7 @@ class RouterCommands(CommandPhase):
 
     @property
     def in_transaction(self) -> bool:
-        """Whether the client has a transaction open, unlike the one that a planned autocommit write opens on the server."""
+        """Whether the client has a transaction open.  The server transaction of a planned autocommit write does not count."""
         return self._server.in_transaction and not self.reply.working or super().in_transaction
 
     def _function(self, command: int) -> _Handler:

@@ -294,7 +294,7 @@ class Transactions:
             self.next.clear()
 
     def count_as_read(self) -> None:
-        """Let a statement that opens tables without reading rows, such as EXPLAIN, begin or be the next transaction."""
+        """Treat a statement such as EXPLAIN as a read: it begins a transaction, or uses up SET TRANSACTION in autocommit mode."""
         if self.for_reading() is None and not self.within:
             self.end_autocommit_read()
 
@@ -380,7 +380,7 @@ class Transactions:
 
     @contextmanager
     def keeping_next(self) -> Iterator[None]:
-        """Run a statement that is no transaction to the client, and so leaves SET TRANSACTION in force."""
+        """Run a statement in an internal transaction, which leaves the client's SET TRANSACTION in force."""
         isolation, read_only = self.next.isolation, self.next.read_only
         try:
             yield

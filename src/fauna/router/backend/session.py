@@ -586,7 +586,8 @@ class BackendSession:
         if backend.end.error in _ROLLED_BACK and self._command is not NAMED_LOCK:
             backend.end.status &= ~IN_TRANSACTION
             self.aborts += 1
-        may_be_deadlock = backend.end.error == _COUNTER_UNREADABLE and self.unread  # the row store asks for itself
+        # Only a passed-through statement sets `unread`.  For a planned one, the row store checks the transaction itself.
+        may_be_deadlock = backend.end.error == _COUNTER_UNREADABLE and self.unread
         if (backend.end.error == _ERROR_DURING_COMMIT or may_be_deadlock) and self.in_transaction:
             backend.abandon()  # MariaDB may have rolled back the whole transaction, and the error does not tell
         if backend.end.error == _RECORD_HAS_CHANGED:

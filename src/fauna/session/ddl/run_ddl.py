@@ -109,8 +109,8 @@ def _run(
         session.transactions.must_repeat()
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
     if temporary:
-        is_apart = _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
-        with session.transactions.keeping_next() if is_apart else nullcontext():
+        is_outside = _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
+        with session.transactions.keeping_next() if is_outside else nullcontext():
             return attempt(None)
     online = _online(session, statement)
     return _counting_waits(session, partial(attempt, None) if online is None else partial(online.run, attempt))
@@ -311,10 +311,8 @@ def _follow_database(session: State, plan: DdlPlan) -> None:
     """Take the plan's current database.  A session that has dropped its own falls back to the server's character set."""
     if plan.database is None and session.database is not None:
         values = session.variables.values
-        values["collation_database"], values["character_set_database"] = (
-            values["collation_server"],
-            values["character_set_server"],
-        )
+        values["collation_database"] = values["collation_server"]
+        values["character_set_database"] = values["character_set_server"]
     session.database = plan.database
     session.scope_changed()
 
