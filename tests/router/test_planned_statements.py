@@ -369,9 +369,51 @@ def test_read_committed_locks_the_sources_that_mariadb_locks(group: Cluster, cli
                 run(other, "BEGIN", "UPDATE price SET v = 20")
                 for statement, waits in _WAIT_FOR_SOURCES.items():
                     run(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED", *begin)
-                    assert (answer(connection, statement) == 1205) == waits, (database, statement)
+                    needs_locks = server is group.node and bool(begin) and not statement.startswith("SELECT")  # no snapshot
+                    assert (answer(connection, statement) == 1205) == (waits or needs_locks), (database, statement)
                     run(connection, "ROLLBACK")
     group.server.query("DROP DATABASE plain")
+
+
+@pytest.mark.parametrize("begin", ["BEGIN", "DO 0"])
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "REPLACE INTO total SELECT 1, (SELECT v FROM debit WHERE id = 1) + (SELECT v FROM credit WHERE id = 1)",
+        "UPDATE total SET v = (SELECT v FROM debit WHERE id = 1) + (SELECT v FROM credit WHERE id = 1)",
+        "UPDATE total SET v = balance()",
+        "UPDATE checked SET v = v + 1",
+        "CREATE OR REPLACE TABLE total SELECT 1 AS id, debit.v + credit.v AS v FROM debit JOIN credit USING (id)",
+    ],
+)
+def test_a_read_committed_write_reads_one_state(group: Cluster, client: pymysql.Connection, begin: str, statement: str) -> None:
+    for name in ("debit", "credit", "total", "checked"):
+        run(client, f"CREATE TABLE {name} (id INT PRIMARY KEY, v INT)", f"INSERT INTO {name} VALUES (1, 0)")
+    run(
+        client,
+        "CREATE FUNCTION balance() RETURNS INT RETURN (SELECT v FROM debit WHERE id = 1) + (SELECT v FROM credit WHERE id = 1)",
+        "CREATE TRIGGER g AFTER UPDATE ON checked FOR EACH ROW UPDATE total SET v = balance()",
+        "SET plan_all_statements = ON, tx_isolation = 'READ-COMMITTED'",
+    )
+    done = threading.Event()
+
+    def transfer() -> None:
+        with group.node.connect(database="relay") as other:
+            while not done.is_set():
+                assert answer(
+                    other, "UPDATE debit JOIN credit USING (id) SET debit.v = debit.v - 1, credit.v = credit.v + 1"
+                ) in ([], 1213)
+
+    with ThreadPoolExecutor(1) as threads:
+        transfers = threads.submit(transfer)
+        try:
+            for _ in range(10 if statement.startswith("CREATE") else 40):
+                run(client, begin)
+                if (outcome := answer(client, statement)) != 1213:
+                    assert (outcome, run(client, "COMMIT", "SELECT v FROM total")) == ([], [(0,)])
+        finally:
+            done.set()
+        transfers.result()
 
 
 def test_set_transaction_applies_to_one_autocommit_query(group: Cluster, client: pymysql.Connection) -> None:

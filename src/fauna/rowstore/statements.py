@@ -106,6 +106,7 @@ class Transaction(RemoteTransaction):
         self.peeked: set[Stored] = set()  # the rowids that the last scan by `peek` has met
         self._pinned: set[int] = set()  # tables whose metadata lock keeps running DDL from finishing
         self._always_locks_sources = False
+        self._has_source_snapshot = False
 
     @property
     def snapshot(self) -> Transaction:
@@ -119,7 +120,13 @@ class Transaction(RemoteTransaction):
     @property
     def locks_sources(self) -> bool:
         """Tell whether a write takes shared locks on the other tables that it reads."""
-        return self._always_locks_sources or not self.reads_latest
+        return self._always_locks_sources or not (self.reads_latest or self._has_source_snapshot)
+
+    def skip_source_locks(self, has_sources: bool) -> bool:
+        """At READ COMMITTED each fetch has a snapshot of its own, so a single statement runs at REPEATABLE READ instead."""
+        if has_sources and self.isolation is Isolation.READ_COMMITTED and self.alone and not self.begun:
+            self.isolation, self._has_source_snapshot = Isolation.REPEATABLE_READ, True
+        return self._has_source_snapshot or self.isolation is Isolation.READ_UNCOMMITTED
 
     @contextmanager
     def writing_to(self, targets: Collection[str], *, locks_sources: bool) -> Iterator[None]:

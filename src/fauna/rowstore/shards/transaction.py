@@ -246,6 +246,10 @@ class ShardedTransaction:
 
     # ── writes ──
 
+    def skip_source_locks(self, has_sources: bool) -> bool:
+        """Return False: without locks, a write could read half of another transaction."""
+        return False
+
     @contextmanager
     def writing_to(self, targets: Collection[str], *, locks_sources: bool) -> Iterator[None]:
         """Run a write statement on the tables with these physical names. A branch locks sources in any case."""

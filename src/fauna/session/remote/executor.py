@@ -17,7 +17,7 @@ from fauna.plan.parameters import Grouping, ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.rowstore.store import RowStore, StoreTransaction
-from fauna.rowstore.table_names import calls_routines, names_tables
+from fauna.rowstore.table_names import TABLE_NAME, calls_routines, names_tables
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import REPEATABLE_READ, Isolation, Params, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored
@@ -196,7 +196,7 @@ class RemoteRows:
         tables = [plan.table] if isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)) else [each.table for each in plan.targets]
         statement = self._session.statement
         if not self._session.transactions.within:
-            statement.lax_sources = _has_lax_sources(plan)
+            statement.lax_sources = _has_lax_sources(plan) and transaction.skip_source_locks(_names_sources(plan))
         self._store.report_lost_locks()
         self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
@@ -242,6 +242,13 @@ def _has_lax_sources(plan: InsertPlan | ChangePlan) -> bool:
     if isinstance(plan, InsertPlan):
         return plan.selected is not None
     return isinstance(plan, UpdatePlan) or isinstance(plan, RowwiseUpdatePlan) and not plan.joins
+
+
+def _names_sources(plan: InsertPlan | ChangePlan) -> bool:
+    """Tell whether a write with lax sources reads other tables itself or in stored functions, and not only in triggers."""
+    if isinstance(plan, UpdatePlan) and len(set(TABLE_NAME.findall(plan.statement.sql))) > 1:
+        return True
+    return isinstance(plan, InsertPlan) or plan.requirements.calls or isinstance(plan, RowwiseUpdatePlan) and plan.reads_others
 
 
 def _groupings(step: ReadStep, statement: ShardStatement) -> dict[str, Grouping]:
