@@ -31,6 +31,11 @@ EXACT = {
         UPDATE t SET v = 'undone'; /*M! INSERT INTO m */ SELECT 1; ROLLBACK TO `A b`; INSERT INTO t VALUES (4, 'kept'); COMMIT;
         BEGIN; SAVEPOINT s; DELETE FROM t; /*M! INSERT INTO m */ SELECT 2; ROLLBACK TO s; COMMIT;
         BEGIN; DELETE FROM t; /*M! INSERT INTO m */ SELECT 3; ROLLBACK""",
+    "savepoint names": TABLE + """CREATE TABLE m (n INT) ENGINE MyISAM; BEGIN; DELETE FROM t WHERE id = 1; SAVEPOINT e;
+        DELETE FROM t WHERE id = 2; SAVEPOINT `É`; DELETE FROM t; /*M! INSERT INTO m */ SELECT 1; ROLLBACK TO e; SAVEPOINT `x"y`;
+        DELETE FROM t; SET sql_mode = 'ANSI_QUOTES'; ROLLBACK TO `x"y`; COMMIT""",
+    "introducer": TABLE + """SET character_set_client = latin1; ALTER TABLE t ADD w VARCHAR(9) CHARSET utf8mb4 DEFAULT _utf8mb4'é';
+        UPDATE t SET v = 'x'""",
     "xa": TABLE + """XA START 'a'; DELETE FROM t; XA END 'a'; XA PREPARE 'a'; XA ROLLBACK 'a';
         XA START 'a', 'b', 3; UPDATE t SET v = 'x'; XA END 'a', 'b', 3; XA PREPARE 'a', 'b', 3; XA COMMIT 'a', 'b', 3;
         XA START 'c'; DELETE FROM t WHERE id = 1; XA END 'c'; XA COMMIT 'c' ONE PHASE""",

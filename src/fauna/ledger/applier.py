@@ -21,6 +21,7 @@ from fauna.ledger.state import Name, State, listed
 from fauna.ledger.statements import StatementApplier
 from fauna.ledger.table_writer import SequenceWriter, TableWriter
 from fauna.ledger.target import Target
+from fauna.session.transactions import savepoint_key
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements
 from fauna.shard.spool import Spool
@@ -187,7 +188,7 @@ class Applier:
         elif isinstance(event, Rows):
             self._write(event)
         elif found := _CONTROL.match(event.text):
-            branch, name = self._target.writer.branch, found[2].decode(errors="replace").strip('`"').lower()
+            branch, name = self._target.writer.branch, savepoint_key(_unquoted(found[2].decode(errors="replace")))
             (branch.savepoint if found[1] == b"SAVEPOINT" else branch.rollback_to)(name)
         else:
             self._statements.apply(event, self._record_ddl)
@@ -227,6 +228,11 @@ class Applier:
         if added := self._state.stale - before:
             self._unsaved = _UNSAVED_MAX  # the chain must show from which group on they are stale
             log.warning("%s will be copied again after the position '%s': %s", listed(added), self.read, reason)
+
+
+def _unquoted(name: str) -> str:
+    quote = name[:1]
+    return name[1:-1].replace(quote * 2, quote) if quote in ("`", '"') else name
 
 
 def fingerprint(group: Begin) -> str:

@@ -9,7 +9,7 @@ from typing import Final, cast
 
 from fauna.binlog.query import Query
 from fauna.catalog import difference
-from fauna.catalog.charsets import COLLATIONS_BY_ID, find_charset, string_codec
+from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, find_charset, string_codec
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
@@ -81,13 +81,14 @@ class StatementApplier:
 
     def _parsed(self, query: Query, text: str) -> ast.Statement | None:
         """Take on the statement's settings and parse it; return None if either fails."""
-        _, connection, server = [COLLATIONS_BY_ID.get(each) for each in query.collation_ids]
-        if connection is None or server is None:
+        client, connection, server = [COLLATIONS_BY_ID.get(each) for each in query.collation_ids]
+        if client is None or connection is None or server is None:
             return None
         try:
             self._target.use(
                 query.database, sql_mode=query.sql_mode, time_zone=query.time_zone, collation_connection=connection.name,
                 collation_server=server.name, default_storage_engine=self._source.default_engine,
+                character_set_client=charset_of(client.name).name,
             )  # fmt: skip
             statement = self._target.parse(text)
         except Error:

@@ -25,7 +25,7 @@ _CONNECTION_ID: Final = (1 << 31) - 1
 _LOCK_WAIT_S: Final = 5.0
 _DEFAULTS: Final = {
     "sql_mode": "ALLOW_INVALID_DATES", "time_zone": "+00:00", "collation_connection": "utf8mb4_general_ci",
-    "foreign_key_checks": "OFF",
+    "foreign_key_checks": "OFF", "character_set_client": "utf8mb4",
 }  # fmt: skip
 
 

@@ -15,6 +15,7 @@ from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Transaction
+from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import Stored, Ticket
 from fauna.ticket import OneShot
 from fauna.txn.statement_snapshot import StatementSnapshot
@@ -34,6 +35,11 @@ class Opened:
 
 _OUTCOME_UNKNOWN: Final = 1180
 _numbers: Final = itertools.count(1)
+
+
+def savepoint_key(name: str) -> str:
+    """Return a text that is equal for the names of one savepoint: MariaDB ignores their case and accents."""
+    return name.upper() if name.isascii() else str(casefold_key("utf8mb3_general_nopad_ci")(name))
 
 
 class CommitAttachments:
@@ -556,7 +562,7 @@ class Transactions:
 
     def _scoped(self, name: str) -> str:
         """Return the savepoint's name in the namespace of the running function or trigger."""
-        return f"{self.within} {name.lower()}"
+        return f"{self.within} {savepoint_key(name)}"
 
     def _position(self, name: str) -> int:
         if self._scoped(name) not in self.savepoints or self.current is None:
