@@ -44,7 +44,6 @@ DIFFERENT_WHEN_PLANNED = {
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 PRIVILEGE_DIFFERENCES = {
     "test_a_view_and_a_procedure_have_the_rights_of_their_definer[faunadb]": "who may do everything reads a view whose definer may no longer",
-    "test_prepared_statements_of_all[faunadb]": "statements are prepared at the server: max_prepared_stmt_count is error 1235",
     "test_load_data[faunadb]": "LOAD DATA without LOCAL is error 1235 for everybody: it would read the server's files",
 }
 NAMES = script.names()

@@ -33,6 +33,7 @@ from fauna.wire.prepared_statements import PreparedStatements
 NOT_UNDERSTOOD: Final = frozenset({1046, 1064, 1093, 1109, 1235, 1273, 1305, 1582, 1630, 4017})
 """The errors with which MariaDB refuses, before it runs anything, syntax or functions that the local session may have."""
 Then = Callable[[Forward | None], None]
+_SERVER_IS_FULL: Final = 1461  # the data node's own max_prepared_stmt_count
 _PREPARE: Final = Command(PREPARED)
 _FETCH: Final = Route(True, Command(ROWS))
 _OF_THE_NODE: Final = Route(confirms=False)
@@ -123,17 +124,29 @@ class RouterPrepared:
         self._local_statements.com_stmt_prepare(payload)
 
     async def _prepare_on_server(self, command: bytes, statement: _OnServer) -> bytes | None:
+        session = self._statements.session
+        try:
+            number = session.prepared.take_number()
+        except SqlError:
+            return None  # the local session reports its limit
+        try:
+            return await self._prepare_as(number, command, statement)
+        finally:
+            if number not in self._on_server:
+                session.prepared.close(number)
+
+    async def _prepare_as(self, number: int, command: bytes, statement: _OnServer) -> bytes | None:
         reply = await self._server.whole(command, _PREPARE)
         session = self._statements.session
         if reply[4] != 0:
             problem = error_in(reply[4:])
-            if problem.errno in NOT_UNDERSTOOD:
+            if problem.errno in NOT_UNDERSTOOD or problem.errno == _SERVER_IS_FULL:
                 return None
             await self._statements.take_outcome()  # an outcome that is read later would replace this error
             session.refused(statement.text, problem)
             return reply
         session.status_counters.count("Com_stmt_prepare")
-        number = self._last = session.prepared.take_number()
+        self._last = number
         self._server.remembered.add_prepared(number, command, reply)
         self._on_server[number] = statement
         return reply[:5] + number.to_bytes(4, "little") + reply[9:]
@@ -301,6 +314,9 @@ class RouterPrepared:
         self._server.close_prepared(number)
         if statement.is_local:
             self._local_statements.com_stmt_close(_with_number(payload, number))
+        else:
+            self._statements.session.status_counters.count("Com_stmt_close")
+            self._statements.session.close_prepared(number)
 
     def _number(self, payload: bytes) -> int:
         if len(payload) < 5:

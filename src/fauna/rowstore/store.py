@@ -289,7 +289,7 @@ class RowStore:
     def _control(self, text: str) -> None:
         problem = self.server.run([text], Effect.READS)[0].error
         if problem is not None:
-            raise problem
+            raise self.watch.stop_reason() or problem
 
     # ── the SQLite connection ──
 

@@ -44,6 +44,7 @@ class PreparedStatements:
         self._session = session
         self._by_id: dict[int, PreparedStatement] = {}
         self._by_name: dict[str, PreparedStatement] = {}
+        self._elsewhere: set[int] = set()  # the numbers of `take_number`
         self._anonymous_characters = 0
         self._anonymous: OrderedDict[tuple[str, int], PreparedStatement] = OrderedDict()
         self._inner: BoundedCache[int, PreparedStatement] = BoundedCache(INNER_MAX)
@@ -60,21 +61,26 @@ class PreparedStatements:
         return self._next
 
     def take_number(self) -> int:
-        """Return a number for a statement that a query node has prepared elsewhere."""
+        """Count a statement that a query node prepares elsewhere, until `close`, and return a number for it."""
+        self._count_one_more()
+        self._elsewhere.add(self._next)
         self._next += 1
         return self._next - 1
 
     def add_as(self, number: int, text: str, home: Home, flags: int) -> PreparedStatement:
         """Prepare such a statement here too, as it was read at the time."""
         with self.at_home(home):
-            statement = self._by_id[number] = self._counted(text, number, flags)
+            statement = self._by_id[number] = self._parse(text, number, flags)
         return statement
 
-    def _counted(self, text: str, number: int, flags: int | None = None) -> PreparedStatement:
+    def _count_one_more(self) -> None:
+        self._session.instance.sessions.prepared_count.one_more(self._session.variables.get("max_prepared_stmt_count"))
+
+    def _counted(self, text: str, number: int) -> PreparedStatement:
         session = self._session
-        session.instance.sessions.prepared_count.one_more(session.variables.get("max_prepared_stmt_count"))
+        self._count_one_more()
         try:
-            return self._parse(text, number, session.current_scope().flags if flags is None else flags)
+            return self._parse(text, number, session.current_scope().flags)
         except BaseException:
             session.instance.sessions.prepared_count.fewer(1)
             raise
@@ -171,11 +177,13 @@ class PreparedStatements:
         return statement
 
     def close(self, statement_id: int) -> None:
-        if self._by_id.pop(statement_id, None) is not None:
+        if self._by_id.pop(statement_id, None) is not None or statement_id in self._elsewhere:
+            self._elsewhere.discard(statement_id)
             self._session.instance.sessions.prepared_count.fewer(1)
 
     def clear(self) -> None:
-        self._session.instance.sessions.prepared_count.fewer(len(self._by_id) + len(self._by_name))
+        self._session.instance.sessions.prepared_count.fewer(len(self._elsewhere.union(self._by_id)) + len(self._by_name))
+        self._elsewhere.clear()
         self._by_id.clear()
         self._by_name.clear()
 

@@ -12,7 +12,6 @@ STEERING: Final = frozenset({
     "read_only", "system_versioning_asof", "system_versioning_alter_history",
 })  # fmt: skip
 """Variables that control replication, the binary log or history. On a cluster only the agents set them."""
-_OF_ONE_NODE: Final = ("init_connect", "max_prepared_stmt_count")
 
 
 def must_run_on_cluster(statement: ast.Statement) -> None:
@@ -30,5 +29,5 @@ def must_be_settable(name: str, *, of_server: bool) -> None:
     """Raise error 1235 for a variable, given by its main name, that a client of a cluster may not set."""
     if name in STEERING - {"system_versioning_asof"} or name.startswith(("gtid_", "binlog_", "rpl_", "wsrep_")):
         raise unsupported(f"SET {name} on a cluster")
-    if of_server and name.startswith(_OF_ONE_NODE):
+    if of_server and name == "init_connect":
         raise unsupported(f"SET GLOBAL {name} on a cluster")
