@@ -332,6 +332,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "UNKNOWN_STORAGE_ENGINE": (1286, "42000", "Unknown storage engine '{}'"),
     "TRUNCATED_WRONG_VALUE": (1292, "22007", "Truncated incorrect {} value: '{}'"),
     "INCORRECT_VALUE": (1292, "22007", "Incorrect {} value: '{}' for column `{}`.`{}`.`{}` at row {}"),
+    "READ_SEVERAL_COMMITS": (
+        1020,
+        "HY000",
+        "The query's rows kept changing, so its result may combine several commits; use REPEATABLE READ to read one state",
+    ),
     "ROWS_HAVE_CHANGED": (1020, "HY000", "Record has changed since transaction '{}': {}"),
     "NO_SUCH_TRANSACTION": (1397, "XAE04", "XAER_NOTA: Unknown transaction '{}'; fauna.transactions lists them"),
     "NO_LEDGER": (1429, "HY000", "No ledger of shard {} has the history up to {} UTC ({})"),

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
+from fauna.rowstore.query_snapshot import PageUnion
 from tests.router.cluster import Cluster
 from tests.router.shards.support import answer, errno, run, until
 from tests.unit.wire.raw_client import RawClient
@@ -414,6 +415,28 @@ def test_a_read_committed_write_reads_one_state(group: Cluster, client: pymysql.
         finally:
             done.set()
         transfers.result()
+
+
+def test_a_union_of_pages_has_the_bytes_and_the_order_of_each(group: Cluster, client: pymysql.Connection) -> None:
+    more = {
+        "c CHAR(3) CHARSET sjis": ["'a'"], "x DOUBLE(6,2)": ["1.25"], "z INT(5) ZEROFILL": ["7"], "i INET6": ["'::1'"],
+        "o UUID": ["UUID()"], "p POINT": ["POINT(1, 2)"], "k BIT(64)": ["~0"], "l LONGTEXT": ["REPEAT('😀', 99)"],
+        "w BINARY(3)": ["'a'"], "`a, ( FROM ``` DATETIME(6)": ["NOW(6)", "0"], "h DOUBLE": ["1e-300", "0.1e0 + 0.2e0"],
+    }  # fmt: skip
+    columns, chance = _VALUES | more, random.Random(0)
+    rows(client, "SET sql_mode = ''", f"CREATE TABLE t ({', '.join(columns)})")
+    for _ in range(20):
+        rows(client, f"INSERT INTO t VALUES ({', '.join(chance.choice([*values, 'NULL']) for values in columns.values())})")
+    selected = [f"CAST({name} AS DOUBLE)" for name in "fxh"] + ["CAST(k AS UNSIGNED)", "`a, ( FROM ```", *"nudsbytmgcziopl", "w"]
+    queries = [
+        f"SELECT {each}, n FROM t WHERE {test} ORDER BY {each} DESC, n LIMIT 99" for each in selected for test in ("n", "u")
+    ]
+    queries += ["SELECT SUM(d), SUM(u), MIN(t), COUNT(*) FROM t GROUP BY n ORDER BY n DESC LIMIT 99", "SELECT 1 FROM t LIMIT 0"]
+    union = PageUnion(queries)
+    with group.server.connect(database="relay", conv={}, use_unicode=False) as server:
+        for query, page in zip(queries, union.pages(rows(server, union.text)), strict=True):
+            unfilled = [tuple(b"7" if cell == b"00007" else cell for cell in row) for row in rows(server, query)]
+            assert page == unfilled, query  # a UNION drops the zeros of ZEROFILL, which decoding ignores
 
 
 def test_set_transaction_applies_to_one_autocommit_query(group: Cluster, client: pymysql.Connection) -> None:

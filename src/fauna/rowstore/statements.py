@@ -27,6 +27,7 @@ from fauna.rowstore.engines import Engine
 from fauna.rowstore.expressions import NotPushable
 from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout
+from fauna.rowstore.query_snapshot import QuerySnapshot
 from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
 from fauna.rowstore.server import CannotPeek, Effect, Evicted, RawRow, Reply
@@ -82,6 +83,8 @@ class Host(Owner, Protocol):
     def catalog(self) -> Catalog: ...
     @property
     def is_frozen(self) -> bool: ...
+    @property
+    def query_snapshot(self) -> QuerySnapshot | None: ...
     def await_thaw(self) -> None: ...
     def table(self, number: int) -> Table | None: ...
     def zone(self) -> str: ...
@@ -223,6 +226,15 @@ class Transaction(RemoteTransaction):
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page of a scan."""
         return self.run_on(layout, [query], Effect.READS, self.prefix(layout))[0].rows
+
+    def fetch_for_query(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        """Return a page as `fetch` does, but through the running query's snapshot, if it needs one."""
+        snapshot = self.host.query_snapshot
+        return self.fetch(layout, query) if snapshot is None else snapshot.page(self, layout, query)
+
+    def fetch_union(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        prefix = self.prefix(layout, (), strict=False, sql_select_limit=UINT64_MAX, **FIXED_AT_OPEN)
+        return self.run_on(layout, [query], Effect.READS, prefix)[0].rows
 
     def fetch_locking_copies(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page of an exclusive scan of a BROADCAST table, and lock its rows on every shard."""
@@ -438,7 +450,7 @@ class _Execution:
         transaction = self._transaction.host.continuing(self._transaction)
         if query.endswith(EXCLUSIVE) and self._locks_copies(layout):
             return transaction.fetch_locking_copies(layout, query)
-        return transaction.fetch(layout, query)
+        return transaction.fetch_for_query(layout, query)
 
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
         if any(column.is_encrypted for column in layout.table.columns):
@@ -522,7 +534,7 @@ class RemoteStatements:
                 return None
             for layout in others:  # pins its definition
                 transaction.fetch(layout, f"SELECT 1 FROM {layout.name} LIMIT 0")
-            return MemoryRows(query.rows(transaction.fetch(first, query.text + lock)))
+            return MemoryRows(query.rows(transaction.fetch_for_query(first, query.text + lock)))
         except NotPushable:
             return None
         except SqlError as problem:

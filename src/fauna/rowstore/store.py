@@ -24,6 +24,7 @@ from fauna.sqltypes import Row, Stored
 
 if TYPE_CHECKING:
     from fauna.rowstore.engines import Engine, Engines
+    from fauna.rowstore.query_snapshot import QuerySnapshot
     from fauna.rowstore.statements import RemoteStatements, Transaction
 
 _POLL_INTERVAL_S: Final = 0.05
@@ -44,6 +45,7 @@ class StoreTransaction(Protocol):
     """A row store's transaction, as far as it goes beyond `shard.Transaction`."""
 
     batches_inserts: bool
+    isolation: Isolation
 
     @property
     def unique_probes(self) -> UniqueProbes | None: ...
@@ -100,6 +102,7 @@ class RowStore:
         self.named_locks = RemoteLocks(server, lambda: self.watch.deadline_s)
         self.temporary_writes = 0  # the number of statements that have written a temporary table
         self.running_catalog: Catalog | None = None  # the catalog of the innermost running plan
+        self.query_snapshot: QuerySnapshot | None = None  # of the running query, inside a READ COMMITTED transaction
         self._session = session
         self._engines = engines
         self._engine: Engine | None = None

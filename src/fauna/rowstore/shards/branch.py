@@ -17,6 +17,7 @@ from fauna.rowstore.direct_writes import DirectWrite
 from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import UNPAGED
 from fauna.rowstore.layout import Key, Layout
+from fauna.rowstore.query_snapshot import Page, QuerySnapshot, estimated_bytes
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import COMMIT, TABLE_LOCKS, CannotPeek, Effect, RawRow, Reply, checked
 from fauna.rowstore.shards import moving_rows
@@ -24,7 +25,7 @@ from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
 from fauna.rowstore.shards.logged import LoggedTransaction
 from fauna.rowstore.shards.missed_moves import Moves, Search, keeps_key_when_moved, spread_unique_columns
-from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_bytes
+from fauna.rowstore.shards.parallel_reads import ParallelReads
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
 from fauna.rowstore.statements import EXCLUSIVE, EXCLUSIVE_IF_FREE, SHARED_LOCK, RemoteStatements, Transaction
@@ -92,6 +93,10 @@ class _ShardHost:
     @property
     def catalog(self) -> Catalog:
         return self._store.catalog
+
+    @property
+    def query_snapshot(self) -> QuerySnapshot | None:
+        return self._store.query_snapshot
 
     @property
     def local(self) -> apsw.Connection | None:

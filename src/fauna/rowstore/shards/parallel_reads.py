@@ -12,13 +12,12 @@ from functools import partial
 from typing import Final, Protocol
 
 from fauna.rowstore.layout import Layout
-from fauna.rowstore.server import RawRow, ShardServer, together
+from fauna.rowstore.query_snapshot import Page, estimated_bytes
+from fauna.rowstore.server import ShardServer, together
 from fauna.shard.interrupt import Watch
 
-Page = Sequence[RawRow]
 SHARDS_AT_ONCE: Final = 16
 _WAITING_BYTES_MAX: Final = 16 << 20  # beyond this, no further queries are sent ahead
-_CELL_BYTES: Final = 48  # Python's overhead
 
 
 class Reader(Protocol):
@@ -74,8 +73,3 @@ class ParallelReads:
         """Pass a KILL on.  After another error the statement may continue, and a late KILL would hit its next query."""
         for reader in readers if self._watch.interrupted else ():
             reader.server.stop()
-
-
-def estimated_bytes(page: Page) -> int:
-    step = len(page) // 16 + 1
-    return step * sum([len(cell or b"") + _CELL_BYTES for row in page[::step] for cell in row])

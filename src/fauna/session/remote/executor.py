@@ -17,15 +17,16 @@ from fauna.plan.parameters import Grouping, ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.rowstore.store import RowStore, StoreTransaction
-from fauna.rowstore.table_names import TABLE_NAME, calls_routines, names_tables
+from fauna.rowstore.table_names import TABLE_NAME, calls_routines, has_no_effects, names_tables
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.shard import REPEATABLE_READ, Isolation, Params, Rows, TableAccess, Transaction
+from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Params, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 _RESTARTS_MAX: Final = 5
+_PASSES_MAX: Final = 5
 _DEADLOCK: Final = 1213
 _REBUILT: Final = 1412  # the table is newer than the snapshot
 _Expect = Callable[[int, str, Params], None]
@@ -113,13 +114,40 @@ class RemoteRows:
                 groups = reader.groups(groupings[sql], params) if sql in groupings else None
                 return groups if groups is not None else reader.query(sql, params, reads, inline=False)
 
-        shards = None if calls_routines(statement.sql) else _shards_of(step)
-        with self._store.reading(transaction, shards, self._query_level) as reading:
+        def run() -> Rows:
             try:
                 with _searching(reading, step):  # the reads of an autocommit write take locks
                     return self._rows(step, statement, args, read, expect)
             finally:
                 reading.end_query()
+
+        shards = None if calls_routines(statement.sql) else _shards_of(step)
+        with self._store.reading(transaction, shards, self._query_level) as reading:
+            has_many_snapshots = self._session.transactions.explicit and reading.isolation is READ_COMMITTED
+            if has_many_snapshots and not self._store.holds_table_locks and has_no_effects(statement.sql):
+                return self._on_one_snapshot(run)
+            return run()
+
+    def _on_one_snapshot(self, run: Callable[[], Rows]) -> Rows:
+        """Repeat a query until all its pages are of one state; see `rowstore.query_snapshot`."""
+        from fauna.rowstore.query_snapshot import QuerySnapshot  # a standalone server never needs that module
+
+        context = self._session.diagnostics.context
+        warnings_count = context.warnings_count
+        snapshot = self._store.query_snapshot = QuerySnapshot()
+        try:
+            rows, passes = run(), 1
+            while not snapshot.confirm():
+                if passes == _PASSES_MAX:
+                    context.warn("READ_SEVERAL_COMMITS")
+                    break
+                rows.close()
+                context.discard_warnings(warnings_count)
+                (self._session.statement.fetch_stats or []).clear()
+                rows, passes = run(), passes + 1
+            return rows
+        finally:
+            self._store.query_snapshot = None
 
     def lock_and_read(
         self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args,
