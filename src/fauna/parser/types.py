@@ -8,6 +8,7 @@ from typing import Final
 from fauna.errors import error, unsupported
 from fauna.parser.ast import TypeName
 from fauna.parser.core import Stream
+from fauna.parser.encodings import BYTE_0
 from fauna.parser.lexer import HEX, QUOTED, REAL_AS_FLOAT, WORD
 from fauna.parser.names import any_word, at_identifier
 
@@ -124,7 +125,7 @@ def _member(p: Stream) -> str:
     if p.token.kind == HEX:
         value = p.advance().value
         assert isinstance(value, bytes)
-        return value.decode("utf-8", "surrogateescape")
+        return "".join([chr(BYTE_0 + byte) for byte in value])  # raw bytes, until the column's character set is known
     return p.string()
 
 

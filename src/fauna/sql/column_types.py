@@ -9,7 +9,7 @@ from fauna.catalog.charsets import Charset, charset_of, unfit_bytes
 from fauna.catalog.collation_revisions import current_revision
 from fauna.errors import error, unsupported
 from fauna.parser import ast
-from fauna.parser.raw_text import is_text, raw
+from fauna.parser.raw_text import as_text, is_text, raw
 from fauna.sql.collation_clause import bytes_per_character, resolve
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sql.runtime.declared import DECLARED
@@ -164,9 +164,10 @@ def _in_charset(member: str, charset: Charset) -> str:
 
 
 def _members(kind: Kind, name: ast.TypeName, column: str, collation: str) -> SqlType:
-    if collation == "binary" and not all(map(is_text, name.members)):
+    written = [as_text(member, "utf-8") for member in name.members] if collation == "binary" else name.members
+    if collation == "binary" and not all(map(is_text, written)):
         raise unsupported(f"a member of the binary {kind.name} column '{column}' that is not valid UTF-8; use VARBINARY")
-    members = tuple(_in_charset(member.rstrip(" "), charset_of(collation)) for member in name.members)
+    members = tuple(_in_charset(member, charset_of(collation)).rstrip(" ") for member in written)
     seen: dict[tuple[str, str], str] = {}
     key = str if collation == "binary" else casefold_key(collation)
     for member in members:
