@@ -62,6 +62,9 @@ COPIED = {
     "hidden table": "SET sql_log_bin = 0; CREATE TABLE t (n INT) ENGINE MyISAM; SET sql_log_bin = 1; INSERT INTO t VALUES (1)",
     "ignored foreign key": TABLE + """CREATE TABLE m (t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE) ENGINE MyISAM;
         INSERT INTO m VALUES (1); DELETE FROM t""",
+    "checks off in a trigger": FAMILY + """CREATE TABLE x (n INT);
+        CREATE TRIGGER b BEFORE INSERT ON x FOR EACH ROW SET foreign_key_checks = 0;
+        CREATE TRIGGER a AFTER INSERT ON x FOR EACH ROW DELETE FROM t WHERE id = NEW.n; INSERT INTO x VALUES (1)""",
     "partitions": """CREATE TABLE t (n INT) PARTITION BY HASH (n) PARTITIONS 2; INSERT INTO t VALUES (1), (2), (3);
         ALTER TABLE t TRUNCATE PARTITION p0""",
 }  # fmt: skip
@@ -75,6 +78,42 @@ def test_applied_exactly(pair: Pair, name: str) -> None:
 @pytest.mark.parametrize("name", COPIED)
 def test_copied_again(pair: Pair, name: str) -> None:
     pair.follow(COPIED[name], copies=True)
+
+
+@pytest.fixture
+def mariadb_pair(pair: Pair) -> Pair:
+    return pytest.skip("needs a MariaDB source") if "mysql" in pair.source.name else pair
+
+
+def test_a_savepoint_of_a_trigger_does_not_hide_the_clients(mariadb_pair: Pair) -> None:
+    mariadb_pair.follow(
+        TABLE + "CREATE TABLE m (n INT) ENGINE MyISAM; CREATE TRIGGER g AFTER UPDATE ON t FOR EACH ROW SAVEPOINT a"
+    )
+    script = (
+        "BEGIN; DELETE FROM t WHERE id = 1; SAVEPOINT a; UPDATE t SET v = ''; INSERT INTO m VALUES (1); ROLLBACK TO a; COMMIT"
+    )
+    mariadb_pair.follow(script, copies=True)
+
+
+def test_a_cascade_spares_the_child_of_an_equal_parent_that_was_added_meanwhile(mariadb_pair: Pair) -> None:
+    pair = mariadb_pair
+    pair.follow("""CREATE TABLE p (id INT PRIMARY KEY, k INT, KEY (k)); INSERT INTO p VALUES (1, 7), (2, 8);
+        CREATE TABLE c (k INT, FOREIGN KEY (k) REFERENCES p (k) ON DELETE CASCADE); INSERT INTO c VALUES (7), (8);
+        DELETE FROM p WHERE id = 2""")
+    with pair.following(copies=True), pair.source.connect(database="d") as first:
+        for sql in ("SET TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN", "DELETE FROM p"):
+            ask(first, sql)
+        run(pair.source, "INSERT INTO p VALUES (0, 7); INSERT INTO c VALUES (7)")
+        ask(first, "COMMIT")
+
+
+def test_a_copy_has_the_century_of_a_two_digit_year(mariadb_pair: Pair) -> None:
+    run(
+        mariadb_pair.source,
+        "CREATE TABLE y (y YEAR(2)); INSERT INTO y VALUES (5), (70), (0); ALTER TABLE y ADD u TEXT DEFAULT UUID()",
+    )
+    mariadb_pair.catch_up()
+    assert mariadb_pair.ledger.query("SELECT y FROM d.y ORDER BY y") == ((1970,), (2000,), (2005,))
 
 
 def test_a_copy_changes_only_differing_rows(pair: Pair) -> None:

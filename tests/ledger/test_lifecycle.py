@@ -213,6 +213,19 @@ def test_another_history_is_refused(pair: Pair, reaches_position: bool) -> None:
 
 
 @pytest.mark.long
+def test_another_history_is_refused_right_after_the_first_copy(pair: Pair) -> None:
+    pair.follow(TABLE)
+    number = int(pair.status()["position"].rpartition("-")[2])
+    with followed(pair.source) as later:
+        later.catch_up()
+        later.ledger.stop()
+        pair.source.restart().query("RESET BINARY LOGS AND GTIDS" if "mysql" in pair.source.name else "RESET MASTER")
+        run(pair.source, "SET timestamp = 1000;" + "INSERT INTO t (n) VALUES (1);" * number)
+        later.ledger.restart()
+        assert "that the ledger has applied" in later.stopped()
+
+
+@pytest.mark.long
 def test_a_stale_table_prevents_promotion_until_it_is_ignored(pair: Pair) -> None:
     run(pair.source, TABLE + "CREATE TABLE m (n INT) ENGINE MRG_MyISAM")
     pair.stopped()

@@ -77,6 +77,13 @@ class Position:
                 merged.append((low, high))
         return Position({**self.ranges, origin: tuple(merged)})
 
+    def without_latest(self) -> Position:
+        """Return the position without the last transaction of the origin that has the most. It must not be empty."""
+        origin = max(self.ranges, key=lambda each: self.ranges[each][-1][1])
+        *earlier, (low, high) = self.ranges[origin]
+        ranges = {**self.ranges, origin: (*earlier, *[(low, high - 1)] * (low < high))}
+        return Position({name: each for name, each in ranges.items() if each}, self.server_ids)
+
     def lacks(self, other: Position) -> int:
         """Count the transactions of `other` that this position does not include."""
         count = 0

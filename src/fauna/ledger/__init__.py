@@ -3,6 +3,7 @@
     ledger.py        the thread that connects, applies, copies and promotes; start.py opens a ledger's directory
     source.py        queries and snapshots on the source; preflight.py: what prevents following it
     applier.py       event groups as local transactions; table_writer.py: row changes
+    unlogged_effects.py  when foreign key actions and savepoints cannot be repeated exactly
     statements.py    logged statements; alterations.py: which ALTER TABLE statements compute values
     state.py         the position and the stale tables, which are stored with every commit
     refresh.py       the copy of stale objects: definitions.py, row_copy.py and programs.py

@@ -21,6 +21,7 @@ from fauna.ledger.state import Name, State, listed
 from fauna.ledger.statements import StatementApplier
 from fauna.ledger.table_writer import SequenceWriter, TableWriter
 from fauna.ledger.target import Target
+from fauna.ledger.unlogged_effects import occurs_inside_statements
 from fauna.session.transactions import savepoint_key
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements
@@ -58,6 +59,7 @@ class Applier:
         self._xa: _Xa | None = None
         self._prepared: dict[bytes, _Xa] = {}
         self._unsaved = 0
+        self._written: set[Name] = set()  # by the open group
         self._writers: BoundedCache[TableMap, TableWriter | SequenceWriter] = BoundedCache(_TABLES_CACHED)
         self._misfits: BoundedCache[TableMap, Table | Sequence] = BoundedCache(_TABLES_CACHED)
 
@@ -90,7 +92,7 @@ class Applier:
         if event.gtid in self.read:
             raise CannotFollow(f"the GTID {event.gtid} is out of order; set gtid_strict_mode = ON")
         self.group, self._is_applied = event, event.gtid in self._state.position
-        self._xa = _Xa(self.read) if event.is_xa else None
+        self._xa, self._written = _Xa(self.read) if event.is_xa else None, set()
 
     def _discard_group(self) -> None:
         self._target.rollback()
@@ -188,15 +190,24 @@ class Applier:
         elif isinstance(event, Rows):
             self._write(event)
         elif found := _CONTROL.match(event.text):
-            branch, name = self._target.writer.branch, savepoint_key(_unquoted(found[2].decode(errors="replace")))
-            (branch.savepoint if found[1] == b"SAVEPOINT" else branch.rollback_to)(name)
+            self._savepoint(savepoint_key(_unquoted(found[2].decode(errors="replace"))), sets=found[1] == b"SAVEPOINT")
         else:
             self._statements.apply(event, self._record_ddl)
+
+    def _savepoint(self, name: str, *, sets: bool) -> None:
+        branch = self._target.writer.branch
+        if sets:
+            branch.savepoint(name)
+            return
+        branch.rollback_to(name)
+        if occurs_inside_statements(self._target.catalog, "savepoint"):
+            self._mark_stale(self._written, "a savepoint of a trigger or a function may hide one with the same name")
 
     def _write(self, event: Rows) -> None:
         name, target = (event.table.database, event.table.name), self._target
         if name in self._state.stale or not self._state.follows(name):
             return
+        self._written.add(name)
         target.context.foreign_key_checks = event.cascades and event.operation != "INSERT"
         try:
             self._writer_of(name, event.table).apply(target.writer, event)
@@ -206,13 +217,14 @@ class Applier:
             raise CannotFollow(f"a row of {listed([name])} cannot be stored: {problem}") from None
 
     def _writer_of(self, name: Name, logged: TableMap) -> TableWriter | SequenceWriter:
-        relation, writer = self._target.catalog.relation(*name), self._writers.get(logged)
-        if writer is not None and writer.relation is relation:
+        catalog = self._target.catalog
+        relation, writer = catalog.relation(*name), self._writers.get(logged)
+        if writer is not None and (writer.catalog is catalog if isinstance(writer, TableWriter) else writer.relation is relation):
             return writer
         if not isinstance(relation, (Table, Sequence)):
             raise Mismatch("the table does not exist in the ledger")
         try:
-            writer = TableWriter(relation, logged) if isinstance(relation, Table) else SequenceWriter(relation, logged)
+            writer = TableWriter(catalog, relation, logged) if isinstance(relation, Table) else SequenceWriter(relation, logged)
         except LayoutMismatch as problem:
             if self._state.horizon is None:
                 if self._misfits.get(logged) is relation:  # a copy has confirmed this definition

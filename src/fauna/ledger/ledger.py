@@ -156,6 +156,7 @@ class Ledger:
         if state.copies_all:
             self._phase = COPYING
             state.position, state.resume, state.previous, state.last = self._begin_snapshot(source), None, None, ""
+            _identify_source(source, state)
             self._refresh(source)
         _must_be_same_source(source, state)
         self._polled_s = 0.0
@@ -257,6 +258,24 @@ class Ledger:
         log.warning("promoted at the position '%s': this database accepts writes and no longer follows", state.position)
 
 
+def _group_after(source: Source, position: Position) -> Begin | None:
+    """Return the start of the transaction that follows a position, or None if the source's binlogs lack it."""
+    try:
+        with closing(source.events(position)) as events:
+            return next(event for event in events if isinstance(event, Begin))
+    except Error as problem:
+        if problem.errno != _CANNOT_SEND:
+            raise
+        return None
+
+
+def _identify_source(source: Source, state: State) -> None:
+    """Record a transaction of a new copy, as applying one does, for `_must_be_same_source`."""
+    previous = state.position.without_latest() if state.position.ranges else None
+    if previous is not None and (last := _group_after(source, previous)) is not None:
+        state.previous, state.last = previous, fingerprint(last)
+
+
 def _must_be_same_source(source: Source, state: State) -> None:
     """Refuse a server whose history is not the one that has been applied."""
     head = source.position()
@@ -265,16 +284,8 @@ def _must_be_same_source(source: Source, state: State) -> None:
             f"the source, at the position '{head}', lacks transactions that the ledger has applied; "
             "the source may have been restored or replaced"
         )
-    if state.previous is None:
-        return
-    try:
-        with closing(source.events(state.previous)) as events:
-            first = next(event for event in events if isinstance(event, Begin))
-    except Error as problem:
-        if problem.errno != _CANNOT_SEND:
-            raise
-        return
-    if state.last.startswith(f"{first.gtid} ") and fingerprint(first) != state.last:
+    first = _group_after(source, state.previous) if state.previous is not None else None
+    if first is not None and state.last.startswith(f"{first.gtid} ") and fingerprint(first) != state.last:
         raise CannotFollow(
             f"the source's transaction {first.gtid} is not the one that the ledger has applied; "
             "the source may have been restored or replaced"

@@ -21,7 +21,7 @@ from fauna.ledger.target import Target
 from fauna.rowstore.values import Codec
 from fauna.shard.spool import Spool
 from fauna.sql.runtime.declared import TEXTUAL, compared
-from fauna.sqltypes import CHARS, Row
+from fauna.sqltypes import CHARS, Kind, Row
 
 _BATCH_ROWS: Final = 2_000
 _BATCH_BYTES: Final = 4 << 20
@@ -36,6 +36,8 @@ def selection(column: Column) -> tuple[str, Convert]:
     if column.sql_type.kind in CHARS:
         return quote_name(column.name), text_decoder(column)
     codec = Codec(column)
+    if column.sql_type.kind is Kind.YEAR:  # the source's may be a YEAR(2), which shows two digits and takes 0 for 1900
+        return f"IF(LENGTH({codec.name}) = 4, {codec.name}, YEAR({codec.name}) * (YEAR({codec.name}) > 1900))", codec.decode
     return codec.selected, codec.decode
 
 

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import cached_property
 from typing import Final
 
 from fauna.binlog.events import Rows
 from fauna.binlog.rows import RowDecoder
 from fauna.binlog.table_map import TableMap
-from fauna.catalog.schema import Column, Sequence, Table
+from fauna.catalog.schema import Catalog, Column, ForeignKey, Sequence, Table
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.ledger.errors import Mismatch
+from fauna.ledger.unlogged_effects import acting_keys, may_have_several_parents, occurs_inside_statements
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
 from fauna.shard.shard import Into, Statements
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
@@ -58,27 +60,53 @@ def raise_counter(writer: Statements, table_id: int, next_id: int) -> None:
 class TableWriter:
     """The writer of one table's row events. Its statements match only a row that equals the before-image exactly."""
 
-    def __init__(self, table: Table, logged: TableMap) -> None:
+    def __init__(self, catalog: Catalog, table: Table, logged: TableMap) -> None:
         self.relation = table
+        self.catalog = catalog
         self._decoder = RowDecoder(logged, table.declared_columns)
         self._inserter = Inserter(table)
         self._names = [column.physical for column in written_columns(table)]
+        self._places = {column.name.lower(): place for place, column in enumerate(written_columns(table))}
         self._where = _exact_row(table)
 
     def apply(self, writer: Statements, event: Rows) -> None:
         """Apply an event, or raise Mismatch after applying a part of it."""
         images = self._decoder.images(event)
+        keys = acting_keys(self.catalog, self.relation, event.operation) if event.operation != "INSERT" else []
+        shared = [key for key in keys if event.cascades and may_have_several_parents(self.relation, key)]
         try:
             if event.operation == "INSERT":
                 self._inserter.insert(writer, list(images))
             elif event.operation == "DELETE":
                 for before in images:
                     self._change(writer, f"DELETE FROM {self.relation.physical}", before)
+                    self._check_actions(writer, keys, shared, before, None)
             else:
                 for before, after in zip(images, images, strict=True):
                     self._update(writer, before, after)
+                    self._check_actions(writer, keys, shared, before, after)
         except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
             raise Mismatch(f"a logged {event.operation} violates {_VIOLATIONS[type(problem)]}") from None
+
+    def _check_actions(
+        self, writer: Statements, keys: list[ForeignKey], shared: list[ForeignKey], before: Row, after: Row | None
+    ) -> None:
+        """Raise Mismatch if the foreign key actions of a changed row may have had another effect on the source."""
+        for key in keys:
+            places = [self._places[name.lower()] for name in key.ref_columns if name.lower() in self._places]
+            if after is not None and all(before[place] == after[place] for place in places):
+                continue
+            if self._switches_checks:
+                raise Mismatch("a trigger or a function may have switched a foreign key action off or on")
+            if key in shared and places:
+                equal = " AND ".join([f"{self._names[place]} = ?{number}" for number, place in enumerate(places, 1)])
+                sql, values = f"SELECT 1 FROM {self.relation.physical} WHERE {equal} LIMIT 1", [before[place] for place in places]
+                if list(writer.query(sql, tuple(values), (), inline=False)):
+                    raise Mismatch(f"the rows of the foreign key {key.name} have several parents")
+
+    @cached_property
+    def _switches_checks(self) -> bool:
+        return occurs_inside_statements(self.catalog, "foreign_key_checks")
 
     def _update(self, writer: Statements, before: Row, after: Row) -> None:
         changed = [place for place, value in enumerate(after) if value != before[place]] or [0]

@@ -1,0 +1,35 @@
+"""The cases in which logged events may have another effect in the ledger than they had on the source. Pure.
+
+The source logs neither the rows of a foreign key action nor the bounds of a trigger or a function. The ledger runs an action
+again, in commit order and with the statement's settings.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.catalog.schema import Catalog, ForeignKey, Table
+
+_ACTIONS: Final = ("CASCADE", "SET NULL")
+
+
+def acting_keys(catalog: Catalog, parent: Table, operation: str) -> list[ForeignKey]:
+    """Return the foreign keys that change child rows when a DELETE or an UPDATE changes their parent."""
+    keys = [key for _, key in catalog.children_of(parent)]
+    return [key for key in keys if (key.on_delete if operation == "DELETE" else key.on_update) in _ACTIONS]
+
+
+def may_have_several_parents(parent: Table, key: ForeignKey) -> bool:
+    """Tell whether a key refers to columns that are not unique.
+
+    Another transaction may then have added a child for an equal parent, after the action and before its commit."""
+    named = {name.lower() for name in key.ref_columns}
+    unique = [index for index in (parent.primary_key, *parent.indexes) if index is not None and index.unique]
+    return not any({part.column.lower() for part in index.parts} <= named for index in unique)
+
+
+def occurs_inside_statements(catalog: Catalog, word: str) -> bool:
+    """Tell whether the body of a trigger or a function has this lower-case word."""
+    bodies = [trigger.body for table in catalog.tables() for trigger in table.triggers]
+    bodies += [function.body for database in catalog.databases.values() for function in database.functions.values()]
+    return any(word in body.lower() for body in bodies)
