@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.values import to_python
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.result import LocalInfile, Result
 from fauna.session import as_of, table_access
@@ -30,27 +30,34 @@ from fauna.sqltypes import Kind, MustMove
 AUDIT: Final = "server_audit_"
 # Variables that neither plans nor functions depend on; a dump sets them for each table.
 _OF_NO_PLAN = frozenset({"character_set_results", "sql_quote_show_create"})
+_Saved = tuple[dict[str, Any], dict[str, Any]]
 _Item = ast.SetNames | ast.SetUserVariable | ast.SetSystemVariable
 
 
 def set_variables(session: State, statement: ast.SetStatement) -> Result:
-    """Run SET atomically: all values are computed before the first is assigned, and a failure undoes every assignment."""
+    """Run SET atomically: all values are computed before the first is assigned, and a failure undoes every assignment.
+
+    As in MariaDB, an error keeps what `:=` and stored functions have assigned while the values were computed."""
     audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
     is_global = any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items)
     if (audits or is_global and session.instance.node is not None) and session.statement.inline:
         raise MustMove
     session.set_count += 1
-    before = dict(session.variables.values), dict(session.variables.user_defined)
+    before = _saved(session)
+    computed: list[_Saved] = []  # the variables after the values were computed, once they are
     new_globals: dict[str, Any] = {}  # assigned last, because undoing them could overwrite another session's change
     ticket = None
     try:
-        if atomically(session, lambda: _assign_all(session, statement.items, new_globals)):
+        if atomically(session, lambda: _assign_all(session, statement.items, new_globals, computed)):
             table_access.check_commit(session)
             ticket = session.transactions.commit()
         old_globals = {name: session.instance.variables.values[name] for name in new_globals}
         assign_globals(session, new_globals)
-    except BaseException:
-        session.variables.values, session.variables.user_defined = before
+    except BaseException as problem:
+        if not isinstance(problem, SqlError):  # the statement may run again
+            session.variables.values, session.variables.user_defined = before
+        elif computed:
+            session.variables.values, session.variables.user_defined = computed[-1]
         session.variables.names_set = {}
         raise
     if not all(isinstance(item, ast.SetSystemVariable) and item.name.lower() in _OF_NO_PLAN for item in statement.items):
@@ -78,13 +85,18 @@ def assign_globals(session: State, changes: Mapping[str, Any]) -> None:
         session.instance.node.share_globals(changes)
 
 
-def _assign_all(session: State, items: Sequence[_Item], new_globals: dict[str, Any]) -> bool:
+def _saved(session: State) -> _Saved:
+    return dict(session.variables.values), dict(session.variables.user_defined)
+
+
+def _assign_all(session: State, items: Sequence[_Item], new_globals: dict[str, Any], saved: list[_Saved]) -> bool:
     """Compute all values, then assign the session's and collect the global ones.
 
     Return whether autocommit was turned on, which commits the transaction."""
     variables, commits = session.variables, False
     with one_snapshot(session, len(items) > 1):
         computed = [(item, _value_of(session, item)) for item in items]
+    saved.append(_saved(session))
     for item, value in computed:
         was_auto = variables.values["autocommit"]
         if isinstance(item, ast.SetNames):
@@ -220,7 +232,7 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
     insert_id = session.diagnostics.last_insert_id
     held: set[str] = set()
     try:
-        if _assign_all(session, settings, {}):
+        if _assign_all(session, settings, {}, []):
             table_access.check_commit(session)
             session.transactions.commit()
         session.scope_changed()
