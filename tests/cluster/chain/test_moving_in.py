@@ -31,7 +31,7 @@ _OBJECTS = (
     "CREATE DEFINER = ann VIEW seen AS SELECT a FROM people", "CREATE DEFINER = ann FUNCTION who() RETURNS TEXT RETURN CURRENT_USER()",
     "GRANT SELECT, TRIGGER ON moved.people TO ann",
     "CREATE TABLE hosts (ip INET6 PRIMARY KEY)", "INSERT INTO hosts VALUES ('::1.2.3.4'), ('1:0:2:3:4:5:6:7')",
-    "CREATE TABLE marks (e ENUM('a', ''))", "INSERT IGNORE INTO marks VALUES ('z')",
+    "CREATE TABLE marks (e ENUM('a', ''), f FLOAT DEFAULT 1.2345678)", "INSERT IGNORE INTO marks (e) VALUES ('z')",
     "CREATE TABLE visits (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED, n INT AS (-id)) TIME_ZONE = '+09:00'",
     "CREATE TABLE large (id INT AUTO_INCREMENT PRIMARY KEY, text VARCHAR(99))",
 )  # fmt: skip
@@ -75,6 +75,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             run(
                 old,
                 "UPDATE people SET card = 'new', b = X'80'",
+                "ALTER DATABASE moved CHARSET latin1 COMMENT 'it''s moving'",
                 "DELETE FROM hosts WHERE ip = '::1.2.3.4'",
                 "INSERT INTO visits (id, at) VALUES (1, NOW())",
                 "INSERT INTO large VALUES (5000000, '')",
@@ -94,6 +95,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
         assert run(client, "SELECT * FROM hosts") == [("1::2:3:4:5:6:7",)]
         cluster.connect(user="ann", password="secret").close()  # the query node learns the fast hash that SHOW GRANTS prints
         queries = [f"{verb} {name}" for name in (*_BANK, "people", "seen") for verb in ("SELECT * FROM", "SHOW CREATE TABLE")]
+        queries += ["SHOW CREATE DATABASE moved", "SELECT DEFAULT(f) + 0 FROM marks"]
         queries += ["SHOW GRANTS FOR ann", "SHOW CREATE USER ann", "SHOW POLICIES", "SHOW CREATE FUNCTION who"]
         for query in (*queries, "SELECT definer FROM information_schema.triggers WHERE trigger_schema = 'moved'"):
             assert rows(client, query) == rows(old, query), query

@@ -105,7 +105,7 @@ class Move:
             tables += [(database, name) for name in source.named("BASE TABLE")]
         for name in tables:  # all first, so that a definition that a cluster refuses is found at once
             self._use(name[0])
-            definition = source.shown("TABLE", name[1])
+            definition = source.table_definition(name[1], self.report.notes)
             try:
                 self._target.run(definition)
             except Error as problem:
@@ -119,6 +119,12 @@ class Move:
             self._use(name[0])
             copied = mysql_server.copy_rows(self._target, source, name[1], self.report, lambda count: None, stable=True)
             self._tell(f"copied and verified {'.'.join(name)}: {copied.rows:,} rows")
+
+    def _copy_database_options(self, database: str) -> None:
+        query = "SELECT default_collation_name, schema_comment FROM information_schema.schemata WHERE schema_name = DATABASE()"
+        theirs, ours = [tuple(*link.run(query).rows) for link in (self._source.link, self._target)]
+        if theirs != ours:
+            self._target.run(f"ALTER DATABASE {quote_name(database)} COLLATE {theirs[0]} COMMENT {quote_for_any_mode(theirs[1])}")
 
     def _copy_sequences(self) -> None:
         for name in self._source.named("SEQUENCE"):
@@ -193,6 +199,7 @@ class Move:
             raise InterfaceError(0, f"the database {min(dropped)} was dropped during the import; run the import again")
         for database in _databases(source.link):
             self._use(database)
+            self._copy_database_options(database)
             self._copy_sequences()
             for name in source.named("BASE TABLE"):
                 self._finish_table(name)
