@@ -112,7 +112,7 @@ class Publisher:
         now_us, session = time.time_ns() // 1000, self._session
         if session is None:
             return CommitStamp(now_us)
-        tag = session.stamped_commits.next_tag(shard) if session.remote is not None else ""
+        tag = session.stamped_commits.next_tag(0) if session.remote is not None and shard == 0 else ""  # it has the DDL event
         return CommitStamp(now_us, f"{session.client.user}@{session.client.host}", tag=tag)
 
 

@@ -268,7 +268,7 @@ class ClusterDdl:
             before = work.seen.catalog
             evict_waiting(self._ask, before, [each.name for each in difference.lost(before, self._cache.loaded.catalog)])
         main = intent.script.main.text if intent.script.main is not None else ""
-        if main.startswith("ALTER") and (intent.entries or "PARTITION" in main):
+        if main.startswith("ALTER") and (intent.entries or "PARTITION" in main or "CONVERT TO" in main):
             self._intents.publisher.await_copies()
         for warning in applied.warnings:
             session.diagnostics.context.add(warning)
