@@ -34,10 +34,13 @@ Secret = OneOf["", "HASHED", "ENCRYPTED", "ENCRYPTED DETERMINISTIC"]
 
 @dataclass(frozen=True, slots=True)
 class TypeChange:
-    """A conversion of a column's values by ALTER TABLE: the new type, and the zone in which it read or made a TIMESTAMP."""
+    """A conversion of a column's values by ALTER TABLE: the new type, and the zone in which it read or made a TIMESTAMP.
+
+    declared  as in `Column`; an earlier release did not record it"""
 
     sql_type: SqlType
     time_zone: str = "UTC"
+    declared: str = ""
 
 
 @dataclass(frozen=True, slots=True)

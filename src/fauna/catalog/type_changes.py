@@ -21,9 +21,10 @@ def with_type_changes(old: Table, new: Table, time_zone: str) -> Table:
 
 def _recorded(old: Column, new: Column, time_zone: str) -> Column:
     changes, kinds = old.type_changes, {old.sql_type.kind, new.sql_type.kind}
-    converts = not (keeps_values(old.sql_type, new.sql_type) or new.generated and not new.stored)
+    is_kept = keeps_values(old.sql_type, new.sql_type) and old.declared == new.declared
+    converts = not (is_kept or new.generated and not new.stored)
     if converts and len(changes) < CHANGES_MAX:
-        changes += (TypeChange(new.sql_type, time_zone if Kind.TIMESTAMP in kinds and len(kinds) > 1 else "UTC"),)
+        changes += (TypeChange(new.sql_type, time_zone if Kind.TIMESTAMP in kinds and len(kinds) > 1 else "UTC", new.declared),)
     return new if changes == new.type_changes else replace(new, type_changes=changes)
 
 

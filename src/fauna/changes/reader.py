@@ -183,7 +183,7 @@ class ChangeReader:
         self, source: ChangeSource, begin: str | None, tables: Sequence[str], *, whole: bool = True, visible: EventFilter = _all
     ) -> None:
         self._source = source
-        self._begin_text = begin or position_of.NOW
+        self.requested = begin or position_of.NOW  # the position that errors quote
         self._chains: list[_Chain] = []
         self._settled_us = 0
         self._definitions = TableDefinitions()
@@ -225,7 +225,7 @@ class ChangeReader:
     def _must_be_complete(self) -> None:
         begins_us = self._source.past.begins_us
         if self._at.time_us < begins_us:
-            raise error("WRONG_POSITION", self._begin_text, f"the history begins at {shown(begins_us)} UTC; use 'start' or 'now'")
+            raise error("WRONG_POSITION", self.requested, f"the history begins at {shown(begins_us)} UTC; use 'start' or 'now'")
 
     def _block_time(self, block: BlockName, text: str) -> int:
         if block.shard >= len(self._chains):
@@ -295,7 +295,7 @@ class ChangeReader:
                     removed = f"retention has removed changes of {pending.table.schema}.{pending.table.name} after this position"
                     raise error(
                         "WRONG_POSITION",
-                        self._begin_text,
+                        self.requested,
                         f"{removed}; use a later position, or 'start' to read the remaining changes",
                     )
                 continue

@@ -27,6 +27,7 @@ from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import as_local_time
+from fauna.sql.runtime.declared import TEXTUAL, bytes_of
 from fauna.sqltypes import BYTES, DOUBLE_TYPE, Kind, SqlType, Stored, from_unsigned
 from fauna.txn.history import Past
 
@@ -213,7 +214,10 @@ def _versions(
             if there is None or column.physical not in layout.columns:
                 return
             try:
-                part = stored_key_part(source, value, latest, there, zone)
+                if column.declared in TEXTUAL and there.sql_type.kind in BYTES:  # ALTER TABLE has read its bytes
+                    part = bytes_of(stored_key_part(source, value, latest, column, zone), column.declared)
+                else:
+                    part = stored_key_part(source, value, latest, there, zone)
                 wanted[column.physical] = secrets.find(part, table.secret_name(there)) if there.is_deterministic else part
             except SqlError:
                 if there.sql_type == column.sql_type:

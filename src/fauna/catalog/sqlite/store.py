@@ -244,7 +244,9 @@ def _table_json(table: Table) -> dict[str, Any]:
 def _column_json(column: Column) -> dict[str, Any]:
     saved = {**_brief(column, _COLUMN_FIELDS), "type": _type_json(column.sql_type)}
     if column.type_changes:
-        saved["type_changes"] = [[_type_json(each.sql_type), each.time_zone] for each in column.type_changes]
+        saved["type_changes"] = [
+            [_type_json(each.sql_type), each.time_zone, *filter(None, [each.declared])] for each in column.type_changes
+        ]
     if isinstance(column.default, bytes):
         saved["default_hex"] = column.default.hex()
     elif column.default is not None:
@@ -430,7 +432,7 @@ def _column(saved: dict[str, Any]) -> Column:
     if "default_hex" in saved:
         default = bytes.fromhex(saved.pop("default_hex"))
     nullable = saved.pop("nullable", False)
-    changes = tuple([TypeChange(_type(target), zone) for target, zone in saved.pop("type_changes", ())])
+    changes = tuple([TypeChange(_type(target), *rest) for target, *rest in saved.pop("type_changes", ())])
     return Column(sql_type=_type(sql_type), nullable=nullable, default=default, type_changes=changes, **saved)
 
 

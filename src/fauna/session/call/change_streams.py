@@ -70,6 +70,7 @@ class OpenStream:
         ticket, self._ticket = self._ticket, None
         if ticket is None:
             self._deadline_s = time.monotonic() + wait_ms / 1000
+            self._reader.requested = self._begin or self._reader.requested
         else:
             ticket.complete()
             ticket.check()

@@ -65,9 +65,9 @@ def as_declared(node: Typed, word: str, *, quiet: bool = False) -> Typed:
     return replace(mapped(node, target, compared(word, quiet=quiet), "DECLARED", form), nullable=True)
 
 
-def in_bytes(node: Typed) -> Typed:
-    """Return a value of a declared type as its bytes in MariaDB; any other value unchanged."""
-    word = form_of(node)
+def in_bytes(node: Typed, word: str = "") -> Typed:
+    """Return a value of a declared type as its bytes in MariaDB; any other value unchanged. word: the type, if it is known."""
+    word = word or form_of(node)
     if word not in TEXTUAL:
         return node
     target = SqlType(Kind.BINARY, BYTES_IN[word], collation="binary")

@@ -13,11 +13,14 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column
 from fauna.catalog.type_changes import changes_between
 from fauna.catalog.values import keeps_values
-from fauna.ir.expressions import ColumnRef, Op, Typed
+from fauna.ir.expressions import ColumnRef, Const, Op, Typed
 from fauna.ir.operations import CallbackFunction, Generated
 from fauna.sql.bind.coerce import converted, to_bytes
+from fauna.sql.bind.declared import as_declared, in_bytes
+from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.instants import in_zone
 from fauna.sql.convert import Mode, spec
+from fauna.sql.runtime.declared import TEXTUAL
 from fauna.sqltypes import (
     BIGINT_TYPE,
     BLOBS,
@@ -41,11 +44,24 @@ _DECIMAL_DIGITS_MAX: Final = 65
 def in_later_type(node: Typed, column: Column) -> Typed:
     """Convert a value of an earlier column to the column's later type, through the types in between."""
     was = node.column if isinstance(node, ColumnRef) else None
-    for change in changes_between(was, column) if was is not None else ():
-        node = _in_type(in_zone(change.time_zone, node), change.sql_type, column.name)
+    word, changes = (was.declared, changes_between(was, column)) if was is not None else (form_of(node), ())
+    for change in changes:
+        declared = column.declared if change is changes[-1] and change.sql_type == column.sql_type else change.declared
+        node, word = _in_declared_type(in_zone(change.time_zone, node), word, change.sql_type, declared, column.name), declared
         if change.sql_type.kind is Kind.TIMESTAMP and change.time_zone != "UTC":
             node = Op(change.sql_type, True, "UTC", (node,), CallbackFunction("past_instant_", first=(change.time_zone,)))
-    return _in_type(node, column.sql_type, column.name)
+    return _in_declared_type(node, word, column.sql_type, column.declared, column.name)
+
+
+def _in_declared_type(node: Typed, word: str, target: SqlType, declared: str, name: str) -> Typed:
+    """Convert a value whose declared type is `word`. A UUID or an address converts only to and from strings."""
+    if word == declared or TEXTUAL.isdisjoint((word, declared)):
+        return _in_type(node, target, name)
+    if not {node.type.kind, target.kind} <= CHARS | BYTES:
+        return Const(target, True, None)
+    if declared in TEXTUAL:
+        return as_declared(node, declared, quiet=True)
+    return _in_type(in_bytes(node, word) if target.kind in BYTES else node, target, name)
 
 
 def _in_type(node: Typed, target: SqlType, name: str) -> Typed:

@@ -34,6 +34,7 @@ from fauna.sql.bind.security import in_policy
 from fauna.sql.bind.security_barrier import quietly
 from fauna.sql.bind.system_time import known_to_policies
 from fauna.sql.convert.specs import rounding_fractions
+from fauna.sql.runtime.declared import TEXTUAL
 from fauna.sqltypes import BOOL_TYPE
 
 Command = Literal["SELECT", "INSERT", "UPDATE", "DELETE"]
@@ -258,6 +259,6 @@ def _column_then(context: BindContext, column: Column, found: Typed | None, colu
     if found is None:
         return Const(column.sql_type, True, None)
     found = known_to_policies(found, columns)
-    if found.type != column.sql_type or column.type_changes:
+    if found.type != column.sql_type or column.type_changes or column.declared in TEXTUAL:
         found = in_later_type(replace(found, unwritten=True, unmasked=True) if isinstance(found, ColumnRef) else found, column)
     return found if isinstance(found, ColumnRef) else in_session_zone(context, found)

@@ -17,10 +17,14 @@ FAMILIES = [
         ["2020-01-01 23:30:00.75", "2020-07-01 00:30:00"],
         ["TIMESTAMP NULL", "TIMESTAMP(2) NULL", "DATETIME", "DATETIME(1)", "DATE", "BIGINT", TEXTS[0]],
     ),
+    (
+        ["123E4567E89B12D3A456426655440000", "sixteen letters."],
+        ["UUID", "UUID", "BINARY(16)", "INET6", "VARBINARY(40)", TEXTS[0]],
+    ),
 ]
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", range(10))
 def test_old_versions_follow_each_conversion(tmp_path, seed):
     random, (values, types) = Random(seed), FAMILIES[seed % len(FAMILIES)]
     story = Story(tmp_path / "data", 1)
@@ -102,6 +106,23 @@ def test_a_value_that_no_longer_fits_does_not_pass_a_policy(tmp_path, before, hi
             ann: CALL fauna.history('t', 2) => 1032
             SELECT id FROM t FOR SYSTEM_TIME ALL WHERE v IS NULL => [(2,)]
         """)
+
+
+def test_a_binary_key_that_became_a_uuid_keeps_its_history_and_its_policy(tmp_path):
+    story, key = Story(tmp_path / "data", 1), "123e4567-e89b-12d3-a456-426655440000"
+    with closing(story.instance):
+        story.tell(f"""
+            CREATE TABLE t (id BINARY(16) PRIMARY KEY, n INT, a INET6)
+            INSERT INTO t VALUES (x'{key.replace("-", "")}', 1, '::1')
+            UPDATE t SET n = 2
+            SET STATEMENT sql_mode = '' FOR ALTER TABLE t MODIFY id UUID, MODIFY a BIT(12)
+            SELECT id, a FROM t FOR SYSTEM_TIME ALL WHERE n = 1 => [('{key}', None)]
+            CREATE POLICY p ON t USING (id <> '{key}')
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY
+            ann: SELECT n FROM t FOR SYSTEM_TIME ALL => []
+            ann: CALL fauna.history('t', '{key}') => 1032
+        """)
+        assert len(story.rows("root", f"CALL fauna.history('t', '{key}')")) == 3
 
 
 def test_a_mask_is_not_converted_to_a_number(tmp_path):
