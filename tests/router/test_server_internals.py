@@ -7,6 +7,7 @@ import pymysql
 from fauna.cluster.consistency.definitions import definition_hashes
 from fauna.sql.information_schema.innodb import OF_DATA_NODES
 from tests.router.shards.support import errno, run
+from tests.unit.wire.raw_client import RawClient
 
 
 def test_an_administrator_reads_innodb_tables(client):
@@ -17,12 +18,21 @@ def test_an_administrator_reads_innodb_tables(client):
     assert errno(client, "SELECT sys.ps_thread_id(NULL)") == 1305
 
 
+def test_the_engine_status_is_the_primarys(group, client):
+    [(engine, name, status)] = run(client, "SHOW ENGINE INNODB STATUS")
+    assert (engine, name) == ("InnoDB", "") and "Log sequence number" in status
+    assert run(client, "PREPARE s FROM 'SHOW ENGINE INNODB STATUS'", "EXECUTE s")[0][2].count("BUFFER POOL AND MEMORY") == 1
+    with RawClient(group.node.port, group.node.user, group.node.password) as raw:
+        assert raw.prepare("SHOW ENGINE INNODB STATUS")
+
+
 def test_another_account_gets_a_warning(group, client):
     run(client, "CREATE USER monitor IDENTIFIED BY 'watching-1'", "GRANT PROCESS ON *.* TO monitor")
     with group.node.connect(user="monitor", password="watching-1") as monitor:
         assert run(monitor, "SELECT * FROM information_schema.innodb_sys_tablestats") == []
         assert [row[1] for row in run(monitor, "SHOW WARNINGS")] == [1227]
         assert errno(monitor, "SELECT sys.format_bytes(1)") == 1370
+        assert errno(monitor, "SHOW ENGINE INNODB STATUS") == 1227
     run(client, "DROP USER monitor")
 
 

@@ -84,7 +84,7 @@ def test_relay_threads(wire, observed):
     assert observed[0].query("SELECT count, errors FROM fauna.statements WHERE statement = 'SELECT EXP(?)'") == ((51, 1),)
 
 
-@pytest.mark.parametrize("what", ["SLAVE STATUS", "MASTER STATUS", "BINARY LOGS", "ENGINE INNODB STATUS"])
+@pytest.mark.parametrize("what", ["SLAVE STATUS", "MASTER STATUS", "BINARY LOGS"])
 def test_the_state_of_a_data_node_is_not_imitated(wire, what):
     assert b"on a cluster; use " in send(wire[0], f"SHOW {what}")
 

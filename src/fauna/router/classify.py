@@ -80,7 +80,6 @@ _SHOWN_BY_THE_NODE: Final = frozenset({"WARNINGS", "ERRORS", "COUNT WARNINGS", "
 # The local session would describe the query node as if it were a data node. Each statement has what to use instead.
 _SHOWN_ELSEWHERE: Final = {
     "SLAVE STATUS": "faunadb cluster status", "MASTER STATUS": "faunadb cluster status", "BINARY LOGS": "faunadb backup",
-    "ENGINE STATUS": "SHOW GLOBAL STATUS or information_schema.INNODB_TRX",
 }  # fmt: skip
 _PROCEDURES: Final = frozenset({
     "shred", "create_token", "revoke_token", "tokens", "shards_add", "shards_move", "shards_split", "shards_remove",

@@ -1,4 +1,4 @@
-"""The information_schema tables of InnoDB's dictionary and counters, as a cluster's primaries report them."""
+"""InnoDB's status, and the information_schema tables of its dictionary and counters, as a cluster's primaries report them."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from fauna.catalog.schema import Column
+from fauna.errors import error
 from fauna.plan.context import current
 from fauna.rowstore.values import Codec
 from fauna.sql.information_schema import TABLES
@@ -32,3 +33,18 @@ def innodb_rows(session: State, name: str, *, is_allowed: bool) -> Iterator[Row]
     for shard in range(session.storage.catalog.slots.shards):
         for row in node.ask_shard(shard, query):
             yield tuple([None if raw is None else codec.decode(raw) for codec, raw in zip(codecs, row, strict=True)])
+
+
+def engine_status(session: State) -> list[Row]:
+    """Return the rows of SHOW ENGINE INNODB STATUS, one for each shard that is up. They quote any account's rows."""
+    node, shards = session.instance.node, session.storage.catalog.slots.shards
+    assert node is not None
+    if session.security.granted_privileges is not None:
+        raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")
+    if session.statement.inline:
+        raise MustMove
+    return [
+        ("InnoDB", f"shard {shard}" if shards > 1 else "", (row[2] or b"").decode(errors="replace"))
+        for shard in range(shards)
+        for row in node.ask_shard(shard, "SHOW ENGINE INNODB STATUS")
+    ]

@@ -9,6 +9,7 @@ from functools import lru_cache
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.accounts import show_accounts, show_policies
+from fauna.session.remote.innodb_tables import engine_status
 from fauna.session.state import State
 from fauna.session.status.information import show_context
 from fauna.sqltypes import BIGINT_TYPE, Kind, MustMove, ResultColumn, Row, SqlType, varchar
@@ -64,6 +65,8 @@ def show(session: State, statement: ast.Show | ast.Describe) -> Result:
     session.new_context(storing=False)
     result = show.show(statement, context)
     rows = result.rows
+    if session.instance.node is not None and isinstance(statement, ast.Show) and statement.what == "ENGINE STATUS":
+        rows = engine_status(session)
     if result.filter is not None:
         kept = session.run_statement(ast.QueryStatement(result.filter), (), False)
         assert isinstance(kept, Result)
