@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Final
 from typing import Literal as OneOf
 
-from fauna.catalog.schema import Column, Table
+from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.shard_slots import comparison_class, may_be_hashed
 from fauna.catalog.values import keeps_values
 
@@ -45,6 +45,17 @@ def _default_key(table: Table) -> tuple[str, ...]:
     columns = [table.by_name[part.column.lower()] for part in key.parts]
     fits = all(may_be_hashed(column.sql_type) and not column.is_encrypted for column in columns)
     return tuple([part.column for part in key.parts]) if fits else ()
+
+
+def spread_unique_keys(table: Table) -> list[Index]:
+    """Return the unique keys whose equal values can be on different shards, because they lack the whole shard key."""
+    placement = placement_of(table)
+    shard_key = {column.name.lower() for column in placement.columns}
+    unique = [index for index in table.indexes if index.unique and placement.kind == "HASH"]
+    return [
+        index for index in unique
+        if not shard_key or not shard_key <= {part.column.lower() for part in index.parts if part.length is None}
+    ]  # fmt: skip
 
 
 def co_located(a: Table, b: Table) -> bool:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.catalog.literals import quote_name
-from fauna.catalog.placement import placement_of
+from fauna.catalog.placement import placement_of, spread_unique_keys
 from fauna.catalog.schema import Column, Table
 from fauna.rowstore.shards.counters import Counters
 
@@ -24,11 +24,7 @@ def keeps_key_when_moved(table: Table) -> bool:
 
 def spread_unique_columns(table: Table) -> list[Column]:
     """Return the columns of the unique keys whose values can pass from a row on one shard to a row on another."""
-    placement = placement_of(table)
-    shard_key = {column.name.lower() for column in placement.columns}
-    keys = [{part.column.lower() for part in index.parts} for index in table.indexes if index.unique]
-    spread = [key for key in keys if placement.kind == "HASH" and not (shard_key and shard_key <= key)]
-    return [table.by_name[name] for key in spread for name in key]
+    return [table.by_name[part.column.lower()] for index in spread_unique_keys(table) for part in index.parts]
 
 
 def _may_set(statement: str, columns: Sequence[Column]) -> bool:

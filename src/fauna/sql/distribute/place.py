@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from fauna.catalog.placement import Placement, placement_of
+from fauna.catalog.placement import Placement, placement_of, spread_unique_keys
 from fauna.catalog.schema import Catalog, Column, Index, Table
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
@@ -42,9 +42,7 @@ def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Cro
     """Return the unique keys that no single shard can enforce, because they do not contain the shard key."""
     if spread_of(catalog, table) != "HASH":
         return ()
-    shard_key = [column.name.lower() for column in placement_of(table).columns]
-    unique = [index for index in table.indexes if index.unique and not _fixes_shard(index, shard_key)]
-    return tuple([_spread_key(compiler, table, index) for index in unique])
+    return tuple([_spread_key(compiler, table, index) for index in spread_unique_keys(table)])
 
 
 def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[CrossShardKey, ...]:
@@ -53,11 +51,6 @@ def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[C
         return ()
     unique = sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
     return tuple([_spread_key(compiler, table, index) for index in unique])
-
-
-def _fixes_shard(index: Index, shard_key: Sequence[str]) -> bool:
-    whole = {part.column.lower() for part in index.parts if part.length is None}
-    return bool(shard_key) and whole.issuperset(shard_key)
 
 
 def _spread_key(compiler: Compiler, table: Table, index: Index) -> CrossShardKey:
