@@ -236,7 +236,9 @@ class Stream:
 
     def source(self, start: int) -> str:
         """Return the text from `start` to the end of the last token read, as written."""
-        return lexer.without_executable_marks(self.text[start : self.tokens[self.position - 1].end]) if self.position else ""
+        if not self.position:
+            return ""
+        return lexer.without_executable_marks(self.text[start : self.tokens[self.position - 1].end], self.flags)
 
     def note_column_name(self, first: int) -> None:
         """Record that the text from token `first` to the last token read names a result column."""

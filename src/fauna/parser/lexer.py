@@ -317,18 +317,21 @@ def tokenize(text: str, flags: int = 0) -> list[Token]:
             position = len(text)
 
 
-_MARKERS: Final = re.compile(
-    r"('(?:[^'\\]++|\\.|(?!))*+'|\"(?:[^\"\\]++|\\.|(?!))*+\"|`[^`]*+`|/\*(?!M?!).*?\*/)|/\*M?!(?:[0-9]{6}|[0-9]{5})?|\*/", re.S
-)
+def _markers(flags: int) -> re.Pattern[str]:
+    """Return a pattern for the marks of executable comments. Group 1 is a quoted text or a comment, which has none."""
+    single, name = string_pattern("'", flags), string_pattern("`", NO_BACKSLASH_ESCAPES)
+    double = string_pattern('"', NO_BACKSLASH_ESCAPES if flags & ANSI_QUOTES else flags)
+    comment = r"/\*(?!M?!).*?\*/|(?:--(?=[\x00-\x20])|\#)[^\n]*"
+    return re.compile(rf"({single}|{double}|{name}|{comment})|/\*M?!(?:[0-9]{{6}}|[0-9]{{5}})?|\*/", re.S)
 
 
-def without_executable_marks(source: str) -> str:
+def without_executable_marks(source: str, flags: int = 0) -> str:
     """Remove the marks of executable comments, and whole ones that this version skips, as MariaDB does in names and bodies."""
     if "*/" not in source and "/*!" not in source and "/*M!" not in source:
         return source
     kept: list[str] = []
-    position = 0
-    while found := _MARKERS.search(source, position):
+    position, markers = 0, _markers(flags)
+    while found := markers.search(source, position):
         kept += [source[position : found.start()], found[1] or ""]
         position = found.end()
         if found[1] is None and found[0] != "*/" and not _is_executed(found[0]):

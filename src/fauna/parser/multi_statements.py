@@ -15,7 +15,7 @@ _SCAN_FLAGS: Final = ANSI_QUOTES | NO_BACKSLASH_ESCAPES
 
 
 def _statement_pattern(flags: int) -> re.Pattern[str]:
-    double = string_pattern('"', flags & ~NO_BACKSLASH_ESCAPES if not flags & ANSI_QUOTES else flags | NO_BACKSLASH_ESCAPES)
+    double = string_pattern('"', NO_BACKSLASH_ESCAPES if flags & ANSI_QUOTES else flags)
     single = string_pattern("'", flags)
     # A dump wraps a program in an executable comment, which the comments and strings of its body do not end.
     program = (

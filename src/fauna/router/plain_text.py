@@ -121,7 +121,7 @@ def _aliases(text: str, flags: int, comments: list[Span]) -> list[tuple[int, int
     aliases = []
     for start, end in dict.fromkeys(parse_full(text, flags).naming_spans):
         if any(start < first < end for first, _ in comments):
-            name = without_executable_marks(text[start:end]).encode("utf-8", "replace")[:_NAME_BYTES_MAX]
+            name = without_executable_marks(text[start:end], flags).encode("utf-8", "replace")[:_NAME_BYTES_MAX]
             aliases.append((end, end, f" AS {quote_name(name.decode('utf-8', 'ignore'))}"))
     return aliases
 

@@ -11,9 +11,10 @@ from fauna.catalog.mariadb import is_on_server
 from fauna.catalog.schema import Catalog, Table, View
 from fauna.parser import ast
 from fauna.parser.deparse import quote_name
-from fauna.parser.lexer import QUOTED, WORD, tokenize
+from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES, QUOTED, WORD, tokenize
 from fauna.session.instance.table_locks import Accesses, TableKey
 
+_READINGS: Final = (0, ANSI_QUOTES, NO_BACKSLASH_ESCAPES, ANSI_QUOTES | NO_BACKSLASH_ESCAPES)
 _USES_SEQUENCE: Final = re.compile(r"\b(?:next|last|set)val\(")
 
 
@@ -73,7 +74,8 @@ def _bodies(catalog: Catalog, key: TableKey) -> Iterator[str]:
 
 
 def _names(body: str, schema: str) -> Iterator[TableKey]:
-    """Yield each name in a text, alone and qualified by the name before it."""
-    names = [str(token.value) for token in tokenize(body) if token.kind in (WORD, QUOTED)]
-    yield from [(schema, name) for name in names]
-    yield from pairwise(names)
+    """Yield each name in a text, alone and qualified by the name before it, whatever sql_mode the text has."""
+    for flags in _READINGS if "\\" in body or '"' in body else (0,):
+        names = [str(token.value) for token in tokenize(body, flags) if token.kind in (WORD, QUOTED)]
+        yield from [(schema, name) for name in names]
+        yield from pairwise(names)
