@@ -238,7 +238,7 @@ class Stream:
         """Return the text from `start` to the end of the last token read, as written."""
         if not self.position:
             return ""
-        return lexer.without_executable_marks(self.text[start : self.tokens[self.position - 1].end], self.flags)
+        return lexer.without_executable_marks(self.text, self.tokens, start, self.tokens[self.position - 1].end)
 
     def note_column_name(self, first: int) -> None:
         """Record that the text from token `first` to the last token read names a result column."""

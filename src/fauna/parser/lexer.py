@@ -10,6 +10,8 @@ from __future__ import annotations
 
 import math
 import re
+from bisect import bisect_left
+from collections.abc import Sequence
 from string import ascii_letters
 from typing import Final
 
@@ -317,23 +319,33 @@ def tokenize(text: str, flags: int = 0) -> list[Token]:
             position = len(text)
 
 
-def _markers(flags: int) -> re.Pattern[str]:
-    """Return a pattern for the marks of executable comments. Group 1 is a quoted text or a comment, which has none."""
-    single, name = string_pattern("'", flags), string_pattern("`", NO_BACKSLASH_ESCAPES)
-    double = string_pattern('"', NO_BACKSLASH_ESCAPES if flags & ANSI_QUOTES else flags)
-    comment = r"/\*(?!M?!).*?\*/|(?:--(?=[\x00-\x20])|\#)[^\n]*"
-    return re.compile(rf"({single}|{double}|{name}|{comment})|/\*M?!(?:[0-9]{{6}}|[0-9]{{5}})?|\*/", re.S)
+_MARKERS: Final = re.compile(r"(/\*(?!M?!).*?\*/|(?:--|\#)[^\n]*)|/\*M?!(?:[0-9]{6}|[0-9]{5})?|\*/", re.S)
 
 
-def without_executable_marks(source: str, flags: int = 0) -> str:
-    """Remove the marks of executable comments, and whole ones that this version skips, as MariaDB does in names and bodies."""
+def without_executable_marks(text: str, tokens: Sequence[Token], start: int, end: int) -> str:
+    """Return a part of a text without the marks of executable comments, and without the comments that this version skips.
+
+    MariaDB does so in names and bodies. Only the gaps between the text's `tokens` can have marks."""
+    source = text[start:end]
     if "*/" not in source and "/*!" not in source and "/*M!" not in source:
         return source
     kept: list[str] = []
-    position, markers = 0, _markers(flags)
-    while found := markers.search(source, position):
-        kept += [source[position : found.start()], found[1] or ""]
+    for token in tokens[bisect_left(tokens, start, key=_start_of) : bisect_left(tokens, end, key=_start_of)]:
+        kept += [_unmarked(text[start : token.start]), text[token.start : token.end]]
+        start = token.end
+    return "".join([*kept, _unmarked(text[start:end])])
+
+
+def _start_of(token: Token) -> int:
+    return token.start
+
+
+def _unmarked(gap: str) -> str:
+    kept: list[str] = []
+    position = 0
+    while found := _MARKERS.search(gap, position):
+        kept += [gap[position : found.start()], found[1] or ""]
         position = found.end()
         if found[1] is None and found[0] != "*/" and not _is_executed(found[0]):
-            position = max(_skip_comment(source, position), position)
-    return "".join([*kept, source[position:]])
+            position = max(_skip_comment(gap, position), position)
+    return "".join([*kept, gap[position:]])

@@ -41,7 +41,7 @@ from fauna.parser.expressions import operation
 from fauna.parser.functions import window_spec
 from fauna.parser.json_table import json_table_arguments
 from fauna.parser.keywords import NOT_BARE_ALIAS, NOT_TABLE_ALIAS
-from fauna.parser.lexer import QUOTED, STRING, VARIABLE, WORD, without_executable_marks
+from fauna.parser.lexer import QUOTED, STRING, VARIABLE, WORD
 from fauna.parser.names import identifier, identifier_after_dot, identifier_or_string, identifiers, table_name
 from fauna.parser.parentheses import at_query
 from fauna.parser.raw_text import is_text, with_shown_bytes
@@ -355,7 +355,7 @@ def item_name(p: Stream, expr: Expr, start: int) -> str:
         if expr.kind in (LiteralKind.NULL, LiteralKind.TRUE, LiteralKind.FALSE):
             return expr.kind.name
         if expr.kind in (LiteralKind.INTEGER, LiteralKind.DECIMAL, LiteralKind.FLOAT):
-            return without_executable_marks(p.source(start)).strip("() \t\r\n").lstrip("+( \t\r\n")
+            return p.source(start).strip("() \t\r\n").lstrip("+( \t\r\n")
     if isinstance(expr, Call) and expr.name == "NAME_CONST" and expr.args and isinstance(expr.args[0], Literal):
         return str(expr.args[0].value)
     return with_shown_bytes(p.source(start))

@@ -118,10 +118,10 @@ def _may_be_in_name(text: str, comment: Span) -> bool:
 
 
 def _aliases(text: str, flags: int, comments: list[Span]) -> list[tuple[int, int, str]]:
-    aliases = []
+    aliases, tokens = [], tokenize(text, flags)
     for start, end in dict.fromkeys(parse_full(text, flags).naming_spans):
         if any(start < first < end for first, _ in comments):
-            name = without_executable_marks(text[start:end], flags).encode("utf-8", "replace")[:_NAME_BYTES_MAX]
+            name = without_executable_marks(text, tokens, start, end).encode("utf-8", "replace")[:_NAME_BYTES_MAX]
             aliases.append((end, end, f" AS {quote_name(name.decode('utf-8', 'ignore'))}"))
     return aliases
 

@@ -22,6 +22,6 @@ def test_bodies_and_statements_keep_their_text(flags):
     chance = Random(flags)
     for _ in range(300):
         comment = chance.choice(["", "-- it's\n", '# 5" */\n', "/* it's */"])
-        first, second = [f"SELECT {comment} {quoted(chance, flags)}, {quoted(chance, flags)}" for _ in range(2)]
+        first, second = [f"SELECT {comment} {quoted(chance, flags)}*/*b*/-3, {quoted(chance, flags)}" for _ in range(2)]
         assert parse(f"CREATE PROCEDURE p() {first} /*!50000 , 1*/, 2", flags).text == f"{first}  , 1, 2"
         assert split_statements(f"{first}; {second}", flags) == [first, second]
