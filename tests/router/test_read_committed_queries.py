@@ -17,6 +17,8 @@ TOTALS = [
     "SELECT SUM(ABS(d.v + c.v)) FROM debit d JOIN credit c USING (id)",
     "SELECT SUM(v) FROM (SELECT v FROM debit WHERE id = 1 UNION ALL SELECT v FROM credit WHERE id = 1) both_sides",
     "SELECT SUM(ABS(v + (SELECT v FROM credit WHERE credit.id = debit.id))) FROM debit",
+    "SELECT (SELECT SUM(v) FROM debit) + (SELECT SUM(v) FROM credit) FROM one FOR UPDATE",
+    "SELECT s FROM one, (SELECT SUM(v) + (SELECT SUM(v) FROM credit) AS s FROM debit) total LOCK IN SHARE MODE",
 ]
 
 
@@ -27,11 +29,27 @@ def node(request):
         for name in ("debit", "credit"):
             run(client, f"CREATE TABLE {name} (id INT PRIMARY KEY, v INT)")
             run(client, f"INSERT INTO {name} VALUES " + ", ".join(f"({number}, 0)" for number in range(ACCOUNTS)))
+        run(client, "CREATE TABLE one (id INT PRIMARY KEY) SELECT 1 AS id")
         yield cluster.node
 
 
 @pytest.mark.parametrize("query", TOTALS)
 def test_a_total_has_whole_transfers_and_the_own_change(node, query):
+    with node.connect(database="bank") as client:
+        run(client, "SET plan_all_statements = ON, tx_isolation = 'READ-COMMITTED', sql_select_limit = 1", "BEGIN")
+        run(client, "INSERT INTO debit VALUES (100, 7)", "INSERT INTO credit VALUES (100, 0)")
+        assert answers_beside_transfers(node, client, query) == {((0 if "id = 1" in query else 7,),)}
+
+
+@pytest.mark.parametrize("query", TOTALS[-2:])
+def test_an_autocommit_locking_read_sees_whole_transfers(node, query):
+    with node.connect(database="bank") as client:
+        run(client, "SET plan_all_statements = ON, tx_isolation = 'READ-COMMITTED'")
+        assert answers_beside_transfers(node, client, query) == {((0,),)}
+
+
+def answers_beside_transfers(node, client, query):
+    """Return the distinct results of a query, each with its warnings. Some transfers span shards."""
     done = threading.Event()
 
     def transfer():
@@ -39,21 +57,20 @@ def test_a_total_has_whole_transfers_and_the_own_change(node, query):
         with node.connect(database="bank") as other:
             while not done.is_set():
                 number = chance.choice([1, chance.randrange(ACCOUNTS)])
-                changes = [
-                    f"UPDATE {name} SET v = v {sign} 1 WHERE id = {number}" for name, sign in (("debit", "-"), ("credit", "+"))
-                ]
-                run(other, "BEGIN", *changes, "COMMIT")
+                run(other, "BEGIN", f"UPDATE debit SET v = v - 1 WHERE id = {number}")
+                run(other, f"UPDATE credit SET v = v + 1 WHERE id = {(number + spread) % ACCOUNTS}", "COMMIT")
+                run(other, "BEGIN", f"UPDATE credit SET v = v - 1 WHERE id = {(number + spread) % ACCOUNTS}")
+                run(other, f"UPDATE credit SET v = v + 1 WHERE id = {number}", "COMMIT")
 
-    with node.connect(database="bank") as client, ThreadPoolExecutor(1) as threads:
-        run(client, "SET plan_all_statements = ON, tx_isolation = 'READ-COMMITTED', sql_select_limit = 1", "BEGIN")
-        run(client, "INSERT INTO debit VALUES (100, 7)", "INSERT INTO credit VALUES (100, 0)")
+    spread = 7 * ("FROM one" in query)
+    with ThreadPoolExecutor(1) as threads:
         transfers = threads.submit(transfer)
         try:
-            found = [(*run(client, query), *run(client, "SHOW WARNINGS")) for _ in range(40)]
+            found = {(*run(client, query), *run(client, "SHOW WARNINGS")) for _ in range(30)}
         finally:
             done.set()
         transfers.result()
-    assert set(found) == {((0 if "id = 1" in query else 7,),)}
+    return found
 
 
 def test_a_query_with_an_effect_runs_once(node):

@@ -1,4 +1,4 @@
-"""One snapshot for a query inside a READ COMMITTED transaction.
+"""One snapshot for what a query reads without locks in a READ COMMITTED transaction.
 
 InnoDB takes a new snapshot for each statement there, and a planned query fetches its pages in several. Another connection could
 keep a snapshot, but would not see the transaction's own changes. So the pages are fetched again as one UNION ALL. If any page has
@@ -8,7 +8,8 @@ changed, the query runs again on the new pages.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from itertools import accumulate
 from typing import Final, NamedTuple, Protocol
 
@@ -16,6 +17,8 @@ from fauna.rowstore.layout import Layout
 from fauna.rowstore.server import RawRow
 
 Page = Sequence[RawRow]
+Barrier = Callable[[Collection[int]], AbstractContextManager[None] | None]
+"""A function that returns a context in which multi-shard commits on these shards wait, or None if they wait already."""
 _PAGES_MAX: Final = 4096
 _BYTES_MAX: Final = 64 << 20
 _CELL_BYTES: Final = 48  # Python's overhead
@@ -27,6 +30,8 @@ _SYNTAX: Final = re.compile(r"`[^`]*`|'[^']*'|[(),]| FROM | WHERE ")
 
 class Source(Protocol):
     """A transaction on one MariaDB server."""
+
+    shard: int
 
     def fetch(self, layout: Layout, query: str) -> Page: ...
 
@@ -59,16 +64,25 @@ class QuerySnapshot:
             self._pages, self._bytes = self._pages + 1, self._bytes + estimated_bytes(used[query].page)
         return used[query].page
 
-    def confirm(self) -> bool:
-        """End a pass, and tell whether it has read one state of each server. If not, the next pass gets newer pages."""
+    def confirm(self, barrier: Barrier) -> bool:
+        """End a pass, and tell whether it has read one state. If not, the next pass gets newer pages."""
         passed, self._used, self._pages, self._bytes = self._used, {}, 0, 0
-        changed = [source for source, used in passed.items() if not self._confirm(source, used)]
+        self._from_one_union &= passed.keys()
+        shards = [source.shard for source in passed]
+        holding = barrier(shards) if len(shards) > 1 else None
+        doubtful = [
+            source for source, used in passed.items()
+            if not (source in self._from_one_union and used.keys() <= self._refetched[source].keys())
+            if len(used) > 1 or holding is not None
+        ]  # fmt: skip
+        if doubtful and holding is not None:  # only the pages from one hold of the barrier agree
+            doubtful, self._refetched, self._from_one_union = [*passed], {}, set()
+        with holding if doubtful and holding is not None else nullcontext():
+            changed = [source for source in doubtful if not self._refetch(source, passed[source])]
         return not changed
 
-    def _confirm(self, source: Source, used: dict[str, _Fetched]) -> bool:
-        known = self._refetched.get(source, {})
-        if len(used) < 2 or source in self._from_one_union and used.keys() <= known.keys():
-            return True
+    def _refetch(self, source: Source, used: dict[str, _Fetched]) -> bool:
+        """Fetch pages again, and tell whether they are unchanged."""
         latest: dict[str, _Fetched] = {}
         unions = list(_unions(used))
         for queries in unions:

@@ -103,6 +103,7 @@ class Transaction(RemoteTransaction):
     def __init__(self, host: Host, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
         super().__init__(host, isolation, lock_wait_timeout_s, alone=alone)
         self.host = host
+        self.shard = 0
         self.writing: list[RowWriter] = []  # of the running statements
         self.batches_inserts = False  # computing a row of the running INSERT cannot observe the rows before it
         self.locks_duplicates = False  # see `locking_duplicates`
@@ -230,7 +231,12 @@ class Transaction(RemoteTransaction):
     def fetch_for_query(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page as `fetch` does, but through the running query's snapshot, if it needs one."""
         snapshot = self.host.query_snapshot
-        return self.fetch(layout, query) if snapshot is None else snapshot.page(self, layout, query)
+        if snapshot is None or query.endswith((SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")):
+            return self.fetch(layout, query)
+        return snapshot.page(self, layout, query)
+
+    def missing_barrier(self, shards: Collection[int]) -> AbstractContextManager[None] | None:
+        return None
 
     def fetch_union(self, layout: Layout, query: str) -> Sequence[RawRow]:
         prefix = self.prefix(layout, (), strict=False, sql_select_limit=UINT64_MAX, **FIXED_AT_OPEN)
@@ -399,7 +405,7 @@ class _Execution:
 
     def __init__(self, transaction: Transaction, sql: str, locks: _Locks, *, batches_inserts: bool = False) -> None:
         self._transaction = transaction
-        self.shard: int = getattr(transaction, "shard", 0)
+        self.shard = transaction.shard
         self._locks = locks
         if locks.peeks:
             transaction.peeked.clear()

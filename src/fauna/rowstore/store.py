@@ -76,6 +76,10 @@ class StoreTransaction(Protocol):
 
     def end_query(self) -> None: ...
 
+    def missing_barrier(self, shards: Collection[int]) -> AbstractContextManager[None] | None:
+        """See `query_snapshot.Barrier`."""
+        ...
+
     def searching_shards(self) -> AbstractContextManager[None]:
         """Run a statement that may lock rows on several shards; see `shards.missed_moves`."""
         ...

@@ -210,6 +210,9 @@ class ShardedTransaction:
             finally:
                 store.barred = outer
 
+    def missing_barrier(self, shards: Collection[int]) -> AbstractContextManager[None] | None:
+        return None if set(shards) <= self.store.barred else self.barrier(shards)
+
     @property
     def reads_with_locks(self) -> bool:
         return self.alone and bool(self._targets)

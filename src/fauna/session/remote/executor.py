@@ -123,13 +123,12 @@ class RemoteRows:
 
         shards = None if calls_routines(statement.sql) else _shards_of(step)
         with self._store.reading(transaction, shards, self._query_level) as reading:
-            has_many_snapshots = self._session.transactions.explicit and reading.isolation is READ_COMMITTED
-            if has_many_snapshots and not self._store.holds_table_locks and has_no_effects(statement.sql):
-                return self._on_one_snapshot(run)
-            return run()
+            return self._on_one_snapshot(reading, statement, run)
 
-    def _on_one_snapshot(self, run: Callable[[], Rows]) -> Rows:
-        """Repeat a query until all its pages are of one state; see `rowstore.query_snapshot`."""
+    def _on_one_snapshot(self, transaction: StoreTransaction, statement: ShardStatement, run: Callable[[], Rows]) -> Rows:
+        """Run a query. At READ COMMITTED, repeat it until its pages are of one state; see `rowstore.query_snapshot`."""
+        if transaction.isolation is not READ_COMMITTED or self._store.holds_table_locks or not has_no_effects(statement.sql):
+            return run()
         from fauna.rowstore.query_snapshot import QuerySnapshot  # a standalone server never needs that module
 
         context = self._session.diagnostics.context
@@ -137,7 +136,7 @@ class RemoteRows:
         snapshot = self._store.query_snapshot = QuerySnapshot()
         try:
             rows, passes = run(), 1
-            while not snapshot.confirm():
+            while not snapshot.confirm(transaction.missing_barrier):
                 if passes == _PASSES_MAX:
                     context.warn("READ_SEVERAL_COMMITS")
                     break
@@ -164,10 +163,11 @@ class RemoteRows:
                 return groups
             return writer.lock_query(sql, params, reads, match=locking.match, inline=False, shared=locking.shared)
 
-        def run() -> Rows:
+        def one_pass() -> Rows:
             with _searching(remote, step):
                 return self._rows(step, statement, args, read)
 
+        run = partial(self._on_one_snapshot, remote, statement, one_pass)
         with self._planned_catalog():
             return self._restarting(run) if locking is FOR_VALUE else run()
 
