@@ -7,7 +7,6 @@ import re
 import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
-from functools import partial
 from itertools import islice
 from typing import Any, Final, Protocol
 
@@ -32,7 +31,7 @@ from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
 from fauna.rowstore.server import CannotPeek, Effect, Evicted, RawRow, Reply
 from fauna.rowstore.server_warnings import SHOW_WARNINGS, WARNINGS_MAX
-from fauna.rowstore.table_names import calls_routines
+from fauna.rowstore.table_names import TABLE_NAME, calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
 from fauna.rowstore.values import IRREGULAR_DATE
@@ -65,7 +64,7 @@ _NOT_LOCKED: Final = 1100
 
 
 class _DdlIsRunning(Exception):
-    """The signal that MariaDB may already have the table's next definition."""
+    """The signal that MariaDB may already have the next definition of the table in `args[0]`."""
 
 
 class _ShardsAreAdded(Exception):
@@ -288,18 +287,39 @@ class Transaction(RemoteTransaction):
 
     def _request_on(self, layout: Layout, statements: Sequence[str], effect: Effect) -> list[Reply]:
         """Send statements that are valid only while MariaDB has the layout's definition of the table."""
+        return self._request_on_all({layout.table.id: layout}, statements, effect)
+
+    def _request_on_all(self, layouts: Mapping[int, Layout], statements: Sequence[str], effect: Effect) -> list[Reply]:
+        def check() -> None:
+            for layout in layouts.values():
+                self._must_be_current(layout.table)
+
         while True:
             try:
-                replies = self.request(statements, effect, partial(self._must_be_current, layout.table))
-            except _DdlIsRunning:
-                self._pin(layout)
+                replies = self.request(statements, effect, check)
+            except _DdlIsRunning as running:
+                self._pin(layouts[running.args[0].id])
             except _ShardsAreAdded:
                 raise self._ended_for_new_shards() from None
             else:
                 if not isinstance(replies[-1].error, Evicted):
-                    self._pinned.add(layout.table.id)
+                    self._pinned.update(layouts)
                 self._check_hidden_deadlock(replies[-1].error)
                 return replies
+
+    def lock_definitions(self, sql: str) -> None:
+        """Take the metadata locks of a query's tables before its first read opens the snapshot, as MariaDB does.
+
+        InnoDB serves a snapshot from during an online rebuild with the rebuilt table, which lacks the old row versions."""
+        tables = [self.host.table(number) for number in sorted({int(each) for each in TABLE_NAME.findall(sql)} - self._pinned)]
+        stored = [each for each in tables if each is not None and not (each.temporary or is_reserved(each.schema))]
+        stored = [each for each in stored if each.physical not in self.targets]  # raising a read's lock later can deadlock
+        if len(stored) > 1:
+            with self.host.engine() as engine:
+                layouts = [engine.layout(table) for table in stored]
+            texts = [f"{self.prefix(each)}SELECT 1 FROM {each.name} LIMIT 0" for each in layouts]
+            replies = self._request_on_all({each.table.id: each for each in layouts}, texts, Effect.READS)
+            self._checked(layouts[len(replies) - 1], replies)
 
     def _check_hidden_deadlock(self, problem: SqlError | None) -> None:
         """Raise error 1213 for a deadlock on a table's AUTO_INCREMENT lock, which MariaDB reports like an exhausted counter."""
@@ -323,7 +343,7 @@ class Transaction(RemoteTransaction):
         if self.host.is_frozen or self.host.catalog.slots.shards > 1:
             raise _ShardsAreAdded
         if table.id not in self._pinned and self.host.is_changing(table):
-            raise _DdlIsRunning
+            raise _DdlIsRunning(table)
         self._must_be_unchanged(table)
 
     def _must_be_unchanged(self, table: Table) -> None:

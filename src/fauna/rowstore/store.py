@@ -75,6 +75,7 @@ class StoreTransaction(Protocol):
         ...
 
     def end_query(self) -> None: ...
+    def lock_definitions(self, sql: str) -> None: ...
 
     def missing_barrier(self, shards: Collection[int]) -> AbstractContextManager[None] | None:
         """See `query_snapshot.Barrier`."""
@@ -168,9 +169,9 @@ class RowStore:
         """Return the shard and MariaDB's thread id of each of the session's connections.  Any thread may call this."""
         return []
 
-    def maintain(self, text: str) -> Sequence[RawRow]:
-        """Run CHECK, ANALYZE or OPTIMIZE TABLE, and return its report."""
-        return self.run(text).rows
+    def maintain(self, action: str, table: str) -> Sequence[RawRow]:
+        """Run CHECK, ANALYZE or OPTIMIZE on a table, given by its quoted name, and return the report."""
+        return self.run(f"{action} TABLE {table}").rows
 
     def run(self, text: str) -> Reply:
         """Run a statement outside the row store's transactions, such as DDL under LOCK TABLES, and raise its error."""

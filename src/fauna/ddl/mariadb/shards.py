@@ -57,7 +57,7 @@ class Alteration(NamedTuple):
 
     on_copy     its script for the copy
     references  the new foreign keys whose values may lack a parent, each with that parent
-    exclusive   the statement has LOCK=EXCLUSIVE
+    exclusive   the statement has LOCK=EXCLUSIVE, or asks for a rebuild
     """
 
     old: Table
@@ -97,9 +97,17 @@ def alteration_of(
     named = [name for key in references for name in (*key.columns, *key.ref_columns * (parent_of(new, key, after) is new))]
     if method is Method.IN_PLACE and any(new.by_name[name.lower()].number not in numbers for name in named):
         method = Method.COPY  # the values exist only after the statement
-    return Alteration(
-        old, new, method, on_copy, tuple([(key, parent_of(new, key, after)) for key in references]), statement.lock == "EXCLUSIVE"
-    )
+    exclusive = statement.lock == "EXCLUSIVE" or any(map(_rebuilds, statement.actions))
+    return Alteration(old, new, method, on_copy, tuple([(key, parent_of(new, key, after)) for key in references]), exclusive)
+
+
+def _rebuilds(action: object) -> bool:
+    """Tell whether an action may rebuild a table without changing its columns or keys.
+
+    That must not happen beside writers: InnoDB serves a snapshot from that time with the new table, which lacks old versions."""
+    if isinstance(action, ast.SetTableOptions):
+        return bool(action.options.engine or action.options.row_format or action.options.other)
+    return isinstance(action, (ast.RebuildTable, ast.OrderTable))
 
 
 def on_each_shard(statement: ast.AlterTable, alteration: Alteration, *, closes: bool) -> ast.AlterTable:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.engines import Engines
-from fauna.rowstore.server import TABLE_LOCKS, Effect, RawRow, Server, ShardServer, ask
+from fauna.rowstore.server import TABLE_LOCKS, Effect, RawRow, Server, ShardServer, ask, checked, together
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.rowstore.shards.counters import Counters
 from fauna.rowstore.shards.deadlocks import WaitGraph
@@ -74,11 +75,20 @@ class ShardConnections(RowStore):
     def shards_of(self, table: Table) -> Sequence[int]:
         return range(self.node.shards.count if not table.temporary and placement_of(table).kind == "HASH" else 1)
 
-    def maintain(self, text: str) -> Sequence[RawRow]:
-        """Run the statement on all shards, and return the distinct lines of their reports."""
+    def maintain(self, action: str, table: str) -> Sequence[RawRow]:
+        """Run the statement on all shards, and return the distinct lines of their reports.
+
+        OPTIMIZE locks the table, because a snapshot from during a rebuild beside writers would miss their rows."""
         servers = [self.server_of(shard) for shard in range(self.node.shards.count)]
-        reports = [ask(server, text, effect=Effect.AUTOCOMMITS)[0].rows for server in servers]
-        return list(dict.fromkeys([tuple(row) for report in reports for row in report]))
+        locks = action == "OPTIMIZE" and self.is_sharded and not self.holds_table_locks
+        if locks:
+            self.lock_tables([f"{table} WRITE"], float(self.settings["lock_wait_timeout"]))
+        try:
+            replies = together([partial(server.start, [f"{action} TABLE {table}"], Effect.AUTOCOMMITS) for server in servers])
+        finally:
+            if locks:
+                self.unlock_tables()
+        return list(dict.fromkeys([tuple(row) for each in replies for row in checked(each)[0].rows]))
 
     # ── XA ──
 

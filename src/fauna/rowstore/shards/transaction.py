@@ -222,6 +222,9 @@ class ShardedTransaction:
             return nullcontext()
         return self.parallel.also_on([self._branch(shard) for shard in shards[: SHARDS_AT_ONCE - 1]])
 
+    def lock_definitions(self, sql: str) -> None:
+        """Do nothing: on several shards, no table is rebuilt beside writers."""
+
     def end_query(self) -> None:
         self.parallel.clear()
 

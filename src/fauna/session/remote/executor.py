@@ -123,6 +123,8 @@ class RemoteRows:
 
         shards = None if calls_routines(statement.sql) else _shards_of(step)
         with self._store.reading(transaction, shards, self._query_level) as reading:
+            if not self._store.holds_table_locks:
+                reading.lock_definitions(statement.sql)
             return self._on_one_snapshot(reading, statement, run)
 
     def _on_one_snapshot(self, transaction: StoreTransaction, statement: ShardStatement, run: Callable[[], Rows]) -> Rows:

@@ -119,7 +119,7 @@ def _admin_rows_on_cluster(remote: RowStore, action: str, label: str, verb: str,
     if table.temporary:
         yield (label, verb, "status", "OK")
         return
-    for row in remote.maintain(f"{action} TABLE {quote_name(table.schema)}.{quote_name(table.name)}"):
+    for row in remote.maintain(action, f"{quote_name(table.schema)}.{quote_name(table.name)}"):
         yield tuple([(cell or b"").decode("utf-8", "replace") for cell in row])
 
 
