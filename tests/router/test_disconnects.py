@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import struct
 
+import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
@@ -88,3 +89,21 @@ def test_a_procedure_without_a_client_can_be_killed(connect, other):
     number = send_and_leave(connect, other, query("CALL silent()"))
     run(other, f"KILL {number}")
     wait_for_end(other, number)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "BEGIN; UPDATE acc SET b = 1; COMMIT RELEASE; UPDATE acc SET b = 2",
+        "UPDATE acc SET b = 1; SET completion_type = 2; BEGIN; DELETE FROM acc; ROLLBACK; UPDATE acc SET b = 2",
+        "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR SQLEXCEPTION DO 0; UPDATE acc SET b = 1; COMMIT RELEASE; DELETE FROM acc; END",
+    ],
+)
+def test_nothing_runs_after_release(connect, text):
+    with connect() as other, connect() as client:
+        run(other, "CREATE TABLE acc (b INT)", "INSERT INTO acc VALUES (0)")
+        [(number,)] = run(client, "SELECT CONNECTION_ID()")
+        with pytest.raises(pymysql.MySQLError, match="1927|1317|2013|2006"):
+            run(client, text, "DO 0")
+        until(lambda: not run(other, f"SELECT 1 FROM information_schema.processlist WHERE id = {number}"))
+        assert run(other, "SELECT b FROM acc") == [(1,)]

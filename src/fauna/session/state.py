@@ -176,6 +176,12 @@ class State:
             self.transactions.remote, self.sequences.remote = self.remote, self.remote.sequences
             self.stamped_commits: StampedCommits = StampedCommits()
 
+    def disconnect(self) -> None:
+        """Refuse all further statements, and close the client's connection soon.  Any thread may call this."""
+        self.killed = self.security.restricted = True
+        self.refresh_privileges()  # stops a worker thread that serves its socket
+        self.client.disconnect()
+
     def refresh_privileges(self) -> None:
         """Reload the privileges of the account and role.  Any thread may call this after an account has changed."""
         self.security.ask(killed=self.killed)

@@ -44,6 +44,7 @@ class Connected(Protocol):
 
     def refresh_privileges(self) -> None: ...
     def interrupt(self) -> None: ...
+    def disconnect(self) -> None: ...
     def close(self) -> None: ...
 
 
@@ -130,9 +131,7 @@ class Sessions:
             raise error("NO_SUCH_THREAD", connection_id)
         session.interrupt()
         if not query_only:
-            session.killed = session.security.restricted = True
-            session.refresh_privileges()  # stops a worker thread that serves its socket
-            session.client.disconnect()
+            session.disconnect()
 
     def count_of(self, account: Name) -> int:
         """Return the number of the account's sessions."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from fauna.errors import error
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.instance.table_locks import EVERYTHING
@@ -59,7 +60,10 @@ def _complete(session: State, statement: ast.Commit | ast.Rollback, ended: tuple
         transactions.next.isolation, read_only = ended
         transactions.begin(read_only=read_only)
     if statement.release or statement.release is None and default == "RELEASE":
-        session.client.disconnect()
+        session.disconnect()
+        if session.bodies.frame is not None:
+            session.watch.interrupt()  # no handler may continue the program
+            raise error("CONNECTION_KILLED")
     return session.done()
 
 
