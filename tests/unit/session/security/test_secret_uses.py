@@ -412,3 +412,16 @@ def test_a_policy_reads_an_introducer_as_a_query_does(story: Story) -> None:
         ALTER POLICY p ON t USING (n <> _latin1'é')
         ann: SELECT id FROM t => [(1,)]
     """)
+
+
+def test_a_condition_on_a_part_of_the_key_does_not_break_decryption(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE parts (a INT, id INT, b INT ENCRYPTED, PRIMARY KEY (a, id))
+        INSERT INTO parts VALUES (1, 1, 10), (1, 2, 20), (2, 3, 30)
+        SELECT b FROM parts WHERE b > 1 AND id = 2 => [(20,)]
+        SELECT b FROM (SELECT * FROM parts WHERE b > 1) x WHERE id = 2 => [(20,)]
+        SELECT y.b FROM parts x LEFT JOIN parts y ON x.a = y.a WHERE y.b > 1 AND y.id = 3 => [(30,)]
+        UPDATE parts SET b = b + 1 WHERE b > 1 AND id = 2
+        DELETE FROM parts WHERE b > 1 AND id = 1
+        SELECT b FROM parts ORDER BY id => [(21,), (30,)]
+    """)

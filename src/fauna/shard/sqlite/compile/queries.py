@@ -135,7 +135,7 @@ class Emitter:
     whole   the statement, if it is a query; unlike its subqueries, it is sure to run once
     params  the parameters in the order of their numbers
     given   the number of preceding parameters that the caller supplies: the values of a row
-    has_barrier  the statement has a CASE that is a barrier; its conditions are right only if this was known from the start
+    has_barrier  the statement decrypts or has a CASE that is a barrier; its conditions are right only if this was known at first
     """
 
     def __init__(self, whole: object = None, *, searches: bool = True, has_barrier: bool = False) -> None:
@@ -225,6 +225,7 @@ class Emitter:
         if isinstance(node, ColumnRef):
             source = f"{node.source}." if node.source else ""
             if node.table is not None and node.column is not None and node.column.is_encrypted:
+                self.has_barrier = True  # a value decrypts only with its own row's key, for which no constant may stand
                 if node.authority:
                     return granted(node.table, node.column, source, node.authority)
                 return (known if node.unmasked else revealed)(node.table, node.column, source)
