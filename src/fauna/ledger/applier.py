@@ -52,6 +52,7 @@ class Applier:
 
     def __init__(self, source: Source, target: Target, state: State) -> None:
         self._target, self._state = target, state
+        self._savepoint_key = str.lower if source.has_accented_names else savepoint_key
         self._statements = StatementApplier(source, target, state, self._mark_stale)
         self.read = state.resume or state.position
         self.group: Begin | None = None
@@ -190,7 +191,7 @@ class Applier:
         elif isinstance(event, Rows):
             self._write(event)
         elif found := _CONTROL.match(event.text):
-            self._savepoint(savepoint_key(_unquoted(found[2].decode(errors="replace"))), sets=found[1] == b"SAVEPOINT")
+            self._savepoint(self._savepoint_key(_unquoted(found[2].decode(errors="replace"))), sets=found[1] == b"SAVEPOINT")
         else:
             self._statements.apply(event, self._record_ddl)
 

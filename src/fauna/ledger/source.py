@@ -84,6 +84,11 @@ class Source:
             self.close()
             raise
 
+    @property
+    def has_accented_names(self) -> bool:
+        """Whether an accent tells two savepoint names apart, as it does since MariaDB 11.5."""
+        return self.is_mariadb and tuple(map(int, self.version.split(".")[:2])) >= (11, 5)
+
     def rows(self, sql: str) -> list[list[str]]:
         """Return a result as texts, with '' for NULL."""
         return [[(value or b"").decode(errors="replace") for value in row] for row in self.link.raw_rows(sql)]
