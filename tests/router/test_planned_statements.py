@@ -460,6 +460,15 @@ def test_snapshot_isolation_is_kept_across_planned_statements(group, client, pla
     run(client, "ROLLBACK")
 
 
+def test_snapshot_isolation_follows_each_change_of_the_setting(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 1)", "SET plan_all_statements = ON")
+    for is_on in (0, 1, 0, 0, 1):
+        run(client, f"SET innodb_snapshot_isolation = {is_on}", "BEGIN", "SELECT * FROM t")
+        group.server.query("UPDATE relay.t SET v = v + 1")
+        assert answer(client, "UPDATE t SET v = v + 1") == (1213 if is_on else [])
+        run(client, "COMMIT")
+
+
 def test_regular_expressions_keep_the_case_of_a_0900_collation(client: pymysql.Connection) -> None:
     cased = "COLLATE utf8mb4_0900_as_cs"
     rows(client, f"CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9) {cased}, plain VARCHAR(9) CHARSET utf8mb4)")

@@ -34,7 +34,8 @@ SHARED: Final = frozenset([
     if variable.scope != "global" and not variable.read_only and name not in _LOCAL and not name.startswith(_LOCAL_PREFIXES)
 ]) | {"character_set_database"}  # fmt: skip
 _READ_ONLY: Final = "transaction_read_only"
-_ALWAYS: Final = ("sql_mode", "time_zone", "innodb_snapshot_isolation", "autocommit", "transaction_isolation")
+_SNAPSHOT_CHECK: Final = "innodb_snapshot_isolation"
+_ALWAYS: Final = ("sql_mode", "time_zone", _SNAPSHOT_CHECK, "autocommit", "transaction_isolation")
 
 
 class SharedSettings:
@@ -68,8 +69,8 @@ class SharedSettings:
         wanted = {} if in_transaction else _between_transactions(values["autocommit"], values["transaction_isolation"])
         if not in_transaction and _READ_ONLY in current:  # a sequence is written outside the row store's transactions
             wanted = {**wanted, _READ_ONLY: _assignment(_READ_ONLY, _written(values[_READ_ONLY]))}
-        if not values["innodb_snapshot_isolation"]:
-            wanted = {**wanted, "innodb_snapshot_isolation": _assignment("innodb_snapshot_isolation", "0")}
+        # ON is recorded too: a SET STATEMENT of this variable ends an earlier OFF, which must then be sent again.
+        wanted = {**wanted, _SNAPSHOT_CHECK: _assignment(_SNAPSHOT_CHECK, _written(values[_SNAPSHOT_CHECK]))}
         return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
 
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
