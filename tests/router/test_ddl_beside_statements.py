@@ -228,16 +228,18 @@ def test_a_plan_keeps_its_catalog_when_its_function_sees_a_newer_one(server, bef
         assert run(a, "SELECT w, t.v, d = 1.5, log.v FROM t, log") == [(8, 7, 1, 1)]
 
 
-@pytest.mark.parametrize("term", ["0", "one()"])
-def test_an_autocommit_query_outlives_the_rebuild_of_its_second_table(group, client, term):
+@pytest.mark.parametrize(("second", "altered"), [("(SELECT SUM(n) FROM b)", 1205), ("sum_of_b()", [])])
+def test_an_autocommit_query_outlives_the_rebuild_of_its_second_table(group, client, second, altered):
+    """The query locks the tables that it names at its start, and runs again if a function's table was rebuilt meanwhile."""
     run(client, "CREATE TABLE a (n INT)", "CREATE TABLE b LIKE a", "INSERT INTO a VALUES (1)", "INSERT INTO b VALUES (2)")
-    run(client, "CREATE FUNCTION one() RETURNS INT RETURN 0", "DO GET_LOCK('gate', 0)")
-    query = f"SELECT (SELECT SUM(n) FROM a) + {term}, GET_LOCK('gate', 60), (SELECT SUM(n) FROM b)"
+    run(client, "CREATE FUNCTION sum_of_b() RETURNS INT RETURN (SELECT SUM(n) FROM b)", "DO GET_LOCK('gate', 0)")
+    query = f"SELECT (SELECT SUM(n) FROM a), GET_LOCK('gate', 60), {second}"
     with group.node.connect(database="relay") as reader, ThreadPoolExecutor() as pool:
         reading = pool.submit(run, reader, query)
         try:
             until(lambda: group.server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'User lock'"))
-            run(client, "ALTER TABLE b FORCE, ALGORITHM = COPY")
+            run(client, f"SET lock_wait_timeout = {1 if altered else 60}")
+            assert answer(client, "ALTER TABLE b FORCE, ALGORITHM = COPY") == altered
         finally:
             run(client, "DO RELEASE_ALL_LOCKS()")
         assert reading.result() == [(1, 1, 2)]
