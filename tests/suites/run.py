@@ -8,6 +8,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
@@ -97,7 +98,8 @@ def _source(name: str) -> Path:
         archives = list(Path(download).glob(f"{name}-*.tar.gz"))
         if not archives:
             raise NotAvailable(f"the source distribution of {name} could not be fetched: {done.stderr.strip()[-200:]}")
-        shutil.unpack_archive(archives[0], RESULTS, filter="data")
+        # Debian 12's Python 3.11.2 has no extraction filters.
+        shutil.unpack_archive(archives[0], RESULTS, **({"filter": "data"} if hasattr(tarfile, "data_filter") else {}))
     return target
 
 
