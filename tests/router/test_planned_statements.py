@@ -561,3 +561,19 @@ def test_a_row_too_large_to_send_fails_alone(group, client):
     run(client, "INSERT INTO t VALUES (1, '')")
     assert errno(client, f"INSERT INTO t VALUES (2, ''), (3, REPEAT(x'ff', {size}))") == 1153
     assert run(client, "COMMIT", "SELECT id FROM t") == [(1,)]
+
+
+@pytest.mark.parametrize("key", ["PRIMARY KEY (id)", "UNIQUE (id, v)", "KEY (id)"])
+@pytest.mark.parametrize("rename", ["CHANGE id old_id INT NOT NULL", "RENAME COLUMN id TO old_id"])
+def test_a_key_stays_on_a_renamed_column_whose_name_is_reused(group, client, key, rename):
+    run(client, f"CREATE TABLE t (id INT NOT NULL, v INT, {key})", "INSERT INTO t VALUES (1, 1), (2, 1)")
+    run(client, f"ALTER TABLE t {rename}, ADD id INT NOT NULL FIRST")
+    keyed = "SELECT column_name FROM information_schema.statistics WHERE table_schema = 'relay' AND column_name LIKE '%id'"
+    assert run(client, keyed) == list(group.server.query(keyed)) == [("old_id",)]
+
+
+def test_a_partitioning_column_cannot_swap_its_name(client):
+    run(client, "CREATE TABLE q (a INT, b INT) PARTITION BY HASH (a) PARTITIONS 2", "INSERT INTO q VALUES (0, 1), (1, 0)")
+    assert errno(client, "ALTER TABLE q RENAME COLUMN a TO b, RENAME COLUMN b TO a") == 1235
+    run(client, *[f"ALTER TABLE q RENAME COLUMN {old} TO {new}" for old, new in ("ax", "ba", "xb")])
+    assert run(client, "SELECT b, a FROM q PARTITION (p0)") == [(0, 1)]

@@ -238,6 +238,10 @@ class _Change:
 
     def keys(self) -> list[str]:
         before, after = _keys(self._old, self._renames), _keys(self._new, {})
+        # MariaDB matches a kept key's columns by their old names, and would take an added column that has such a name.
+        added = {column.name.lower() for column in self._new.columns if column.number not in self._before}
+        displaced = {column.number for column in self._old.columns if column.name.lower() in added}
+        before |= {name: ("", ()) for name, (_, numbers) in before.items() if not displaced.isdisjoint(numbers)}
         toggled = [name for name, key in after.items() if name in before and _differ_in_ignored(before[name], key)]
         before |= {name: after[name] for name in toggled}
         dropped = [name for name, key in before.items() if after.get(name) != key]
@@ -292,6 +296,12 @@ class _Change:
         before, after = self._old.partitioning, self._new.partitioning
         if before == after:
             return ""
+        known = self._old.by_name
+        if after is not None and any(known.get(each.name.lower(), each).number != each.number for each in self._new.columns):
+            raise unsupported(  # MariaDB may resolve the clause with the old names
+                "a change of the partitioning while a column's name passes to another column, on a cluster; "
+                "use two ALTER TABLE statements"
+            )
         return " REMOVE PARTITIONING" if after is None else clause(after)
 
 
