@@ -10,13 +10,13 @@ from typing import Final
 
 from fauna.catalog.schema import Catalog, ForeignKey, Table
 
-_ACTIONS: Final = ("CASCADE", "SET NULL")
+CHANGING_ACTIONS: Final = frozenset({"CASCADE", "SET NULL"})  # the foreign key actions that change child rows
 
 
 def acting_keys(catalog: Catalog, parent: Table, operation: str) -> list[ForeignKey]:
     """Return the foreign keys that change child rows when a DELETE or an UPDATE changes their parent."""
     keys = [key for _, key in catalog.children_of(parent)]
-    return [key for key in keys if (key.on_delete if operation == "DELETE" else key.on_update) in _ACTIONS]
+    return [key for key in keys if (key.on_delete if operation == "DELETE" else key.on_update) in CHANGING_ACTIONS]
 
 
 def may_have_several_parents(parent: Table, key: ForeignKey) -> bool:

@@ -48,6 +48,7 @@ from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored
 EXCLUSIVE: Final = " FOR UPDATE"
 EXCLUSIVE_IF_FREE: Final = f"{EXCLUSIVE} SKIP LOCKED"
 SHARED_LOCK: Final = " LOCK IN SHARE MODE"
+LOCKING_CLAUSES: Final = (SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")  # the endings of a locking read
 _READY_ROWS: Final = 256
 _PEEKED_MAX: Final = 100_000
 _FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
@@ -230,7 +231,7 @@ class Transaction(RemoteTransaction):
     def fetch_for_query(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page as `fetch` does, but through the running query's snapshot, if it needs one."""
         snapshot = self.host.query_snapshot
-        if snapshot is None or query.endswith((SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")):
+        if snapshot is None or query.endswith(LOCKING_CLAUSES):
             return self.fetch(layout, query)
         return snapshot.page(self, layout, query)
 

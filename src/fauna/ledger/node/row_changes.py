@@ -19,13 +19,13 @@ from fauna.catalog.schema import ForeignKey, Table
 from fauna.ledger.node.logged_ddl import ALTERED
 from fauna.ledger.node.store import Store
 from fauna.ledger.node.tables import ImageDecoder, LedgerTable, first_rowid, has_history, key_of
+from fauna.ledger.unlogged_effects import CHANGING_ACTIONS
 from fauna.sqltypes import Row
 
 log = logging.getLogger(__name__)
 _TABLES_CACHED: Final = 1024
 _OVERWRITTEN_MAX: Final = 100
 _CHILDREN_AT_ONCE: Final = 1000
-_ACTIONS: Final = frozenset({"CASCADE", "SET NULL"})
 COPYING: Final = "the table was being copied to the chain"
 
 
@@ -135,7 +135,7 @@ class RowChanges:
         if table.id not in self._children:
             catalog = self._store.catalog
             found = catalog.children_of(table) if catalog.slots.shards == 1 else ()
-            acting = [(child, key) for child, key in found if _ACTIONS & {key.on_delete, key.on_update}]
+            acting = [(child, key) for child, key in found if CHANGING_ACTIONS & {key.on_delete, key.on_update}]
             self._children[table.id] = sorted(acting, key=lambda each: (each[0].schema, each[1].name, each[0].name))
         return self._children[table.id]
 
@@ -144,7 +144,13 @@ class RowChanges:
             action, child = key.on_delete if after is None else key.on_update, self.form_of(table)
             theirs, own = parent.places(key.ref_columns), child.places(key.columns) if child is not None else None
             old = [before[at] for at in theirs or ()]
-            if action not in _ACTIONS or None in old or theirs and after is not None and old == [after[at] for at in theirs]:
+            if (
+                action not in CHANGING_ACTIONS
+                or None in old
+                or theirs
+                and after is not None
+                and old == [after[at] for at in theirs]
+            ):
                 continue
             self._note_write(key_of(table.schema, table.name))
             is_unknown = child is None or theirs is None or own is None

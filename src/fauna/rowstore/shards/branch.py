@@ -28,7 +28,7 @@ from fauna.rowstore.shards.missed_moves import Moves, Search, keeps_key_when_mov
 from fauna.rowstore.shards.parallel_reads import ParallelReads
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
-from fauna.rowstore.statements import EXCLUSIVE, EXCLUSIVE_IF_FREE, SHARED_LOCK, RemoteStatements, Transaction
+from fauna.rowstore.statements import EXCLUSIVE, EXCLUSIVE_IF_FREE, LOCKING_CLAUSES, SHARED_LOCK, RemoteStatements, Transaction
 from fauna.rowstore.steps import Steps
 from fauna.shard.shard import Isolation, MatchCheck, Params
 
@@ -291,7 +291,7 @@ class Branch(LoggedTransaction):
         return self.whole.store.planned_catalog.slots.moving
 
     def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
-        if effect is Effect.WRITES or statements[-1].endswith((SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")):
+        if effect is Effect.WRITES or statements[-1].endswith(LOCKING_CLAUSES):
             self._has_locks_in.add(layout.table.id)
         with self._labelled(prefix) as labelled:
             return super().run_on(layout, statements, effect, labelled)
