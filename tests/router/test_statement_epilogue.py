@@ -48,6 +48,7 @@ def wire(observed):
         send(client, "USE epilogue")
         settled(client, log)
         yield client, log
+        settled(client, log)  # or the test's last statement may be reported during the next test
 
 
 def settled(client, log):
