@@ -7,7 +7,7 @@ from decimal import Decimal
 
 import pytest
 
-from tests.router.shards.support import run, until
+from tests.router.shards.support import errno, run, until
 
 WAITING = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 CHANGES = (
@@ -74,3 +74,15 @@ def test_an_eviction_that_arrives_after_replanning_does_not_fail_the_statement(g
             run(client, "UNLOCK TABLES")
         writing.result()
     assert run(client, "SELECT v FROM t") == [(4,)]
+
+
+def test_a_time_limit_ends_a_waiting_lock_tables(group, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "LOCK TABLES t WRITE")
+    with group.node.connect(database="relay") as other:
+        try:
+            assert errno(other, "SET STATEMENT max_statement_time = 0.2 FOR LOCK TABLES t READ") == 1969
+            run(other, "SET max_statement_time = 0.2")
+            assert errno(other, "LOCK TABLES t READ") == 1969
+        finally:
+            run(client, "UNLOCK TABLES")
+        assert run(other, "SET max_statement_time = 0", "INSERT INTO t VALUES (1)", "SELECT * FROM t") == [(1,)]

@@ -128,6 +128,11 @@ class Layout:
         columns = [f"{c.physical} {column_class(c).replace('ANY', '')}{column_collation(c)}" for c in self.table.columns]
         return f"CREATE TABLE x({', '.join(columns)}, {ROWID} INTEGER)"
 
+    @property
+    def pinning(self) -> str:
+        """Return a query that takes the table's metadata lock and reads no row."""
+        return f"SELECT 1 FROM {self.name} LIMIT 0"
+
     def selected(self, positions: Sequence[int]) -> str:
         return ", ".join([self.codecs[at].selected for at in positions])
 

@@ -318,7 +318,7 @@ class Transaction(RemoteTransaction):
         if len(stored) > 1:
             with self.host.engine() as engine:
                 layouts = [engine.layout(table) for table in stored]
-            texts = [f"{self.prefix(each)}SELECT 1 FROM {each.name} LIMIT 0" for each in layouts]
+            texts = [self.prefix(each) + each.pinning for each in layouts]
             replies = self._request_on_all({each.table.id: each for each in layouts}, texts, Effect.READS)
             self._checked(layouts[len(replies) - 1], replies)
 
@@ -333,7 +333,7 @@ class Transaction(RemoteTransaction):
     def _pin(self, layout: Layout) -> None:
         """Take the table's metadata lock, and make sure that running DDL has not changed the table before that."""
         self.host.await_definition(layout.table, float(self.host.settings["lock_wait_timeout"]))
-        problem = self.request([f"{self.prefix(layout)}SELECT 1 FROM {layout.name} LIMIT 0"], Effect.READS, None)[-1].error
+        problem = self.request([self.prefix(layout) + layout.pinning], Effect.READS, None)[-1].error
         self.host.await_definition(layout.table, _PINNED_WAIT_S)  # briefly, because the DDL's last steps may need that lock
         if problem is not None:
             raise engine_error(problem, layout.table, self.host.catalog)
@@ -559,8 +559,8 @@ class RemoteStatements:
                 return None
             if shared and others:  # a search for rows that move between shards follows one table per fetch
                 return None
-            for layout in others:  # pins its definition
-                transaction.fetch(layout, f"SELECT 1 FROM {layout.name} LIMIT 0")
+            for layout in others:
+                transaction.fetch(layout, layout.pinning)
             return MemoryRows(query.rows(transaction.fetch_for_query(first, query.text + lock)))
         except NotPushable:
             return None

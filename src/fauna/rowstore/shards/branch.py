@@ -182,7 +182,7 @@ class Branch(LoggedTransaction):
             return ()
         self.whole.parallel.keep_to_own_shard()
         if layout.table.id not in self._plain_indexes:
-            texts = [f"SELECT 1 FROM {layout.name} LIMIT 0", f"SHOW INDEX FROM {layout.name} WHERE {_USABLE_PLAIN_INDEX}"]
+            texts = [layout.pinning, f"SHOW INDEX FROM {layout.name} WHERE {_USABLE_PLAIN_INDEX}"]
             rows = self.run_on(layout, texts, Effect.READS, self.prefix(layout))[-1].rows
             self._plain_indexes[layout.table.id] = [(row[2] or b"").decode() for row in rows]
         return tuple([name for name in self._plain_indexes[layout.table.id] if name.lower() not in known])

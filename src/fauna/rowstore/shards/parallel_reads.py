@@ -56,7 +56,7 @@ class ParallelReads:
     def page(self, own: Reader, layout: Layout, query: str) -> Page | None:
         """Return a query's rows, or None if the branch must send it by itself."""
         others = self._others
-        if not query.endswith(" LIMIT 0"):  # which only pins a table
+        if query != layout.pinning:
             self._others = ()
         if others and (own.shard, query) not in self._pages and self._has_room():
             readers = [own, *others]
