@@ -8,7 +8,7 @@ import mysql.connector
 import pytest
 
 from tests.api.client import Client
-from tests.cluster.chain.support import rows
+from tests.cluster.chain.support import events, now, rows
 from tests.harness.server import PASSWORD
 from tests.router.shards.support import errno, run
 
@@ -44,6 +44,12 @@ def test_ddl_counts_and_every_kind_of_read_agrees(client, table):
         assert errno(client, f"FLASHBACK TRANSACTION '{name}'") == 1235
     run(client, *["INSERT INTO names VALUES (@@last_commit)"] * 3, "SET @n = 0", "SET @n = @n + 1, @c = @@last_commit")
     assert run(client, "SELECT @n, @c")[0] == (1, last_commit(client))
+
+
+def test_ddl_is_named_by_the_transaction_of_its_event(client, table):
+    begin = now(client)
+    run(client, "ALTER TABLE t ADD m INT")
+    assert [each["transaction"]["id"] for each in events(client, begin) if each["op"] == "ddl"] == [last_commit(client)]
 
 
 def test_a_prepared_write_counts_until_the_session_is_reset(client, table):

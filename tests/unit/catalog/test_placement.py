@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from fauna.catalog.placement import co_located, keeps_rows_on_shards, placement_of
+from fauna.catalog.placement import co_located, keeps_rows_on_shards, placement_of, spread_unique_keys
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.catalog.sqlite import store
 from fauna.errors import SqlError
@@ -192,6 +192,12 @@ TOGETHER = {
     ("moments", "days"),
     ("settings", "counters"),
 }
+
+
+@pytest.mark.parametrize(("key", "is_spread"), [("k", False), ("n, k", False), ("n", True), ("k(2)", True)])
+def test_a_unique_key_without_the_whole_shard_key_spans_shards(server: Server, key: str, is_spread: bool) -> None:
+    server.ddl(f"create table t (k varchar(9) primary key, n int, unique key u ({key}))")
+    assert [index.name for index in spread_unique_keys(server.table("t"))] == ["u"] * is_spread
 
 
 def test_co_located(server: Server) -> None:
