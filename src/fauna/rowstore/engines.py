@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, Final
 
 import apsw
@@ -55,12 +56,33 @@ class Engine:
         self._replaced = 0
         self._has_only_lists = False
 
+    @property
+    def in_transaction(self) -> bool:
+        return self.connection.in_transaction
+
+    def control(self, sql: str, params: Params = ()) -> None:
+        """Run a short statement of the node's own, such as SAVEPOINT."""
+        with self._uninterrupted():
+            self.connection.execute(sql, params)
+
+    @contextmanager
+    def _uninterrupted(self) -> Iterator[None]:
+        """Suspend KILL QUERY and time limits, which a stored function's caller has armed.
+
+        SQLite can report an interruption after the statement has taken effect, and one of a write ends the transaction."""
+        watch, self.guard.watch = self.guard.watch, None
+        try:
+            yield
+        finally:
+            self.guard.watch = watch
+
     def ready(self, sql: str, params: Params, find: Callable[[int], Table | None]) -> str:
         """Declare the tables that `sql` names, and return the text to execute."""
         # apsw fails on an empty list, which only a query can produce.
         has_keys = "json_each(" in sql and "[]" not in params
         self._has_only_lists = _IN_QUERY.search(_IN_KEYS.sub("", sql) if has_keys else sql) is None
-        self._declare(self, sql)
+        with self._uninterrupted():
+            self._declare(self, sql)
         for number in TABLE_NAME.findall(sql):
             table = find(int(number))
             if table is not None:

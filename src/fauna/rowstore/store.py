@@ -8,8 +8,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
-import apsw
-
 from fauna.catalog.mariadb import FROZEN
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.sqlite.store import SYSTEM_TABLES
@@ -302,8 +300,8 @@ class RowStore:
     # ── the SQLite connection ──
 
     @property
-    def local(self) -> apsw.Connection | None:
-        return self._engine.connection if self._keeps_engine and self._engine is not None else None
+    def local(self) -> Engine | None:
+        return self._engine if self._keeps_engine else None
 
     @contextmanager
     def engine(self, *, keeps: bool = False) -> Iterator[Engine]:
@@ -313,7 +311,7 @@ class RowStore:
             if keeps and not self._keeps_engine:
                 self._keeps_engine = True
                 for sql, params in SYSTEM_TABLES:
-                    engine.connection.execute(sql, params)
+                    engine.control(sql, params)
             yield engine
         finally:
             if borrowed and not self._keeps_engine:

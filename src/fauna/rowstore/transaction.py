@@ -14,6 +14,7 @@ from typing import Final, Protocol
 import apsw
 
 from fauna.errors import SqlError, error
+from fauna.rowstore.engines import Engine
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import COMMIT, ROLLBACK, TABLE_LOCKS, Effect, Pending, Reply, Server, asking
 from fauna.rowstore.steps import MAY_BLOCK, Steps
@@ -32,7 +33,7 @@ class Owner(Protocol):
     def server(self) -> Server: ...
 
     @property
-    def local(self) -> apsw.Connection | None:
+    def local(self) -> Engine | None:
         """Return the connection with the temporary tables, if there are any."""
         ...
 
@@ -173,14 +174,22 @@ class RemoteTransaction:
         """Continue the server transaction of a query whose stored function has begun to write."""
         self.begun, self._restoring, self.numbers = other.begun, other._restoring, other.numbers
 
-    def before_local_write(self, local: apsw.Connection) -> None:
+    def before_local_write(self, local: Engine) -> None:
         """Begin the transaction and its savepoints on the temporary tables."""
         if not local.in_transaction:
-            local.execute("BEGIN")
+            self._on_local(local, "BEGIN")
         for each in self._savepoints:
             if not each.on_local:
-                local.execute(f"SAVEPOINT {each.label}")
+                self._on_local(local, f"SAVEPOINT {each.label}")
                 each.on_local = True
+
+    def _on_local(self, local: Engine, sql: str) -> None:
+        """Run transaction control on the temporary tables. After a failure, a statement could not be undone as a whole."""
+        try:
+            local.control(sql)
+        except apsw.Error as problem:
+            self.rollback()
+            raise error("STOPPED_WITH_TRANSACTION", str(problem)) from None
 
     # ── savepoints ──
 
@@ -202,7 +211,7 @@ class RemoteTransaction:
                 self.rollback()
                 raise error("STOPPED_WITH_TRANSACTION", problem.message)
         if savepoint.on_local and local is not None and local.in_transaction:
-            local.execute(f"ROLLBACK TO {savepoint.label}")
+            self._on_local(local, f"ROLLBACK TO {savepoint.label}")
         self.numbers.undo(savepoint.keys)
         del self._savepoints[position + 1 :]
 
@@ -210,7 +219,7 @@ class RemoteTransaction:
         position = self._position(name)
         savepoint, local = self._savepoints[position], self._owner.local
         if savepoint.on_local and local is not None and local.in_transaction:
-            local.execute(f"RELEASE {savepoint.label}")
+            self._on_local(local, f"RELEASE {savepoint.label}")
         del self._savepoints[position:]
 
     def begin_statement(self) -> None:
@@ -262,7 +271,7 @@ class RemoteTransaction:
         self._ended = True
         self._savepoints.clear()
         if local is not None and local.in_transaction:
-            local.execute(statement)
+            local.control(statement)
 
     # ── hooks of the session ──
 

@@ -8,8 +8,6 @@ from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
 from typing import Any, Final, Protocol
 
-import apsw
-
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.execute.run import Counts
@@ -99,7 +97,7 @@ class _ShardHost:
         return self._store.query_snapshot
 
     @property
-    def local(self) -> apsw.Connection | None:
+    def local(self) -> Engine | None:
         return self._store.local if self._shard == 0 else None
 
     def starting(self, isolation: Isolation) -> tuple[list[str], list[str]]:

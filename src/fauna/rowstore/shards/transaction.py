@@ -470,7 +470,7 @@ class ShardedTransaction:
         for branch in self._branches.values():
             branch.rollback()
         if local is not None and local.in_transaction:
-            local.execute(statement)
+            local.control(statement)
 
     # ── hooks of the session ──
 

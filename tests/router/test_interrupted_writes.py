@@ -1,0 +1,87 @@
+"""A write that a time limit interrupts at a random moment takes effect as a whole or not at all."""
+
+from __future__ import annotations
+
+import os
+import random
+import time
+from contextlib import ExitStack
+
+import pytest
+
+from fauna.errors import SqlError
+from fauna.rowstore.engines import Engine
+from fauna.shard.interrupt import Watch
+from tests.harness import faunadb
+from tests.router.cluster import sharded_cluster
+from tests.router.shards.support import answer, run
+
+ATTEMPTS = 600 if os.environ.get("FAUNA_TEST_FULL") else 40
+DEFINITIONS = [
+    "CREATE TABLE t (id INT PRIMARY KEY, v INT)",
+    "CREATE TABLE fired (id INT PRIMARY KEY, v INT)",
+    "CREATE TABLE log (id INT PRIMARY KEY, v INT)",
+    "INSERT INTO t VALUES (1, 0), (2, 0), (3, 0), (4, 0)",
+    "INSERT INTO fired SELECT * FROM t",
+    "INSERT INTO log VALUES (1, 0)",
+    "CREATE FUNCTION f() RETURNS INT BEGIN UPDATE log SET v = v + 1; UPDATE own SET v = v + 1; RETURN 1; END",
+    "CREATE TRIGGER g AFTER UPDATE ON fired FOR EACH ROW SET @ignored = f()",
+]
+# What each statement adds to the sums of t and fired, of log, and of the temporary table.
+EFFECTS = {
+    "UPDATE t SET v = v + f()": (4, 4, 4),
+    "UPDATE fired SET v = v + 1": (4, 4, 4),
+    "SELECT f() FROM t": (0, 4, 4),
+    "SET @a = f(), @b = f()": (0, 2, 2),
+    "INSERT INTO t SELECT id, 0 FROM fired ON DUPLICATE KEY UPDATE v = t.v + f()": (4, 4, 4),
+    "UPDATE t, own SET t.v = t.v + 1, own.v = own.v + 1": (4, 0, 1),
+}
+SUMS = "SELECT (SELECT SUM(v) FROM t) + (SELECT SUM(v) FROM fired), (SELECT v FROM log), (SELECT v FROM own)"
+TIMED_OUT, ROLLED_BACK = 1969, 1213
+
+
+@pytest.fixture(scope="module", params=[0, 1, 2], ids=["standalone", "one shard", "two shards"])
+def client(request):
+    with ExitStack() as stack:
+        server = (
+            stack.enter_context(sharded_cluster(request.param)).node if request.param else stack.enter_context(faunadb.start())
+        )
+        connection = stack.enter_context(server.connect())
+        run(connection, "CREATE DATABASE stopped", "USE stopped", *DEFINITIONS)
+        run(connection, "CREATE TEMPORARY TABLE own (v INT)", "INSERT INTO own VALUES (0)")
+        yield connection
+
+
+@pytest.mark.parametrize("statement", EFFECTS)
+def test_an_interrupted_statement_leaves_the_earlier_ones(client, statement):
+    dice, usual_s = random.Random(statement), 0.02
+    for _ in range(ATTEMPTS):
+        run(
+            client,
+            "BEGIN",
+            "UPDATE log SET v = 100",
+            "UPDATE own SET v = 100",
+            f"SET max_statement_time = {dice.random() * usual_s:f}",
+        )
+        started_s = time.monotonic()
+        outcome = answer(client, statement)
+        usual_s = usual_s * 1.1 if isinstance(outcome, int) else time.monotonic() - started_s
+        while answer(client, "SET max_statement_time = 0") == TIMED_OUT:
+            pass
+        expected = (0, 100, 100) if outcome == TIMED_OUT else (0, 0, 0)
+        if not isinstance(outcome, int):
+            expected = tuple(before + added for before, added in zip((0, 100, 100), EFFECTS[statement], strict=True))
+        assert outcome in (TIMED_OUT, ROLLED_BACK) or not isinstance(outcome, int)
+        assert run(client, SUMS) == [expected], outcome
+        run(client, "ROLLBACK")
+
+
+def test_a_kill_does_not_interrupt_the_savepoints_of_temporary_tables():
+    engine, watch = Engine(lambda connection: None, lambda: False, lambda *_: None), Watch()
+    watch.interrupt()
+    engine.guard.start(watch, inline=False)
+    for sql in ["BEGIN", *["SAVEPOINT s", "ROLLBACK TO s", "RELEASE s"] * 20_000]:
+        engine.control(sql)
+    with pytest.raises(SqlError, match="interrupted"):
+        engine.connection.execute("WITH RECURSIVE r AS (SELECT 1 UNION ALL SELECT 1 FROM r) SELECT count(*) FROM r").fetchall()
+    engine.close()
