@@ -449,3 +449,16 @@ def test_a_write_with_limit_finds_every_row_of_a_padded_key(root):
 def test_dropping_the_current_database_restores_the_servers_character_set(root):
     run(root, "CREATE DATABASE western CHARSET latin1", "USE western", "DROP DATABASE western")
     assert run(root, "SELECT @@character_set_database = @@character_set_server") == [(1,)]
+
+
+@pytest.mark.parametrize("undo", ["ROLLBACK", "ROLLBACK TO s"])
+def test_a_temporary_table_whose_creation_was_rolled_back_skips_no_numbers(root, undo):
+    run(
+        root,
+        "CREATE SEQUENCE q",
+        "BEGIN",
+        "SAVEPOINT s",
+        "CREATE TEMPORARY TABLE e (a INT AUTO_INCREMENT PRIMARY KEY, n INT)",
+        undo,
+    )
+    assert run(root, "INSERT INTO e (n) SELECT NEXTVAL(q) FROM t", "COMMIT", "SELECT * FROM e") == [(1, 1), (2, 2), (3, 3)]

@@ -31,6 +31,7 @@ from fauna.result.packets import PacketForms, Packets
 from fauna.session import locking_reads, reading, system_time, table_access
 from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
+from fauna.session.ddl import lost_temporary_tables
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.failures import without_hidden_tables
 from fauna.session.fastpath.autocommit_insert import is_alone
@@ -355,6 +356,8 @@ def writable(session: State, plan: Plan) -> Transaction:
     session.must_be_writable()
     transactions = session.transactions
     transaction = transactions.for_writing(read_only_ok=bool(session.temporaries.by_name) and _writes_temporary(plan))
+    if session.temporaries.may_be_lost:
+        lost_temporary_tables.before_write(session, transaction)
     if not session.statement.inline and transactions.explicit:
         transactions.heavy = True
     return transaction
@@ -434,7 +437,8 @@ def inserted(session: State, plan: InsertPlan, context: StatementContext, counts
 
 def _may_write_alone(session: State, plan: InsertPlan | ChangePlan) -> bool:
     """Tell whether the statement may try the autocommit fast path, which needs no transaction."""
-    return is_alone(session) and session.storage.gate is None and session.remote is None and is_one_statement(plan)
+    is_ready = session.storage.gate is None and session.remote is None and not session.temporaries.may_be_lost
+    return is_ready and is_alone(session) and is_one_statement(plan)
 
 
 def insert_context(session: State, plan: InsertPlan, *, many: bool) -> StatementContext:

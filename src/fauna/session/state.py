@@ -326,6 +326,10 @@ class State:
         if self.scope.old_slots:
             self.scope_is_old = True
         self.sequences.transaction_ended()
+        if self.temporaries.uncommitted:
+            if not committed:
+                self.temporaries.rolled_back()
+            self.temporaries.uncommitted = False
         if self.transactions.attachments.lines:
             self.attachments_left(committed=committed)
 

@@ -13,16 +13,18 @@ _versions: Final = itertools.count(1)
 class TemporaryTables:
     """A session's temporary tables.
 
-    version  identifies these definitions among those of all sessions, for the plan cache
-    missed   a table is missing because its creation was rolled back (see `ddl.lost_temporary_tables`)
+    version      identifies these definitions among those of all sessions, for the plan cache
+    missed       a table is missing because its creation was rolled back (see `ddl.lost_temporary_tables`)
+    uncommitted  the open transaction has created a table in the engine
+    may_be_lost  a rollback has followed, and no write has checked the tables since
     """
 
-    __slots__ = ("_by_name", "missed", "version")
+    __slots__ = ("_by_name", "may_be_lost", "missed", "uncommitted", "version")
 
     def __init__(self) -> None:
         self._by_name: dict[tuple[str, str], Table] = {}
         self.version = 0
-        self.missed = False
+        self.missed = self.uncommitted = self.may_be_lost = False
 
     @property
     def by_name(self) -> dict[tuple[str, str], Table]:
@@ -32,3 +34,7 @@ class TemporaryTables:
     @by_name.setter
     def by_name(self, tables: dict[tuple[str, str], Table]) -> None:
         self._by_name, self.version = tables, next(_versions)
+
+    def rolled_back(self) -> None:
+        """Note a rollback, of the whole transaction or to a savepoint."""
+        self.may_be_lost = self.may_be_lost or self.uncommitted

@@ -1,7 +1,7 @@
 """Temporary tables after ROLLBACK, which undoes their rows but must not undo their creation.
 
-The engine table is created inside the transaction, on the first shard.  After a rollback it is recreated, empty, when it is
-found missing.
+The engine table is created inside the transaction, on the first shard.  After a rollback it is recreated, empty, before the
+next write or when a query finds it missing.
 """
 
 from __future__ import annotations
@@ -34,6 +34,14 @@ def restore(session: State) -> bool:
     return found
 
 
+def before_write(session: State, transaction: Transaction) -> None:
+    """Recreate missing tables now. A write that found one missing would already have used up ids and sequence values."""
+    writer = transaction.writer(SINGLE_SHARD)
+    writer.branch.lock()
+    make_missing(session, writer)
+    session.temporaries.may_be_lost = False
+
+
 def keep_counters(session: State, plan: DdlPlan, transaction: Transaction) -> None:
     """Load the AUTO_INCREMENT counters of new temporary tables into memory, where a rollback leaves their start values."""
     for name, table in plan.temporaries.items():
@@ -53,5 +61,6 @@ def make_missing(session: State, writer: Statements) -> bool:
     missing = [table for table in session.temporaries.by_name.values() if table.physical not in present_names]
     context = ddl_context(session)
     for table in missing:
+        session.temporaries.uncommitted = True
         writer.execute_ddl(tables.create_whole(table, context), (table.physical,))
     return bool(missing)

@@ -225,6 +225,7 @@ def _run_locked(
         publish()  # only the version changes
         if not is_apart:
             lost_temporary_tables.keep_counters(session, plan, transaction)
+            session.temporaries.uncommitted = True
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
     with session.storage.publishing if plan.commits else nullcontext():
         durable = session.transactions.commit() if commits else session.transactions.end_statement()

@@ -80,6 +80,7 @@ def rollback(session: State, statement: ast.Rollback) -> Result:
     _move_if_long(session)
     if statement.savepoint is not None:
         session.transactions.rollback_to(statement.savepoint)
+        session.temporaries.rolled_back()
         return session.done()
     ended = session.transactions.characteristics()
     session.transactions.rollback()
