@@ -56,24 +56,22 @@ def client(request):
 def test_an_interrupted_statement_leaves_the_earlier_ones(client, statement):
     dice, usual_s = random.Random(statement), 0.02
     for _ in range(ATTEMPTS):
-        run(
-            client,
-            "BEGIN",
-            "UPDATE log SET v = 100",
-            "UPDATE own SET v = 100",
-            f"SET max_statement_time = {dice.random() * usual_s:f}",
-        )
+        start = dice.choice(["BEGIN", "DO 0"])
+        committed = run(client, SUMS)[0]
+        before = run(client, start, "UPDATE log SET v = v + 100", "UPDATE own SET v = v + 100", SUMS)[0]
+        run(client, f"SET max_statement_time = {dice.random() * usual_s:f}")
         started_s = time.monotonic()
         outcome = answer(client, statement)
         usual_s = usual_s * 1.1 if isinstance(outcome, int) else time.monotonic() - started_s
         while answer(client, "SET max_statement_time = 0") == TIMED_OUT:
             pass
-        expected = (0, 100, 100) if outcome == TIMED_OUT else (0, 0, 0)
-        if not isinstance(outcome, int):
-            expected = tuple(before + added for before, added in zip((0, 100, 100), EFFECTS[statement], strict=True))
-        assert outcome in (TIMED_OUT, ROLLED_BACK) or not isinstance(outcome, int)
+        if isinstance(outcome, int):
+            assert outcome in (TIMED_OUT, ROLLED_BACK)
+            expected = committed if outcome == ROLLED_BACK and start == "BEGIN" else before
+        else:
+            expected = tuple(old + added for old, added in zip(before, EFFECTS[statement], strict=True))
         assert run(client, SUMS) == [expected], outcome
-        run(client, "ROLLBACK")
+        assert run(client, "COMMIT", SUMS) == [expected], outcome
 
 
 def test_a_kill_does_not_interrupt_the_savepoints_of_temporary_tables():

@@ -462,7 +462,11 @@ class Transactions:
         if self.current is None or self.within and self.current.is_open:
             return
         if self.part:
-            self._end_part(keep=False)
+            try:
+                self._end_part(keep=False)
+            except BaseException:  # a statement that cannot be undone must not be committed later
+                self.rollback()
+                raise
         if self._gathered and self.current.is_open:
             return
         if not self.explicit:
