@@ -343,6 +343,15 @@ class Transactions:
         if self.current is not None and self.current.is_open:
             self.current.end_statement(keep=keep)
 
+    def _undo_part(self) -> None:
+        """Undo what the functions and triggers of a failed statement have written."""
+        if self.part and not self.within and self.current is not None:
+            try:
+                self._end_part(keep=False)
+            except BaseException:  # a statement that cannot be undone must not be committed later
+                self.current.rollback()
+                raise
+
     def begin_gathering(self) -> None:
         """Make the evaluations up to `end_gathering` one statement: what their functions write is kept or undone together.
 
@@ -461,12 +470,7 @@ class Transactions:
         """Clean up after `problem`: roll back an autocommit transaction.  The engine may have ended any transaction."""
         if self.current is None or self.within and self.current.is_open:
             return
-        if self.part:
-            try:
-                self._end_part(keep=False)
-            except BaseException:  # a statement that cannot be undone must not be committed later
-                self.rollback()
-                raise
+        self._undo_part()
         if self._gathered and self.current.is_open:
             return
         if not self.explicit:

@@ -31,6 +31,7 @@ from fauna.sqltypes import MustMove
 
 log = logging.getLogger("fauna")
 _CLAIM_WAIT_S: Final = 0.1  # for a session that is just closing
+_ROLLED_BACK: Final = 1213
 _STALLED_S: Final = 60  # longer than a holder may wait for the primary of shard 0
 _FINISH_WAIT_S: Final = 90.0
 
@@ -144,10 +145,8 @@ class Claim:
     def end(self, *, commit: bool) -> None:
         """Store the decision, and wait until all branches that can be reached have followed it."""
         holder, gtrid, phase = self._holder, self.gtrid, Phase.COMMITTED if commit else Phase.ROLLED_BACK
-        if commit and self._store.server_of(0).author is not None:
-            if holder.records.phase(gtrid) is Phase.PREPARED:
-                stamps = {shard: self._store.server_of(shard).stamp() for shard in shards_of(gtrid)}
-                announce_commit(self._store.node.shards, gtrid, stamps)
+        if commit and self._store.server_of(0).author is not None and holder.records.phase(gtrid) is Phase.PREPARED:
+            self._announce_commit()
         if not holder.records.advance(gtrid, Phase.PREPARED, phase):
             raise error("XAER_NOTA")
         shards = shards_of(gtrid)
@@ -155,6 +154,15 @@ class Claim:
             with suppress(SqlError):  # otherwise the next sweep deletes it
                 holder.records.delete(gtrid)
         self.forget()
+
+    def _announce_commit(self) -> None:
+        stamps = {shard: self._store.server_of(shard).stamp() for shard in shards_of(self.gtrid)}
+        try:
+            announce_commit(self._store.node.shards, self.gtrid, stamps)
+        except SqlError as problem:
+            if problem.errno != _ROLLED_BACK:
+                raise
+            raise error("OUTCOME_UNKNOWN") from None  # only the announcement was rolled back; the client must repeat XA COMMIT
 
     def _has_ended(self, shard: int) -> bool:
         try:

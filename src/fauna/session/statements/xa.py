@@ -113,6 +113,7 @@ class XaTransactions(Transactions):
     # ── rollback by the engine ──
 
     def statement_failed(self, problem: BaseException | None = None) -> None:
+        self._undo_part()
         if self.current is not None and not self.current.is_open:
             self._lost(problem.errno if isinstance(problem, SqlError) else 0)
 
@@ -123,9 +124,7 @@ class XaTransactions(Transactions):
 
     def _lost(self, errno: int) -> None:
         self.own = xa_states.failed(self.own, errno)
-        self.current = None
-        self.explicit = False
-        self.savepoints = []
+        self._reset()
         self._ended(committed=False)
 
     # ── prepare, commit and rollback ──
