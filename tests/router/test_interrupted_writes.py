@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import random
 import time
@@ -19,6 +20,8 @@ from tests.router.shards.support import answer, run
 ATTEMPTS = 600 if os.environ.get("FAUNA_TEST_FULL") else 40
 DEFINITIONS = [
     "CREATE TABLE t (id INT PRIMARY KEY, v INT)",
+    "CREATE TABLE keyed (id INT AUTO_INCREMENT PRIMARY KEY, u INT UNIQUE, v INT)",
+    "INSERT INTO keyed VALUES (1, 1, 0), (2, 2, 0)",
     "CREATE TABLE fired (id INT PRIMARY KEY, v INT)",
     "CREATE TABLE log (id INT PRIMARY KEY, v INT)",
     "INSERT INTO t VALUES (1, 0), (2, 0), (3, 0), (4, 0)",
@@ -27,16 +30,23 @@ DEFINITIONS = [
     "CREATE FUNCTION f() RETURNS INT BEGIN UPDATE log SET v = v + 1; UPDATE own SET v = v + 1; RETURN 1; END",
     "CREATE TRIGGER g AFTER UPDATE ON fired FOR EACH ROW SET @ignored = f()",
 ]
-# What each statement adds to the sums of t and fired, of log, and of the temporary table.
+# What each statement adds to the sums of t, fired and keyed, of log, and of the temporary table.
 EFFECTS = {
     "UPDATE t SET v = v + f()": (4, 4, 4),
     "UPDATE fired SET v = v + 1": (4, 4, 4),
     "SELECT f() FROM t": (0, 4, 4),
     "SET @a = f(), @b = f()": (0, 2, 2),
     "INSERT INTO t SELECT id, 0 FROM fired ON DUPLICATE KEY UPDATE v = t.v + f()": (4, 4, 4),
+    "INSERT INTO keyed VALUES ({new}, -{new}, 1)": (1, 0, 0),
+    "INSERT INTO keyed VALUES (NULL, -{new}, 1), (NULL, -{new} - 1, 1)": (2, 0, 0),
+    "UPDATE keyed SET u = u + 2, v = v + 1 WHERE id <= 2": (2, 0, 0),
     "UPDATE t, own SET t.v = t.v + 1, own.v = own.v + 1": (4, 0, 1),
 }
-SUMS = "SELECT (SELECT SUM(v) FROM t) + (SELECT SUM(v) FROM fired), (SELECT v FROM log), (SELECT v FROM own)"
+SUMS = (
+    "SELECT (SELECT SUM(v) FROM t) + (SELECT SUM(v) FROM fired) + (SELECT SUM(v) FROM keyed), "
+    "(SELECT v FROM log), (SELECT v FROM own)"
+)
+NUMBERS = itertools.count(100, 10)
 TIMED_OUT, ROLLED_BACK = 1969, 1213
 
 
@@ -61,7 +71,7 @@ def test_an_interrupted_statement_leaves_the_earlier_ones(client, statement):
         before = run(client, start, "UPDATE log SET v = v + 100", "UPDATE own SET v = v + 100", SUMS)[0]
         run(client, f"SET max_statement_time = {dice.random() * usual_s:f}")
         started_s = time.monotonic()
-        outcome = answer(client, statement)
+        outcome = answer(client, statement.format(new=next(NUMBERS)))
         usual_s = usual_s * 1.1 if isinstance(outcome, int) else time.monotonic() - started_s
         while answer(client, "SET max_statement_time = 0") == TIMED_OUT:
             pass

@@ -258,18 +258,26 @@ class ShardedTransaction:
 
     @contextmanager
     def writing_to(self, targets: Collection[str], *, locks_sources: bool) -> Iterator[None]:
-        """Run a write statement on the tables with these physical names. A branch locks sources in any case."""
-        outer = self._targets, self._unchecked
+        """Run a write statement on the tables with these physical names. A branch locks sources in any case.
+
+        The checks that follow the last row can fail too, so the statement's savepoint encloses them."""
+        outer, kept = (self._targets, self._unchecked), False
+        has_savepoint = not self.alone or bool(self._savepoints)  # otherwise a failure ends the transaction
         self._targets, self._unchecked = targets, {}
+        if has_savepoint:
+            self.begin_statement()
         try:
             yield
             self._check_unique_values(len(self._unchecked))
             self._raise_counters()
             self._count_moves()
+            kept = True
         finally:
             self._targets, self._unchecked = outer
             for branch in self._branches.values():
                 branch.targets = self._targets
+            if has_savepoint:
+                self.end_statement(keep=kept)
 
     def writing_directly(self, write: DirectWrite, check: Callable[[], None]) -> Steps[Counts | None]:
         """Run a direct write as a whole statement, and commit if the transaction is that statement's own.
@@ -283,7 +291,10 @@ class ShardedTransaction:
         if not self.alone:
             if self.moves.uncounted:
                 yield MAY_BLOCK
-                self._count_moves()
+                try:
+                    self._count_moves()
+                except SqlError as problem:  # a direct write has no savepoint
+                    raise self.abort(error("STOPPED_WITH_TRANSACTION", problem.message)) from None
             if not branch.redo.is_complete:
                 yield MAY_BLOCK
                 self.must_fit()
