@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import os
 import random
+import struct
 import time
 from contextlib import ExitStack
 
@@ -13,9 +14,11 @@ import pytest
 from fauna.errors import SqlError
 from fauna.rowstore.engines import Engine
 from fauna.shard.interrupt import Watch
+from fauna.wire import protocol
 from tests.harness import faunadb
 from tests.router.cluster import sharded_cluster
 from tests.router.shards.support import answer, run
+from tests.unit.wire.raw_client import RawClient, ServerError
 
 ATTEMPTS = 600 if os.environ.get("FAUNA_TEST_FULL") else 40
 DEFINITIONS = [
@@ -93,3 +96,21 @@ def test_a_kill_does_not_interrupt_the_savepoints_of_temporary_tables():
     with pytest.raises(SqlError, match="interrupted"):
         engine.connection.execute("WITH RECURSIVE r AS (SELECT 1 UNION ALL SELECT 1 FROM r) SELECT count(*) FROM r").fetchall()
     engine.close()
+
+
+@pytest.mark.parametrize("start", ["DO 0", "BEGIN"])
+@pytest.mark.parametrize("text", ["UPDATE t SET v = v + f() WHERE id < EXP(?)", "DELETE FROM keyed WHERE id = -EXP(?) * f()"])
+def test_a_bulk_execution_keeps_or_undoes_its_functions_with_its_sets(client, start, text):
+    run(client, "GRANT ALL ON stopped.* TO batches IDENTIFIED VIA mysql_native_password USING PASSWORD('pw')")
+    with RawClient(client.port, "batches", "pw", protocol.MARIADB_CLIENT_STMT_BULK_OPERATIONS) as raw:
+        for statement in ("USE stopped", "CREATE TEMPORARY TABLE own (v INT)", start):
+            raw.ask(protocol.COM_QUERY, statement.encode())
+        head = struct.pack("<IH", raw.prepare(text), protocol.STMT_BULK_FLAG_CLIENT_SEND_TYPES) + b"\xfd\0"
+        before = run(client, SUMS)[0]
+        with pytest.raises(ServerError, match="out of range"):
+            raw.ask(protocol.COM_STMT_BULK_EXECUTE, head + b"\0\x011\0\x012\0\x03999")
+        raw.ask(protocol.COM_QUERY, b"COMMIT AND CHAIN" if start == "BEGIN" else b"DO 0")
+        assert run(client, SUMS) == [before]
+        raw.ask(protocol.COM_STMT_BULK_EXECUTE, head + b"\0\x011\0\x012")
+        raw.ask(protocol.COM_QUERY, b"COMMIT")
+    assert run(client, SUMS)[0][1] > before[1]

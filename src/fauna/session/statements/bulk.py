@@ -34,7 +34,6 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 INLINE_ROWS_MAX: Final = 16
-_POINT: Final = "fauna_bulk"
 Args = Sequence[Stored]
 
 
@@ -182,8 +181,8 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
         if each.sequences:
             session.sequences_ready(each.sequences)
     run_ = run_plans.run_of(session, transaction, context)
-    transaction.savepoint(_POINT)
-    total = Counts()
+    transaction.begin_statement()
+    total, kept = Counts(), False
     try:
         with session.hashes.ahead() if any(each.requirements.hashes for each in plans) else nullcontext():
             for plan, args in planned:
@@ -193,12 +192,9 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
                 _add(total, counts)
                 if run_.forced_id and counts.generated_id:
                     run_ = replace(run_, forced_id=max(counts.generated_id, counts.insert_id) + run_.auto_increment_increment)
-    except BaseException:  # including MustWait: a row may be locked, and the whole bulk restarts
-        if transaction.is_open:
-            transaction.rollback_to(_POINT)
-            transaction.release(_POINT)
-        raise
-    transaction.release(_POINT)
+        kept = True
+    finally:  # after MustWait too: a row may be locked, and the whole bulk restarts
+        transaction.end_statement(keep=kept)
     if isinstance(first, InsertPlan):
         return run_plans.inserted(session, first, context, total, total.records > 1)
     return run_plans.changed(session, first, context, total)
