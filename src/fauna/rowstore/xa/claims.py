@@ -6,8 +6,8 @@ The session holds the xid's named lock on shard 0, which keeps other sessions fr
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final
 
@@ -73,6 +73,17 @@ class ClusterXids:
 
     def prepared(self) -> list[Xid]:
         return sorted([each.xid for each in self._records.where() if each.phase is Phase.PREPARED], key=lambda xid: xid.key)
+
+
+@contextmanager
+def _still_prepared() -> Iterator[None]:
+    """Report the loss of an internal transaction as error 1180. After 1213, the client would take its own for rolled back."""
+    try:
+        yield
+    except SqlError as problem:
+        if problem.errno != _ROLLED_BACK:
+            raise
+        raise error("OUTCOME_UNKNOWN") from None
 
 
 def _enter_mode(store: ShardConnections) -> None:
@@ -145,24 +156,17 @@ class Claim:
     def end(self, *, commit: bool) -> None:
         """Store the decision, and wait until all branches that can be reached have followed it."""
         holder, gtrid, phase = self._holder, self.gtrid, Phase.COMMITTED if commit else Phase.ROLLED_BACK
-        if commit and self._store.server_of(0).author is not None and holder.records.phase(gtrid) is Phase.PREPARED:
-            self._announce_commit()
-        if not holder.records.advance(gtrid, Phase.PREPARED, phase):
-            raise error("XAER_NOTA")
+        with _still_prepared():
+            if commit and self._store.server_of(0).author is not None and holder.records.phase(gtrid) is Phase.PREPARED:
+                stamps = {shard: self._store.server_of(shard).stamp() for shard in shards_of(gtrid)}
+                announce_commit(self._store.node.shards, gtrid, stamps)
+            if not holder.records.advance(gtrid, Phase.PREPARED, phase):
+                raise error("XAER_NOTA")
         shards = shards_of(gtrid)
         if holder.finish(gtrid, phase, shards) or not [shard for shard in shards if not self._has_ended(shard)]:
             with suppress(SqlError):  # otherwise the next sweep deletes it
                 holder.records.delete(gtrid)
         self.forget()
-
-    def _announce_commit(self) -> None:
-        stamps = {shard: self._store.server_of(shard).stamp() for shard in shards_of(self.gtrid)}
-        try:
-            announce_commit(self._store.node.shards, self.gtrid, stamps)
-        except SqlError as problem:
-            if problem.errno != _ROLLED_BACK:
-                raise
-            raise error("OUTCOME_UNKNOWN") from None  # only the announcement was rolled back; the client must repeat XA COMMIT
 
     def _has_ended(self, shard: int) -> bool:
         try:
