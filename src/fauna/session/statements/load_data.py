@@ -23,7 +23,8 @@ from fauna.session.binding import bind, bind_context
 from fauna.session.failures import failed
 from fauna.session.fastpath.bulk_insert import stored_fields
 from fauna.session.routines.replans import RestartCaller, prepare_restart
-from fauna.session.statements.loaded_values import ColumnField, variable_reader, variable_type
+from fauna.session.statements.loaded_bytes import ExactBytes
+from fauna.session.statements.loaded_values import INVALID_BYTES, ColumnField, report_invalid_text, variable_reader, variable_type
 from fauna.session.statements.rewindable_file import RewindableFile
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.postponed import Postponed
@@ -36,7 +37,7 @@ from fauna.sql.infile.layout import Layout
 from fauna.sql.infile.records import Front, records
 from fauna.sql.infile.text import RAW, FileText, separator
 from fauna.sql.user_variables import kept
-from fauna.sqltypes import BLOBS, BYTES, BYTES_MAX, STRINGS, TEXTS, Kind, MustWait, SqlType, Stored
+from fauna.sqltypes import BLOBS, BYTES, BYTES_MAX, CHARS, STRINGS, TEXTS, Kind, MustWait, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -84,7 +85,8 @@ class _Load:
         self.targets = [_whole(target) for target in _targets(self.table, statement)]
         self.file = FileText(must_charset(statement.charset or str(session.variables.values["character_set_database"])))
         self.layout = self._layout()
-        self.copies: list[tuple[int, Column]] = []
+        self.copies: list[tuple[int, Column | None]] = []  # further arguments: a field for a column, or its invalid bytes
+        self.lossy: list[tuple[int, Column]] = []  # the fields that an expression reads as text for a character column
         self.insert = self._insert()
 
     def _layout(self) -> Layout:
@@ -136,7 +138,7 @@ class _Load:
             before = values.pop(column.name, None)  # compute it after its inputs
             if before is not None and column.name.lower() not in markers:
                 value = _with_fields(assignment.value, {**markers, column.name.lower(): before})
-            values[column.name] = value
+            values[column.name] = self._with_exact_bytes(column, value)
             markers.pop(column.name.lower(), None)
         replacing = statement.duplicates == "REPLACE"
         return ast.Insert(statement.table, tuple(values), (tuple(values.values()),), replace=replacing, ignore=True)
@@ -147,8 +149,20 @@ class _Load:
             return value
         if column.generated or column.is_hashed or column.sql_type.kind is Kind.TIMESTAMP and not column.nullable:
             return value  # INSERT converts these itself; for such a TIMESTAMP, NULL means the current time
-        self.copies.append((value.index, column))
+        return self._copy(value.index, column)
+
+    def _copy(self, field: int, column: Column | None = None) -> ast.Marker:
+        self.copies.append((field, column))
         return ast.Marker(len(self.targets) + len(self.copies) - 1)
+
+    def _with_exact_bytes(self, column: Column, value: ast.Expr) -> ast.Expr:
+        if self.file.binary:
+            return value
+        rewriter = ExactBytes({at for at, target in enumerate(self.targets) if target.column is None}, self._copy)
+        value = rewriter.rewritten(value, is_stored_as_bytes=column.sql_type.kind in BYTES and not column.is_hashed)
+        if column.sql_type.kind in CHARS or column.is_hashed:
+            self.lossy += [(field, column) for field in sorted(rewriter.as_text)]
+        return value
 
     def run(self, pieces: Iterator[bytes]) -> Result:
         """Load the file. A lock wait or a new plan in a trigger undoes the statement, which then starts again in this thread."""
@@ -265,7 +279,7 @@ class _Load:
         """Return the argument types: the fields as their columns store them, followed by the copies."""
         variable = variable_type(self.file)
         fields = [target.column.sql_type if target.column is not None else variable for target in self.targets]
-        return (*fields, *[column.sql_type for _, column in self.copies])
+        return (*fields, *[column.sql_type if column is not None else INVALID_BYTES for _, column in self.copies])
 
     def _warn(self, plan: InsertPlan, context: StatementContext) -> None:
         """Add the warnings about the statement itself."""
@@ -287,7 +301,10 @@ class _Load:
             ColumnField(file, table, target.column, context, _now_of(now, target.column)) if target.column is not None else None
             for target in self.targets
         ]
-        copies = [(at, ColumnField(file, table, column, context, "", named=True).read) for at, column in self.copies]
+        copies = [
+            (at, ColumnField(file, table, column, context, "", named=True).read if column is not None else file.invalid_bytes)
+            for at, column in self.copies
+        ]
         variable = variable_reader(file)
         readers = [column.read if column is not None else variable for column in columns]
         count, fixed = len(readers), bool(self.layout.widths)
@@ -305,6 +322,8 @@ class _Load:
                 if len(row) < count:
                     row += [None if column is None else column.missing(fixed=fixed) for column in columns[len(row) :]]
                 row += [read(record[at] if at < len(record) else None) for at, read in copies]
+                for at, lossy in self.lossy:
+                    report_invalid_text(file, table, lossy, record[at] if at < len(record) else None)
                 number, left_out = context.row, context.left_out
                 yield row
                 if context.left_out > left_out:  # not counted

@@ -19,12 +19,14 @@ from fauna.sql.convert.modes import Reporter
 from fauna.sql.infile.records import RECORD_MAX
 from fauna.sql.infile.text import RAW, FileText, shown
 from fauna.sql.runtime.declared import checked
-from fauna.sqltypes import BYTES, CHARS, STRINGS, Kind, SqlType, Stored, varchar
+from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, STRINGS, Kind, SqlType, Stored, varchar
 
 Read = Callable[[str | None], Stored]
 Convert = Callable[[Stored], Stored]
 _TEXT: Final = varchar(65535, "utf8mb4_general_ci")
 _BYTES: Final = SqlType(Kind.VARBINARY, 65535, collation="binary")
+INVALID_BYTES: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
+"""The type of `FileText.invalid_bytes` as an argument."""
 
 
 class ColumnField:
@@ -133,6 +135,22 @@ def variable_reader(file: FileText) -> Read:
     return lambda field: field if field is None or field.isascii() else shown(file.text_of(field))
 
 
+def report_invalid_text(file: FileText, table: Table, column: Column, field: str | None) -> None:
+    """Report condition 1366 if a field from which the column is computed has invalid bytes."""
+    if field is not None and file.invalid_bytes(field) is not None:
+        text = file.text_of(field)
+        _report(file, Reporter(StoreLabel(table.schema, table.name, column.name)), text[_first_difference(shown(text), text) :])
+
+
+def _first_difference(fitted: str, text: str) -> int:
+    return next(at for at, (char, was) in enumerate(zip(fitted, text, strict=True)) if char != was)
+
+
+def _report(file: FileText, reporter: Reporter, text: str) -> None:
+    rest = file.bytes_of(text)
+    reporter.incorrect("string", rest if len(rest) <= SHOWN_BYTES else rest[:SHOWN_BYTES] + b"...")
+
+
 def _character_text(
     file: FileText, target: SqlType, reporter: Reporter, context: StatementContext
 ) -> Callable[[str, Convert | None], Stored]:
@@ -147,11 +165,10 @@ def _character_text(
             fitted = found[0]
         if fitted == text:
             return convert(text) if convert is not None else text
-        first = next(at for at, (char, was) in enumerate(zip(fitted, text, strict=True)) if char != was)
+        first = _first_difference(fitted, text)
         if first >= reach:
             return convert(fitted) if convert is not None else fitted
-        rest = file.bytes_of(text[first:])
-        reporter.incorrect("string", rest if len(rest) <= SHOWN_BYTES else rest[:SHOWN_BYTES] + b"...")
+        _report(file, reporter, text[first:])
         context.muted = True  # one warning for one value
         try:
             return convert(fitted) if convert is not None else fitted

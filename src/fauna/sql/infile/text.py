@@ -83,6 +83,11 @@ class FileText:
             return _LONG.sub(lambda found: "".join(chr(_LOST_FIRST + byte) for byte in found[0].encode()), text)
         return text
 
+    def invalid_bytes(self, field: str | None) -> bytes | None:
+        """Return the bytes of a field that is not valid in the character set, and None for any other."""
+        is_valid = field is None or field.isascii() or _LOST.search(self.text_of(field)) is None
+        return None if field is None or is_valid else field.encode(RAW)
+
     def bytes_of(self, text: str) -> bytes:
         """Return the bytes that `text` was in the file."""
         return text.encode(self.charset.codec, self._errors)
