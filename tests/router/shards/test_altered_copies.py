@@ -8,7 +8,7 @@ from contextlib import ExitStack
 import pymysql
 import pytest
 
-from tests.router.shards.support import run
+from tests.router.shards.support import errno, run
 
 ROWS = 300
 
@@ -30,3 +30,11 @@ def test_snapshots_from_before_and_during_a_copy(shards, client, change):
                 assert run(reader, "SELECT COUNT(*), COUNT(x) FROM t") == [(ROWS, ROWS)]
             except pymysql.OperationalError as problem:
                 assert problem.args[0] == 1412
+
+
+def test_ignore_drops_no_row_of_a_referenced_table(client):
+    run(client, "CREATE TABLE p (id INT PRIMARY KEY, z INT, s VARCHAR(9))", "INSERT INTO p VALUES (1, 0, 'long'), (2, 0, 'b')")
+    run(client, "CREATE TABLE c (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (id))", "INSERT INTO c VALUES (1), (2)")
+    assert errno(client, "ALTER IGNORE TABLE p ADD UNIQUE (z)") == 1062
+    assert errno(client, "ALTER IGNORE TABLE p ADD CHECK (id = 1)") == 4025
+    assert run(client, "ALTER IGNORE TABLE p MODIFY s CHAR(2)", "SELECT s FROM p ORDER BY id") == [("lo",), ("b",)]

@@ -215,10 +215,10 @@ class _Change:
             return [f"ALTER COLUMN {ROW_KEY} SET DEFAULT ({definitions.ROW_KEY_VALUE})"] * renews
         if self._old.row_key:
             return [f"DROP COLUMN {ROW_KEY}"]
-        self._add_filled(f"{ROW_KEY}_new", "binary(16)", Fill(definitions.ROW_KEY_VALUE))
+        self._add_filled(f"{ROW_KEY}_new", "binary(16)", Fill(definitions.ROW_KEY_VALUE), strict=False)
         return [f"CHANGE COLUMN {ROW_KEY}_new {ROW_KEY} {definitions.ROW_KEY_COLUMN} {place}"]
 
-    def _add_filled(self, name: str, column_type: str, fill: Fill) -> None:
+    def _add_filled(self, name: str, column_type: str, fill: Fill, *, strict: bool = True) -> None:
         """Add an invisible column.  Its default serves the rows that clients insert while the others are filled."""
         if any(trigger.native and trigger.event == "UPDATE" for trigger in self._old.triggers):
             raise unsupported(
@@ -231,7 +231,7 @@ class _Change:
         self.prepare += [
             Step(f"ALTER TABLE {table} ADD COLUMN {name} {column_type} NULL INVISIBLE", undo),
             Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({fill.text})"),
-            Step(fill_statement(self._old, name, fill.text), settings=", ".join([_STRICT, *fill.settings])),
+            Step(fill_statement(self._old, name, fill.text), settings=", ".join([*[_STRICT] * strict, *fill.settings])),
         ]
 
     # ── keys and constraints ──

@@ -84,7 +84,8 @@ def alteration_of(
     assert isinstance(statement, ast.AlterTable)
     action = next((each for each in statement.actions if isinstance(each, ast.PartitionAction)), None)
     if action is None or isinstance(action, actions.RemovePartitioning):
-        on_copy = alter_table(replace(statement, lock=""), staged(old), staged(new), zone, fills)
+        ignore = statement.ignore and not after.children_of(new)  # the copy has no foreign keys that would keep a parent's rows
+        on_copy = alter_table(replace(statement, lock="", ignore=ignore), staged(old), staged(new), zone, fills)
     else:
         on_copy = alter_partitions(action, staged(old), staged(new), lambda name: (SHARED, name.name))
     on_copy = in_database(on_copy, old.schema)  # a default may name a sequence without its database

@@ -246,7 +246,7 @@ class ClusterDdl:
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
         wait_s = _lock_wait_s(session)
-        settings = _settings(session, intent.script.time_zone) | {"lock_wait_timeout": str(wait_s)}
+        settings = _settings(session, statement, intent.script.time_zone) | {"lock_wait_timeout": str(wait_s)}
         has_locks = session.remote is not None and session.remote.holds_table_locks
         exclusion: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
         if has_locks:
@@ -328,9 +328,11 @@ def _statement_time(session: State) -> datetime.datetime:
     return datetime.datetime.fromisoformat(session.now(utc=True)).replace(tzinfo=datetime.UTC)
 
 
-def _settings(session: State, zone: str) -> dict[str, str]:
+def _settings(session: State, statement: ast.Statement, zone: str) -> dict[str, str]:
     values = session.variables.values
     modes = session.current_scope().settings.sql_mode & _OF_VALUES
+    if isinstance(statement, ast.AlterTable) and statement.ignore:  # the script of a referenced table lacks IGNORE
+        modes -= STRICT_MODES
     settings = {name: str(int(values[name])) for name in _AS_IN_SESSION}
     settings["time_zone"] = checked_system_zone(thorough=True) if zone == "SYSTEM" else quote_text(zone)
     now = _statement_time(session)
