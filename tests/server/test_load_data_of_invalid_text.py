@@ -41,3 +41,17 @@ def test_an_expression_keeps_the_bytes_or_warns(clients, tmp_path, charset, colu
         warnings = run(client, f"CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, c {column})", load, "SHOW WARNINGS")
         found.append((warnings, run(client, "SELECT * FROM t ORDER BY id")))
     assert found[0] == found[1]
+
+
+@pytest.mark.parametrize("clause", ["", "CHARACTER SET utf8mb4"])
+@pytest.mark.parametrize(("database", "connection"), [("bin", "general_ci"), ("general_ci", "bin"), ("unicode_ci", "general_ci")])
+def test_a_variable_has_the_collation_of_the_database(clients, tmp_path, database, connection, clause):
+    (tmp_path / "f").write_text("x\nX\nß\n")
+    found = []
+    for client in clients:
+        run(client, f"ALTER DATABASE invalid_text COLLATE utf8mb4_{database}", f"SET NAMES utf8mb4 COLLATE utf8mb4_{connection}")
+        run(client, "CREATE OR REPLACE TABLE t (id SERIAL, c TEXT)")
+        run(client, f"LOAD DATA LOCAL INFILE '{tmp_path}/f' INTO TABLE t {clause} (@v) SET c = CONCAT(@v = 'X', @v = 'ss')")
+        found.append(run(client, "SELECT c, COLLATION(@v) FROM t ORDER BY id"))
+        run(client, "ALTER DATABASE invalid_text COLLATE utf8mb4_general_ci", "SET NAMES utf8mb4")
+    assert found[0] == found[1]

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, fields, is_dataclass, replace
 from itertools import chain
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from fauna import native
 from fauna.access.secrets.hashes import HashesPending
@@ -14,6 +14,7 @@ from fauna.catalog.charsets import charset_of, must_charset
 from fauna.catalog.schema import Column, Table
 from fauna.errors import STOPPED, SqlError, error, unsupported
 from fauna.parser import ast
+from fauna.parser.trees import replaced
 from fauna.plan.context import StatementContext
 from fauna.plan.writing import InsertPlan
 from fauna.result import LocalInfile, Result
@@ -84,6 +85,7 @@ class _Load:
         self.table = loaded_table(bind_context(session, SlotTypes()), statement.table)
         self.targets = [_whole(target) for target in _targets(self.table, statement)]
         self.file = FileText(must_charset(statement.charset or str(session.variables.values["character_set_database"])))
+        self.variable_type = variable_type(self.file, "" if statement.charset else session.variables.values["collation_database"])
         self.layout = self._layout()
         self.copies: list[tuple[int, Column | None]] = []  # further arguments: a field for a column, or its invalid bytes
         self.lossy: list[tuple[int, Column]] = []  # the fields that an expression reads as text for a character column
@@ -138,7 +140,7 @@ class _Load:
             before = values.pop(column.name, None)  # compute it after its inputs
             if before is not None and column.name.lower() not in markers:
                 value = _with_fields(assignment.value, {**markers, column.name.lower(): before})
-            values[column.name] = self._with_exact_bytes(column, value)
+            values[column.name] = self._reading_variables(column, value)
             markers.pop(column.name.lower(), None)
         replacing = statement.duplicates == "REPLACE"
         return ast.Insert(statement.table, tuple(values), (tuple(values.values()),), replace=replacing, ignore=True)
@@ -155,14 +157,21 @@ class _Load:
         self.copies.append((field, column))
         return ast.Marker(len(self.targets) + len(self.copies) - 1)
 
-    def _with_exact_bytes(self, column: Column, value: ast.Expr) -> ast.Expr:
+    def _reading_variables(self, column: Column, value: ast.Expr) -> ast.Expr:
+        """Let an assignment read the fields of variables with their own collation, and with their invalid bytes."""
         if self.file.binary:
             return value
-        rewriter = ExactBytes({at for at, target in enumerate(self.targets) if target.column is None}, self._copy)
+        variables = {at for at, target in enumerate(self.targets) if target.column is None}
+        rewriter = ExactBytes(variables, self._copy)
         value = rewriter.rewritten(value, is_stored_as_bytes=column.sql_type.kind in BYTES and not column.is_hashed)
         if column.sql_type.kind in CHARS or column.is_hashed:
             self.lossy += [(field, column) for field in sorted(rewriter.as_text)]
-        return value
+        # A bare parameter would yield to the connection's collation, as a literal does.
+        text = ast.TypeName("CHAR", charset=self.file.charset.name, collation=self.variable_type.collation)
+        with_casts = replaced(
+            value, lambda node: ast.Cast(node, text) if isinstance(node, ast.Marker) and node.index in variables else None
+        )
+        return cast(ast.Expr, with_casts)
 
     def run(self, pieces: Iterator[bytes]) -> Result:
         """Load the file. A lock wait or a new plan in a trigger undoes the statement, which then starts again in this thread."""
@@ -277,8 +286,7 @@ class _Load:
 
     def _types(self) -> tuple[SqlType, ...]:
         """Return the argument types: the fields as their columns store them, followed by the copies."""
-        variable = variable_type(self.file)
-        fields = [target.column.sql_type if target.column is not None else variable for target in self.targets]
+        fields = [target.column.sql_type if target.column is not None else self.variable_type for target in self.targets]
         return (*fields, *[column.sql_type if column is not None else INVALID_BYTES for _, column in self.copies])
 
     def _warn(self, plan: InsertPlan, context: StatementContext) -> None:
@@ -374,7 +382,7 @@ class _Load:
         """Set the user variables to a record's fields."""
         named = {target.variable: value for target, value in zip(self.targets, row, strict=False) if target.variable}
         if named:
-            sql_type = variable_type(self.file)
+            sql_type = self.variable_type
             self.session.variables.user_defined.update({name: kept(sql_type, value) for name, value in named.items()})
             self.session.scope_changed()
 

@@ -123,9 +123,10 @@ def _bytes_reader(convert: Convert | None, null: Callable[[], Stored]) -> Read:
     return lambda field: null() if field is None else convert(field.encode(RAW))
 
 
-def variable_type(file: FileText) -> SqlType:
-    """Return the type of a user variable that receives a field."""
-    return _BYTES if file.binary else varchar(65535, file.charset.default_collation)
+def variable_type(file: FileText, preferred: str) -> SqlType:
+    """Return the type of a user variable that receives a field.  It has the `preferred` collation if that suits the file."""
+    is_suitable = bool(preferred) and charset_of(preferred) is file.charset
+    return _BYTES if file.binary else varchar(65535, preferred if is_suitable else file.charset.default_collation)
 
 
 def variable_reader(file: FileText) -> Read:
