@@ -14,6 +14,8 @@ from fauna.sqltypes import BYTES, DEFAULT_COLLATION, FLOATS, INTEGERS, TEMPORAL,
 
 INT_DIGITS: Final = 10  # shorter integers surely fit an INT
 UNDEFINED: Final = SqlType(Kind.LONGBLOB, (1 << 32) - 1)
+"""The type of a variable that has only ever been NULL."""
+BINARY: Final = UNDEFINED.with_(collation="binary")
 
 
 def type_in_variable(sql_type: SqlType) -> SqlType:
@@ -25,15 +27,17 @@ def type_in_variable(sql_type: SqlType) -> SqlType:
         return SqlType(Kind.DOUBLE, 23, 31)
     if kind is Kind.DECIMAL:
         return sql_type
-    if kind in BYTES or kind is Kind.NULL:
+    if kind is Kind.NULL or sql_type is UNDEFINED:
         return UNDEFINED
+    if kind in BYTES:
+        return BINARY
     return SqlType(Kind.LONGTEXT, (1 << 32) - 1, collation=sql_type.collation or DEFAULT_COLLATION)
 
 
 def assignment_type(sql_type: SqlType) -> SqlType:
     """Return the type of `@name := value` itself: that of the variable, but text is as long as the value."""
     target = type_in_variable(sql_type)
-    if target == UNDEFINED or sql_type.kind in TEXTS:
+    if target.kind is Kind.LONGBLOB or sql_type.kind in TEXTS:
         return sql_type
     if target.kind is Kind.BIGINT and width(sql_type) < INT_DIGITS:
         return SqlType(Kind.INT, width(sql_type), unsigned=target.unsigned)
@@ -48,7 +52,7 @@ def kept(sql_type: SqlType, value: Stored) -> tuple[SqlType, Stored]:
     if sql_type.kind in TEMPORAL or sql_type.kind in (Kind.ENUM, Kind.SET, Kind.BIT, Kind.YEAR):
         function = conversion(sql_type, target, Mode.IMPLICIT)
         return target, function(value) if function is not None else value
-    return target, value
+    return BINARY if target is UNDEFINED else target, value
 
 
 def store(variables: dict[str, tuple[SqlType, Stored]], name: str, new: tuple[SqlType, Stored]) -> None:

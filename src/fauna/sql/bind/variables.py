@@ -17,7 +17,7 @@ from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
 from fauna.sql.bind.merge import value_type, with_implicit_collation
 from fauna.sql.bind.secret_values import check_assigned
-from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
+from fauna.sql.user_variables import BINARY, UNDEFINED, assignment_type, type_in_variable
 from fauna.sqltypes import (
     BIGINT_TYPE,
     DECIMAL_DIGITS_MAX,
@@ -79,6 +79,8 @@ def _type_to_read(binder: Binder, name: str) -> SqlType:
             with suppress(SqlError):
                 later = type_in_variable(binder.scalar(value).type)
                 if _has_more_digits(later, sql_type) or later.kind is Kind.LONGTEXT and users.type_now(name) == UNDEFINED:
+                    sql_type = later
+                elif later == BINARY and sql_type.kind in (Kind.LONGTEXT, Kind.LONGBLOB):  # bytes hold text, but not the reverse
                     sql_type = later
     if sql_type == UNDEFINED:
         return SqlType(Kind.LONGTEXT, (1 << 32) - 1, collation=binder.context.scope.collation)

@@ -36,7 +36,7 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.catalog.charsets import find_charset, must_charset
+from fauna.catalog.charsets import Charset, charset_of, find_charset, must_charset
 from fauna.catalog.values import text_of
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.long_strings import by_pieces
@@ -119,9 +119,19 @@ def _uv_get(name: str, key: str) -> Any:
     wanted = type_of_key(key)
     if wanted.kind is Kind.BIGINT and not wanted.unsigned and _exceeds_bigint(*found):
         raise error("DATA_OUT_OF_RANGE", "BIGINT", f"@{name}; start it with CAST(0 AS UNSIGNED) or 0.0")
+    if wanted.kind is Kind.LONGTEXT and found[0] == user_variables.BINARY:
+        return _as_valid_text(name, found[1], charset_of(wanted.collation))
     differs = found[0].kind is not wanted.kind or wanted.kind is Kind.DECIMAL  # a DECIMAL's scale is part of its value
     convert = conversion(found[0], wanted, Mode.IMPLICIT) if differs else None
     return convert(found[1]) if convert is not None else found[1]
+
+
+def _as_valid_text(name: str, value: Any, charset: Charset) -> str:
+    """Return the text of a variable that has become binary during a statement, which has bound it as text."""
+    text = _read(value, charset.codec)
+    if not isinstance(text, str):
+        raise unsupported(f"a statement in which @{name} changes from text to bytes; first run SET @{name} = BINARY ''")
+    return text
 
 
 def _exceeds_bigint(sql_type: SqlType, value: Any) -> bool:
