@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from fauna.catalog.foreign_keys import constraint_text, naming
 from fauna.catalog.partitioning import Partition, Partitioning, Place
 from fauna.catalog.partitions import condition, condition_of_places
 from fauna.catalog.schema import Table
@@ -104,8 +105,15 @@ def _drop(work: DdlWork, table: Table, by: Partitioning, action: DropPartitions)
     if len(gone) == len(by.partitions):
         raise error("DROP_LAST_PARTITION")
     if gone:
+        _must_be_unreferenced(work, table)
         partition_rows.delete(work, table, condition(by, gone))
     return replace(table, partitioning=_without(by, gone))
+
+
+def _must_be_unreferenced(work: DdlWork, table: Table) -> None:
+    """Refuse to remove rows that others may refer to, as TRUNCATE does, because no foreign key action would run."""
+    for child, key in work.catalog.children_of(table) if work.context.foreign_key_checks else ():
+        raise naming(error("TRUNCATE_ILLEGAL_FK", constraint_text(child, key, whole_parent=True)), child, key)
 
 
 def _without(by: Partitioning, positions: Iterable[int]) -> Partitioning:
@@ -115,6 +123,7 @@ def _without(by: Partitioning, positions: Iterable[int]) -> Partitioning:
 
 def _truncate(work: DdlWork, table: Table, by: Partitioning, action: TruncatePartitions) -> Table:
     places = [_place(table, by, name) for name in action.names]
+    _must_be_unreferenced(work, table)
     partition_rows.delete(work, table, condition_of_places(by, places) if places else "true")
     return replace(table, partitioning=replace(by))
 
@@ -166,6 +175,7 @@ def _exchange(work: DdlWork, table: Table, by: Partitioning, action: ExchangePar
     inside = condition_of_places(by, [place])
     if action.validation or by.refuses:
         partition_rows.must_fit(work, other, inside if action.validation else condition(by, range(len(by.partitions))))
+    _must_be_unreferenced(work, table)
     partition_rows.exchange(work, table, inside, other)
     work.put(replace(other))  # its rows change
     return replace(table, partitioning=replace(by))
@@ -183,6 +193,7 @@ def _to_table(work: DdlWork, table: Table, by: Partitioning, action: PartitionTo
         raise error("TABLE_EXISTS", action.table.name)
     made = replace(like(work, table, schema, action.table.name), partitioning=None)
     partition_rows.must_be_movable(table)
+    _must_be_unreferenced(work, table)
     work.put(made)
     work.script += tables.create_whole(made, work.context)
     partition_rows.move_out(work, table, condition(by, gone), made)

@@ -132,3 +132,17 @@ def test_rows_that_go_between_partitions_and_tables_keep_ids_of_their_own(tmp_pa
         for table, rows in (("t", 40), ("spare", 50)):  # rows that are gathered are told apart by their ids
             assert len(db.query(f"SELECT id FROM {table} UNION ALL SELECT 0 FROM seq_1_to_1")) == rows + 1
         assert {row.state for row in db.verify()} == {"ok"}
+
+
+@pytest.mark.parametrize(
+    "action", ["DROP PARTITION m1", "TRUNCATE PARTITION m1", "TRUNCATE PARTITION ALL", "CONVERT PARTITION m1 TO TABLE january"]
+)
+def test_a_referenced_partition_is_removed_only_without_foreign_key_checks(db: Database, action: str) -> None:
+    db.query("CREATE TABLE spare (id INT, at DATE, FOREIGN KEY (id, at) REFERENCES log (id, at) ON DELETE CASCADE)")
+    try:
+        with pytest.raises(database.Error, match="referenced in a foreign key"):
+            db.query(f"ALTER TABLE log {action}")
+        db.query(f"SET STATEMENT foreign_key_checks = 0 FOR ALTER TABLE log {action}")
+        assert not counted(db).get("m1")
+    finally:
+        db.query("DROP TABLE IF EXISTS spare, january")

@@ -31,6 +31,8 @@ def must_get_exchangeable_table(work: DdlWork, table: Table, name: ast.TableName
         raise error("PARTITION_EXCHANGE_PART_TABLE", other.name)
     if other.foreign_keys or list(foreign_keys.other_references(work.catalog, other)):
         raise error("PARTITION_EXCHANGE_FOREIGN_KEY", other.name)
+    if table.foreign_keys and work.context.foreign_key_checks:  # nothing would check the rows that arrive
+        raise error("PARTITION_EXCHANGE_FOREIGN_KEY", table.name)
     if _form(table) != _form(other):
         raise error("TABLES_DIFFERENT_METADATA")
     if work.catalog.slots.shards > 1 and _placed(table) != _placed(other):
