@@ -92,7 +92,10 @@ def _along(layout: Layout, path: Path, conditions: tuple[Condition, ...], wanted
         rows = _ROWS_PER_VALUE
     parts = path.parts if path.sorts and layout.key else ()
     order = (*parts, *[part for part in layout.key_order if part.position not in dict(parts)])
-    sorted_order = _sorted(layout, order, wanted, {at for at, found in operators.items() if "=" in found})
+    # MariaDB would sort, and so lock, all rows if ORDER BY named a column that is always NULL out of its index's order.
+    nulls = {at for at, found in operators.items() if "IS NULL" in found and at not in layout.key}
+    varying, asked = ([part for part in each if part.position not in nulls] for each in (order, wanted))
+    sorted_order = _sorted(layout, tuple(varying), asked, {at for at, found in operators.items() if "=" in found})
     return Scan(conditions, (), sorted_order or order, bool(sorted_order), rows < _TABLE_ROWS, rows, _ROUND_TRIP + rows)
 
 

@@ -53,3 +53,14 @@ def test_a_large_batch_leaves_the_other_jobs_free(shards, client):
         assert len(shards.node.query("SELECT id FROM relay.q FOR UPDATE SKIP LOCKED")) == 20
     finally:
         run(client, "ROLLBACK")
+
+
+@pytest.mark.parametrize("placement", ["SINGLE", "PARTITION BY KEY (id)"])
+def test_a_search_for_null_locks_only_the_first_rows(shards, client, placement):
+    run(client, f"CREATE TABLE jobs (id INT PRIMARY KEY, priority INT, worker CHAR(9), KEY (worker, priority, id)) {placement}")
+    run(client, "INSERT INTO jobs SELECT seq, -seq, IF(seq % 10, NULL, 'w') FROM seq_1_to_200")
+    claim = "SELECT id FROM jobs WHERE worker IS NULL ORDER BY priority, id LIMIT 2 FOR UPDATE"
+    with shards.node.connect(database="relay") as second:
+        assert run(client, "BEGIN", claim) == [(199,), (198,)]
+        assert len(run(second, "SELECT id FROM jobs FOR UPDATE SKIP LOCKED")) >= 190
+        assert len(run(second, f"{claim} SKIP LOCKED")) == 2
