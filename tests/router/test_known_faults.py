@@ -462,3 +462,12 @@ def test_a_temporary_table_whose_creation_was_rolled_back_skips_no_numbers(root,
         undo,
     )
     assert run(root, "INSERT INTO e (n) SELECT NEXTVAL(q) FROM t", "COMMIT", "SELECT * FROM e") == [(1, 1), (2, 2), (3, 3)]
+
+
+@pytest.mark.parametrize("statement", ["SELECT id FROM t", "UPDATE t SET v = 1", "DO 0"])
+@pytest.mark.parametrize(("own", "given"), [("", "NO_BACKSLASH_ESCAPES"), ("NO_BACKSLASH_ESCAPES", "")])
+def test_the_mode_of_set_statement_does_not_change_how_a_driver_escapes(root, own, given, statement):
+    run(root, f"SET sql_mode = '{own}'", f"SET STATEMENT sql_mode = '{given}' FOR {statement}")
+    with root.cursor() as cursor:
+        cursor.execute("SELECT %s", ("C:\\new",))
+        assert cursor.fetchone() == ("C:\\new",)

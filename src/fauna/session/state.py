@@ -149,6 +149,7 @@ class State:
         self.diagnostics: Diagnostics = Diagnostics()
         self.scope: PlanScope
         self.used_flags: set[int] = set()  # the parser flags of all its scopes so far
+        self.outer_sql_mode: str | None = None  # the one that SET STATEMENT has replaced; drivers escape strings by it
         self.scope_is_old = True
         self.remote: RowStore | None = instance.node.open_store(self) if instance.node is not None else None
         self.forget()
@@ -260,7 +261,7 @@ class State:
             slots,
             slots is not catalog.slots,
             flags,
-            status_of(values),
+            status_of(values if self.outer_sql_mode is None else {**values, "sql_mode": self.outer_sql_mode}),
             home,
             bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & modes),
             "ERROR_FOR_DIVISION_BY_ZERO" in modes,

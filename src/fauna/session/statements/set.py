@@ -213,11 +213,15 @@ def _held_for_later_results(session: State, inside: dict[str, Any], result: Resu
 def _held_again(session: State, inside: dict[str, Any]) -> Iterator[None]:
     """Apply the values in `inside` within the context, and update them for the statement's next part."""
     outside = {name: session.variables.values[name] for name in inside}
+    outer_sql_mode = session.outer_sql_mode
+    if outer_sql_mode is None:
+        session.outer_sql_mode = outside.get("sql_mode")
     session.variables.values.update(inside)
     session.scope_changed()
     try:
         yield
     finally:
+        session.outer_sql_mode = outer_sql_mode
         inside.update({name: session.variables.values[name] for name in outside})
         session.variables.values.update(outside)
         session.scope_changed()
@@ -231,6 +235,9 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
     before, names_set_before = dict(session.variables.values), dict(session.variables.names_set)
     insert_id = session.diagnostics.last_insert_id
     held: set[str] = set()
+    outer_sql_mode = session.outer_sql_mode
+    if outer_sql_mode is None and any(item.name.lower() == "sql_mode" for item in settings):
+        session.outer_sql_mode = before["sql_mode"]
     try:
         if _assign_all(session, settings, {}, []):
             table_access.check_commit(session)
@@ -244,6 +251,7 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
         held |= {name for name, value in session.variables.values.items() if value != before.get(name)}
         yield held
     finally:
+        session.outer_sql_mode = outer_sql_mode
         if held:
             before |= {name: value for name, value in session.variables.values.items() if name not in held}
             names_set_before |= {name: None for name in session.variables.names_set if name not in held}
