@@ -167,6 +167,7 @@ class Numbers:
         with counter.lock:
             if self._intervals == 1 and not self._forced and counter.next == self._left:
                 counter.next = self._left = self._before
+                self._end = self._intervals = self._rows_left = 0  # under IGNORE, the next row must reserve again
 
     def given(self, number: int) -> None:
         """Record that a row supplied its own value."""
