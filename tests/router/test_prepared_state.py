@@ -113,3 +113,18 @@ def test_single_and_bulk_executions_share_their_types(group, client):
         assert run(client, "SELECT v FROM t ORDER BY id") == [(1,), (2.5,), (3.5,), (4.5,)]
     finally:
         run(client, "DROP USER batches")
+
+
+@pytest.mark.parametrize("between", [False, True])
+def test_long_data_after_a_number_stays_text(client, between):
+    run(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, s TEXT)")
+    insert = Statement(client, "INSERT INTO t (s) VALUES (?)")
+    run(client, "BEGIN")
+    insert.execute(struct.pack("<q", 5), BIGINT)
+    if between:
+        run(client, "SET plan_all_statements = ON")
+        insert.execute(b"\1x", STRING)
+        run(client, "SET plan_all_statements = OFF")
+    insert.long_data(b"long")
+    insert.execute(b"", STRING)
+    assert run(client, "COMMIT", "SELECT s FROM t ORDER BY id DESC LIMIT 1") == [("long",)]

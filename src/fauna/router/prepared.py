@@ -186,6 +186,7 @@ class RouterPrepared:
         prepared = self._prepared[number]
         is_lost = not prepared.backend_id  # its tables were missing when the session got its connection
         passes = not is_lost and self._passes(statement) and not prepared.exceeds(self._local_statements.long_bytes_max)
+        passes = passes and not (prepared.not_text and prepared.would_misread)
         if passes and statement.route.hazards is not Hazard.NONE:
             passes = not has_too_many_groups(statement.route.hazards, statement.text, [payload, *prepared.long_data])
         route = statement.route if passes else replace(statement.route, passes=False)

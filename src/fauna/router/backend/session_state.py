@@ -12,6 +12,7 @@ from fauna.wire.protocol import COM_STMT_EXECUTE
 _NUMBER_END: Final = 5
 _RUNS_TRIGGERS: Final = f"{OWN_TRIGGERS}=1"
 _LONG_DATA_HEAD_BYTES: Final = 7
+_TEXT_OR_NULL: Final = frozenset({0x06, 0x0F, *range(0xF9, 0xFF)})  # NULL, VARCHAR, the BLOBs, VAR_STRING and STRING
 
 
 @dataclass(slots=True)
@@ -27,6 +28,7 @@ class Prepared:
     has_sent_types  the current server has those types
     long_data   the COM_STMT_SEND_LONG_DATA commands of the current execution; `next_long_data` has those of the next
     cursor      it has an open cursor
+    not_text    the parameters that have had a type other than a string or NULL
     """
 
     number: int
@@ -41,6 +43,7 @@ class Prepared:
     next_long_data: list[bytes] = field(default_factory=list)
     long_bytes: int = 0
     cursor: bool = False
+    not_text: set[int] = field(default_factory=set)
 
     @property
     def is_ready(self) -> bool:
@@ -60,11 +63,18 @@ class Prepared:
         """Tell whether the current execution has too much long data."""
         return bool(self.long_data) and self.long_bytes > bytes_max
 
+    @property
+    def would_misread(self) -> bool:
+        """Tell whether MariaDB could store garbage for the current long data, which it reads as the parameter's last type."""
+        return any(int.from_bytes(each[_NUMBER_END:_LONG_DATA_HEAD_BYTES], "little") in self.not_text for each in self.long_data)
+
     def begin_execution(self, payload: bytes) -> None:
         """Take a client's new execution.  Its types and its long data count even if it fails before any server sees it."""
         self.long_data, self.next_long_data = self.next_long_data, []
         self.cursor = False
         if types := sent_types(payload, self.parameters):
+            if types != self.types:
+                self.not_text |= {at for at, code in enumerate(self.types[::2]) if code not in _TEXT_OR_NULL}
             self.types, self.has_sent_types = types, False
 
     def for_local_session(self, payload: bytes) -> bytes:
