@@ -630,12 +630,12 @@ def _now(name: str) -> Callable[[Stream], Expr]:
 
 
 def _interval(p: Stream) -> Expr:
-    """Parse INTERVAL n unit + date.  (The function INTERVAL(…) is among the special calls.)."""
+    """Parse INTERVAL n unit + date.  As in MariaDB, the date is the whole sum that follows."""
     amount = interval_operand(p)
     if amount is None:
         p.fail()
     p.expect("+")
-    return date_arithmetic("DATE_ADD", operation(p, PRODUCT), *amount)
+    return date_arithmetic("DATE_ADD", operation(p, SUM), *amount)
 
 
 def _default(p: Stream) -> Expr:
