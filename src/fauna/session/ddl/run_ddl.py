@@ -110,8 +110,13 @@ def _run(
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
     if temporary:
         is_outside = _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
-        with session.transactions.keeping_next() if is_outside else nullcontext():
-            return attempt(None)
+        try:
+            with session.transactions.keeping_next() if is_outside else nullcontext():
+                return attempt(None)
+        except (SqlError, EngineError):
+            if ends_transaction and session.transactions.explicit and not session.transactions.within:
+                session.transactions.rollback()  # with autocommit off, the statement has begun this one itself
+            raise
     online = _online(session, statement)
     return _counting_waits(session, partial(attempt, None) if online is None else partial(online.run, attempt))
 
