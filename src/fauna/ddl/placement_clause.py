@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from fauna.catalog.placement import keeps_rows_on_shards
+from fauna.catalog.placement import keeps_rows_on_shards, placement_of
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.shard_slots import may_be_hashed
 from fauna.ddl.draft import Draft
@@ -84,7 +84,7 @@ def place_again(draft: Draft, options: ast.TableOptions) -> None:
     if options.shard_key is None and not options.placement and not old.shard_key:
         return  # partitions alone: a row stays where it is
     place(draft, options)
-    if (draft.table.placement, draft.table.shard_key) != (old.placement, old.shard_key):
+    if placement_of(draft.table) != placement_of(old):
         raise unsupported(
             "changing the placement of a table with ALTER TABLE (how its rows are spread over shards); "
             "copy the rows to a new table"

@@ -200,6 +200,13 @@ def test_a_unique_key_without_the_whole_shard_key_spans_shards(server: Server, k
     assert [index.name for index in spread_unique_keys(server.table("t"))] == ["u"] * is_spread
 
 
+def test_alter_may_name_the_default_shard_key(server: Server) -> None:
+    server.ddl("create table t (id int primary key)")
+    before = placement_of(server.table("t"))
+    server.ddl("alter table t partition by key (id) partitions 3")
+    assert placement_of(server.table("t")) == before and server.table("t").partitioning is not None
+
+
 def test_co_located(server: Server) -> None:
     for name, text in TABLES.items():
         server.ddl(f"create table {name} {text}")
