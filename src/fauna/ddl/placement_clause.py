@@ -84,7 +84,8 @@ def place_again(draft: Draft, options: ast.TableOptions) -> None:
     if options.shard_key is None and not options.placement and not old.shard_key:
         return  # partitions alone: a row stays where it is
     place(draft, options)
-    if placement_of(draft.table) != placement_of(old):
+    effective_key = old.shard_key or tuple([column.name for column in placement_of(old).columns])
+    if draft.table.placement != old.placement or draft.table.shard_key not in (old.shard_key, effective_key):
         raise unsupported(
             "changing the placement of a table with ALTER TABLE (how its rows are spread over shards); "
             "copy the rows to a new table"
