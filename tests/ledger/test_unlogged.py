@@ -21,6 +21,18 @@ SCRIPTS = {
         FOREIGN KEY (b) REFERENCES t (id) ON DELETE SET NULL); INSERT INTO c VALUES (1, 1);
         ALTER TABLE c DROP FOREIGN KEY c_ibfk_1; DELETE FROM t""",
     "default engine": f"SET default_storage_engine = MyISAM; {CHILD} DELETE FROM t",
+    "mariadb: enforced engine": f"""SET enforce_storage_engine = MyISAM, sql_mode = '';
+        {CHILD.replace("CASCADE)", "CASCADE) ENGINE = InnoDB")} DELETE FROM t""",
+    **{f"mariadb: parent with {options}": CHILD + f"""SET foreign_key_checks = 0; DROP TABLE t;
+        CREATE TABLE t (id INT PRIMARY KEY) {options}; INSERT INTO t VALUES (1); SET foreign_key_checks = 1; DELETE FROM t"""
+        for options in ("ENGINE = MyISAM", "PARTITION BY HASH (id) PARTITIONS 2", "PARTITION BY KEY (id)")},
+    "mariadb: parent without a key": CHILD + """SET foreign_key_checks = 0; ALTER TABLE t MODIFY id INT, DROP PRIMARY KEY;
+        SET foreign_key_checks = 1; DELETE FROM t""",
+    "mariadb: key of a skipped column": """CREATE TABLE c (t INT); INSERT INTO c VALUES (1);
+        ALTER TABLE c ADD IF NOT EXISTS t INT REFERENCES t (id) ON DELETE CASCADE; DELETE FROM t""",
+    "mariadb: newer comment": "ALTER TABLE t ADD n INT /*M!101115 DEFAULT 4 */",
+    "connection charset": "SET character_set_connection = latin1; ALTER TABLE t ADD n VARCHAR(5) DEFAULT 'é漢'",
+    "client charset": "SET character_set_client = latin1, character_set_connection = latin1; ALTER TABLE t ADD b VARBINARY(9) DEFAULT 'é'",
     "renamed parent": CHILD + """SET foreign_key_checks = 0; ALTER TABLE t RENAME o, ALGORITHM = COPY; SET foreign_key_checks = 1;
         DELETE FROM o""",
     "implicit json": "SET sql_mode = ''; ALTER TABLE t ADD j JSON NOT NULL",
@@ -40,12 +52,37 @@ def test_rows(pair: Pair, name: str) -> None:
     pair.must_be_equal()
 
 
+@pytest.mark.parametrize("column", ["ENUM(0xff, 'b')", "ENUM('a ', 'b')", "SET(0xff, 'b')"])
+def test_a_binary_member_that_cannot_be_stored_stops_the_ledger(pair: Pair, column: str) -> None:
+    pair.follow("CREATE TABLE ok (id INT, v SET('é', 'b') CHARSET binary, e ENUM('é', 'b') CHARSET binary)")
+    pair.follow("INSERT INTO ok VALUES (1, 3, 1), (2, 0, NULL); ALTER TABLE ok MODIFY id BIGINT NOT NULL", copies=True)
+    run(pair.source, f"SET sql_log_bin = 0; CREATE TABLE t (v {column} CHARSET binary); INSERT INTO t VALUES (1)")
+    run(pair.source, "ALTER TABLE t ADD n INT")
+    assert "cannot" in pair.stopped()
+
+
 def test_definitions(pair: Pair) -> None:
     setting = "SET default_collation_for_utf8mb4 = utf8mb4_general_ci;" if "mysql" in pair.source.name else ""
     pair.follow(setting + "CREATE TABLE t (v TEXT CHARSET utf8mb4); INSERT INTO t VALUES ('a')")
     pair.follow("SET timestamp = 2100000000; CREATE EVENT e ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO DELETE FROM t", copies=True)
     sql = "SELECT execute_at FROM information_schema.events"
     assert pair.ledger.query(sql) == pair.source.query(sql)
+
+
+def test_an_insert_can_redefine_a_sequence(pair: Pair) -> None:
+    if "mysql" in pair.source.name:
+        pytest.skip("MySQL has no sequences")
+    pair.follow("CREATE SEQUENCE s NOCACHE; DO NEXTVAL(s)")
+    pair.follow("INSERT INTO s VALUES (40, 1, 1000, 1, 2, 0, 0, 0)", copies=True)
+    sql = "SELECT next_not_cached_value, maximum_value, increment FROM d.s"
+    assert pair.ledger.query(sql) == pair.source.query(sql)
+
+
+def test_a_copied_routine_keeps_its_database_collation(source: Server) -> None:
+    run(source, "CREATE FUNCTION f(a VARCHAR(5)) RETURNS INT NO SQL RETURN a = 'A'; ALTER DATABASE d COLLATE utf8mb4_bin")
+    sql = "SELECT d.f('a'), default_collation_name FROM information_schema.schemata WHERE schema_name = 'd'"
+    with followed(source) as pair:
+        assert pair.ledger.query(sql) == ((1, "utf8mb4_bin"),)
 
 
 def test_a_copy_raises_the_counter(pair: Pair) -> None:

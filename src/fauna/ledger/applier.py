@@ -21,7 +21,7 @@ from fauna.ledger.state import Name, State, listed
 from fauna.ledger.statements import StatementApplier
 from fauna.ledger.table_writer import SequenceWriter, TableWriter
 from fauna.ledger.target import Target
-from fauna.ledger.unlogged_effects import occurs_inside_statements
+from fauna.ledger.unlogged_effects import enforces_keys, occurs_inside_statements
 from fauna.session.transactions import savepoint_key
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements
@@ -209,9 +209,11 @@ class Applier:
         if name in self._state.stale or not self._state.follows(name):
             return
         self._written.add(name)
-        target.context.foreign_key_checks = event.cascades and event.operation != "INSERT"
         try:
-            self._writer_of(name, event.table).apply(target.writer, event)
+            writer = self._writer_of(name, event.table)
+            cascades = event.cascades and event.operation != "INSERT"
+            target.context.foreign_key_checks = cascades and isinstance(writer, TableWriter) and enforces_keys(writer.relation)
+            writer.apply(target.writer, event)
         except (Mismatch, LayoutMismatch) as problem:
             self._mark_stale({name}, str(problem))
         except EngineError as problem:

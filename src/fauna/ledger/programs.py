@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import contextmanager
 
+from fauna.catalog.literals import quote_name, quote_plain
 from fauna.catalog.schema import Database, Table, View
 from fauna.exporting.programs import Program, programs
-from fauna.importing.definitions import run_in_dependency_order
+from fauna.importing.definitions import make, run_in_dependency_order
 from fauna.ledger.definitions import qualified
 from fauna.ledger.source import Source
 from fauna.ledger.target import Target
@@ -36,9 +38,10 @@ def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[s
     def create(label: str) -> str:
         database, program = labelled[label]
         try:
-            zone = program.time_zone or "+00:00"
-            target.use(database, sql_mode=program.sql_mode, collation_connection=program.collation, time_zone=zone)
-            target.run(program.text)
+            with _database_collation(target, database, program.database_collation):
+                zone = program.time_zone or "+00:00"
+                target.use(database, sql_mode=program.sql_mode, collation_connection=program.collation, time_zone=zone)
+                target.run(program.text)
         except Error as problem:
             return problem.message
         return ""
@@ -48,6 +51,20 @@ def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[s
         for kind, name in _programs_in(target.catalog.databases[database]):
             target.run(f"DROP {kind} {qualified((database, name))}")
     return [f"{label}: {why}" for label, why in run_in_dependency_order({each: each for each in labelled}, create).items()]
+
+
+@contextmanager
+def _database_collation(target: Target, database: str, collation: str) -> Iterator[None]:
+    """Give a database the collation that it had when a program was created, which the program's variables keep."""
+    current, alter = target.catalog.databases[database].collation, f"ALTER DATABASE {quote_name(database)} COLLATE"
+    differs = collation not in ("", current)
+    if differs:
+        make(target.run, f"{alter} {quote_plain(collation)}")
+    try:
+        yield
+    finally:
+        if differs:
+            target.run(f"{alter} {quote_plain(current)}")
 
 
 def _programs_in(database: Database) -> Iterator[tuple[str, str]]:

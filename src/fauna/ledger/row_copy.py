@@ -7,13 +7,16 @@ import marshal
 import secrets
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
+from functools import partial
 from typing import Final
 
 import apsw
 
+from fauna.binlog.cursor import BinlogError
 from fauna.binlog.values import Convert, text_decoder
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
+from fauna.catalog.values import set_text
 from fauna.ledger.definitions import qualified
 from fauna.ledger.source import Source
 from fauna.ledger.table_writer import Inserter, written_columns
@@ -21,7 +24,7 @@ from fauna.ledger.target import Target
 from fauna.rowstore.values import Codec
 from fauna.shard.spool import Spool
 from fauna.sql.runtime.declared import TEXTUAL, compared
-from fauna.sqltypes import CHARS, Kind, Row
+from fauna.sqltypes import CHARS, Kind, Row, Stored
 
 _BATCH_ROWS: Final = 2_000
 _BATCH_BYTES: Final = 4 << 20
@@ -41,9 +44,26 @@ def selection(column: Column) -> tuple[str, Convert]:
     return codec.selected, codec.decode
 
 
+def _checked_selection(column: Column) -> tuple[str, Convert]:
+    """Return `selection`, with a check of binary ENUM and SET values: definitions lose invalid UTF-8 and trailing spaces."""
+    selected, decode = selection(column)
+    if column.sql_type.members and column.sql_type.collation == "binary":
+        return f"CONCAT({selected}, ':', {quote_name(column.name)})", partial(_binary_member, column, decode)
+    return selected, decode
+
+
+def _binary_member(column: Column, decode: Convert, raw: bytes) -> Stored:
+    digits, _, held = raw.partition(b":")
+    members, number = column.sql_type.members, int(digits)
+    ours = set_text(members, number) if column.sql_type.kind is Kind.SET else ("", *members)[number]
+    if ours.encode(errors="surrogateescape") != held:
+        raise BinlogError(f"FaunaDB cannot store the member x'{held.hex()}' of the column {column.name}; make it VARBINARY")
+    return decode(digits)
+
+
 def source_batches(source: Source, table: Table) -> Iterator[list[Row]]:
     """Yield the source's rows as stored values, in bounded batches."""
-    selected, decoders = zip(*[selection(column) for column in written_columns(table)], strict=True)
+    selected, decoders = zip(*[_checked_selection(column) for column in written_columns(table)], strict=True)
     batch: list[Row] = []
     size = 0
     for raw in source.link.raw_rows(f"SELECT {', '.join(selected)} FROM {qualified((table.schema, table.name))}", stored=True):

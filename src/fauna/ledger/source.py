@@ -85,9 +85,15 @@ class Source:
             raise
 
     @property
+    def version_number(self) -> int:
+        """The version as an executable comment writes it, such as 101114."""
+        major, minor, patch = map(int, re.findall(r"\d+", self.version)[:3])
+        return major * 10_000 + minor * 100 + patch
+
+    @property
     def has_accented_names(self) -> bool:
         """Whether an accent tells two savepoint names apart, as it does since MariaDB 11.5."""
-        return self.is_mariadb and tuple(map(int, self.version.split(".")[:2])) >= (11, 5)
+        return self.is_mariadb and self.version_number >= 110500
 
     def rows(self, sql: str) -> list[list[str]]:
         """Return a result as texts, with '' for NULL."""

@@ -24,11 +24,13 @@ from fauna.link.exceptions import Error
 from fauna.link.sql_text import masked
 from fauna.parser import ast
 from fauna.parser.ast.events import AlterEvent, CreateEvent
+from fauna.parser.lexer import SERVER_VERSION
 from fauna.parser.raw_text import of_statement
 from fauna.parser.trees import rebuilt, walk
 from fauna.shard.shard import Statements
 
 _NOISE: Final = re.compile(r"/\*M?!\d*|\*/")
+_COMMENT_VERSION: Final = re.compile(rb"/\*M?!(\d{5,6})")
 _LEADING_COMMENTS: Final = re.compile(r"\A(?:\s*(?:#[^\n]*|--\s[^\n]*|/\*(?!M?!).*?\*/))+", re.DOTALL)
 _WITH_SETTINGS: Final = re.compile(r"\ASET STATEMENT .*? FOR ")
 _SKIPPED: Final = re.compile(
@@ -36,6 +38,7 @@ _SKIPPED: Final = re.compile(
     r" (?:USER|ROLE|SERVER|INSTANCE|TEMPORARY|(?:UNDO )?TABLESPACE))\b"
 )
 _DDL: Final = re.compile(r"(?:CREATE|ALTER|DROP|RENAME|TRUNCATE|REPAIR)\b")
+_CONSTRAINT: Final = re.compile(r"\b(?:REFERENCES|UNIQUE|PRIMARY|SERIAL|CHECK)\b")
 _ROWS_FOLLOW: Final = " START TRANSACTION"  # ends MySQL's form of CREATE TABLE … SELECT
 _OF_DATABASES: Final = (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)
 _OF_TABLES: Final = (
@@ -74,7 +77,7 @@ class StatementApplier:
             return
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
         is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
-        is_inexact = is_inexact or self._is_ambiguous(statement, query.database, words)
+        is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
         reason = self._obstacle(query, statement, names) or self._run(text, statement, names, record, is_inexact)
         if reason:
             self._mark_stale(names, reason)
@@ -132,6 +135,15 @@ class StatementApplier:
         tables = {(name, table) for name in databases & ours.keys() for table in ours[name].relations if occurs(table)}
         return tables | {(name, "") for name in databases}
 
+    def _reads_differently(self, query: Query, words: str) -> bool:
+        """Return whether the source may have converted the text's characters, or executed other versioned comments."""
+        client, connection = [charset_of(COLLATIONS_BY_ID[each].name).name for each in query.collation_ids[:2]]
+        may_store_bytes = client != "utf8mb4" and ("BINARY" in words or "BLOB" in words)
+        if (connection not in (client, "utf8mb4") or may_store_bytes) and not query.text.isascii():
+            return True
+        low, high = sorted([SERVER_VERSION, self._source.version_number])
+        return self._source.is_mariadb and any(low < int(each) <= high for each in _COMMENT_VERSION.findall(query.text))
+
     def _is_ambiguous(self, statement: ast.Statement, database: str, words: str) -> bool:
         """Return whether the logged text may have had another effect on the source than it has here."""
         if isinstance(statement, ast.RenameTable) and self._source.is_mariadb:  # it logs a temporary table's without a flag
@@ -146,11 +158,13 @@ class StatementApplier:
             return True
         if isinstance(statement, ast.AlterTable):
             renames = any(isinstance(each, ast.RenameTableTo) for each in nodes)  # children may keep the old name
+            if "IF NOT EXISTS" in words and _CONSTRAINT.search(words):  # MariaDB adds the key of a column that it skips
+                return True
             return has_interacting_actions(statement) or renames and any(self._target.catalog.references_to(*name))
-        if statement.options.engine:
-            return False
-        engine = self._source.engine(name).lower()  # the session's default engine is not logged
-        return engine not in ({"innodb"} if any(isinstance(each, ast.ReferenceClause) for each in nodes) else {"", *ENGINES})
+        # The session's default engine and enforce_storage_engine are not logged.
+        if any(isinstance(each, ast.ReferenceClause) for each in nodes):
+            return self._source.engine(name).lower() != "innodb"
+        return not statement.options.engine and self._source.engine(name).lower() not in {"", *ENGINES}
 
     def _obstacle(self, query: Query, statement: ast.Statement, names: set[Name]) -> str:
         if query.is_session_specific and isinstance(statement, _MAY_USE_TEMPORARY):

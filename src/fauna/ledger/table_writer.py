@@ -12,7 +12,7 @@ from fauna.binlog.table_map import TableMap
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Sequence, Table
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.ledger.errors import Mismatch
-from fauna.ledger.unlogged_effects import acting_keys, may_have_several_parents, occurs_inside_statements
+from fauna.ledger.unlogged_effects import acting_keys, lacks_parent_index, may_have_several_parents, occurs_inside_statements
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
 from fauna.shard.shard import Into, Statements
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
@@ -98,6 +98,8 @@ class TableWriter:
                 continue
             if self._switches_checks:
                 raise Mismatch("a trigger or a function may have switched a foreign key action off or on")
+            if key in shared and lacks_parent_index(self.relation, key):
+                raise Mismatch(f"the foreign key {key.name} refers to columns without an index")
             if key in shared and places:
                 equal = " AND ".join([f"{self._names[place]} = ?{number}" for number, place in enumerate(places, 1)])
                 sql, values = f"SELECT 1 FROM {self.relation.physical} WHERE {equal} LIMIT 1", [before[place] for place in places]
@@ -140,7 +142,10 @@ class SequenceWriter:
         self._decoder = RowDecoder(logged, SEQUENCE_COLUMNS)
 
     def apply(self, writer: Statements, event: Rows) -> None:
+        ours = self.relation
         for row in self._decoder.images(event):
+            if (row[1], row[2], row[4], bool(row[6])) != (ours.minimum, ours.maximum, ours.increment, ours.cycle):
+                raise Mismatch("an INSERT has changed the sequence's definition")
             set_sequence(writer, self.relation, row[0], row[-1])
 
 

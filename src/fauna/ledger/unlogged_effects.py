@@ -13,10 +13,22 @@ from fauna.catalog.schema import Catalog, ForeignKey, Table
 CHANGING_ACTIONS: Final = frozenset({"CASCADE", "SET NULL"})  # the foreign key actions that change child rows
 
 
+def enforces_keys(table: Table) -> bool:
+    """Tell whether the source runs the actions of foreign keys that refer to this table. Only InnoDB has them."""
+    return table.engine.lower() == "innodb" and table.partitioning is None and not table.shard_key
+
+
 def acting_keys(catalog: Catalog, parent: Table, operation: str) -> list[ForeignKey]:
     """Return the foreign keys that change child rows when a DELETE or an UPDATE changes their parent."""
     keys = [key for _, key in catalog.children_of(parent)]
     return [key for key in keys if (key.on_delete if operation == "DELETE" else key.on_update) in CHANGING_ACTIONS]
+
+
+def lacks_parent_index(parent: Table, key: ForeignKey) -> bool:
+    """Tell whether the index that a key refers to has been dropped. InnoDB then runs none of the key's actions."""
+    named = [name.lower() for name in key.ref_columns]
+    indexes = [index for index in (parent.primary_key, *parent.indexes) if index is not None]
+    return not any([part.column.lower() for part in index.parts[:1]] == named[:1] for index in indexes)
 
 
 def may_have_several_parents(parent: Table, key: ForeignKey) -> bool:
