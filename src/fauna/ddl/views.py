@@ -21,7 +21,7 @@ from fauna.parser import ast
 from fauna.parser.cte_scope import cte_names, with_database
 from fauna.parser.deparse import deparse_query
 from fauna.parser.trees import rebuilt, walk
-from fauna.sql.updatable_views import is_updatable
+from fauna.sql.updatable_views import is_mergeable, is_updatable
 from fauna.sqltypes import NUMERIC, SqlType
 
 
@@ -59,7 +59,9 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     assert isinstance(stored, ast.Query)
     text = deparse_query(stored)
     updatable = is_updatable(statement.query, statement.algorithm)
-    if statement.check_option and not (updatable and _has_base_table(work, statement.query)):
+    if statement.check_option and not (
+        is_mergeable(statement.query, statement.algorithm) and _has_base_table(work, statement.query)
+    ):
         raise error("VIEW_NONUPD_CHECK", schema, name)
     work.put(
         View(

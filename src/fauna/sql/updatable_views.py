@@ -9,11 +9,15 @@ from fauna.parser.trees import walk
 
 def is_updatable(query: ast.Query, algorithm: str) -> bool:
     """Return IS_UPDATABLE of a view, which its form decides.  A write also needs a base table below it."""
+    items = query.items if isinstance(query, ast.Select) else ()
+    return is_mergeable(query, algorithm) and any(isinstance(item.expr, (ast.Name, ast.Star)) for item in items)
+
+
+def is_mergeable(query: ast.Query, algorithm: str) -> bool:
+    """Return whether each row of a view is one row of its FROM clause, which CHECK OPTION requires."""
     if algorithm == "TEMPTABLE" or not isinstance(query, ast.Select) or query.source is None:
         return False
     if query.distinct or query.group_by or query.having is not None or query.limit is not None:
-        return False
-    if not any(isinstance(item.expr, (ast.Name, ast.Star)) for item in query.items):
         return False
     own = walk((query.items, query.order_by), without=(ast.Query,))
     return not any(isinstance(node, (ast.AggregateCall, ast.WindowCall)) for node in own)
