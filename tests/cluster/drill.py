@@ -56,7 +56,6 @@ from tests.histories.history import save
 from tests.server import bank
 from tests.server.worker import Worker
 
-LOG: Final = Path("drill.jsonl")
 SERVICES: Final = ("etcd", "zookeeper")
 BANK_CLIENTS: Final = 3
 TRANSACTIONS: Final = 600
@@ -107,9 +106,13 @@ class NearCluster(LocalCluster):
 class Drill:
     """A cluster and the rounds that run on it."""
 
+    shards = 1
+    log = Path("drill.jsonl")
+    faults = tuple(FAULTS | OF_MACHINES)
+
     def __init__(self, directory: Path, service: str, machines: Machines | None) -> None:
         """machines: the nodes are there; else they share this one's network and disk."""
-        self.cluster = NearCluster(directory / "cluster")
+        self.cluster = NearCluster(directory / "cluster", self.shards)
         self.service = service
         self.machines = machines
         self.clients = [Customer(self.cluster, number, random.randrange(1 << 30)) for number in range(BANK_CLIENTS)]
@@ -125,24 +128,29 @@ class Drill:
             cursor.execute("CREATE TABLE probe (id INT PRIMARY KEY, n INT NOT NULL)")
         until(self.is_whole, "not all nodes have joined", RECOVERY_S)
 
-    def round(self, fault: str, seed: int) -> dict[str, Any]:
-        """Run one round and return its measurements.  Raise AssertionError if a guarantee is violated."""
-        prober = Prober(self.cluster)
-        workload = Workload(self.cluster, TextLists(), "REPEATABLE READ", seed=seed, count=TRANSACTIONS, clients=3)
-        problems: list[BaseException] = []
-        lists = threading.Thread(target=_caught, args=(workload.run, problems), daemon=True)
-        for worker in (prober, *self.clients):
-            worker.start()
-        lists.start()
-        until(lambda: workload.done >= TRANSACTIONS // 4 or problems, "the load does not begin")
-        struck = Struck(self.cluster, seed, self.machines)
-        begun_s = time.monotonic()
+    def inject(self, fault: str, seed: int, shard: int = 0) -> list[str]:
+        """Inject a fault, heal it once every lease has expired, and return the affected nodes."""
+        struck = Struck(self.cluster, seed, self.machines, shard)
         try:
             met = (FAULTS | OF_MACHINES)[fault](struck)
             if struck.lasts:
                 time.sleep(WITHOUT_COORDINATOR_S if met == struck.members else STILL_S)
         finally:
             struck.heal()
+        return met
+
+    def round(self, fault: str, seed: int) -> dict[str, Any]:
+        """Run one round and return its measurements.  Raise AssertionError if a guarantee is violated."""
+        prober = Prober(self.cluster)
+        workload = Workload(self.cluster, TextLists(), "REPEATABLE READ", seed=seed, count=TRANSACTIONS, clients=3)
+        problems: list[BaseException] = []
+        lists = threading.Thread(target=caught, args=(workload.run, problems), daemon=True)
+        for worker in (prober, *self.clients):
+            worker.start()
+        lists.start()
+        until(lambda: workload.done >= TRANSACTIONS // 4 or problems, "the load does not begin")
+        begun_s = time.monotonic()
+        met = self.inject(fault, seed)
         lists.join(RECOVERY_S)
         assert not lists.is_alive(), "the load does not go on"
         if problems:
@@ -156,7 +164,7 @@ class Drill:
         if found:
             save(workload.history, self.cluster.directory / "history.jsonl")
         assert not found, f"{found[0]} (and {len(found) - 1} more)"
-        self._must_agree()
+        self.check_replicas("test.account, test.journal, test.log, test.probe, test.lists")
         assert pause_s < A_MOMENT_S or fault not in UNFELT, f"nobody could write for {pause_s:.1f} s"
         self.cluster.run("resume")  # ten failovers in an hour are the most that nodes make by themselves
         return {"met": met, "pause_s": round(pause_s, 2), "from_s": round(from_s, 2), "writes": len(prober.acknowledged_s),
@@ -165,26 +173,25 @@ class Drill:
     def is_whole(self) -> bool:
         return is_whole(self.cluster.nodes().values())
 
-    def _must_agree(self) -> None:
-        """No client writes now: each server comes to the primary's position, and has the same rows there."""
-        names = [name for name, node in self.cluster.nodes().items() if node["kind"] == "data"]
-        primary = self.cluster.primary()
-        ((position,),) = self._ask(primary, "SELECT @@gtid_binlog_pos")
+    def check_replicas(self, tables: str, shard: int = 0) -> None:
+        """Check that each server of an idle shard reaches the primary's position, and has the same rows there."""
+        names = [name for name, node in self.cluster.nodes().items() if node["kind"] == "data" and node["shard"] == shard]
+        primary = self.cluster.primary(shard)
+        ((position,),) = self.ask(primary, "SELECT @@gtid_binlog_pos")
         for name in set(names) - {primary}:
-            waited = self._ask(name, f"SELECT MASTER_GTID_WAIT('{position}', {RECOVERY_S})")
+            waited = self.ask(name, f"SELECT MASTER_GTID_WAIT('{position}', {RECOVERY_S})")
             assert waited == ((0,),), f"{name} does not catch up"
-        tables = "test.account, test.journal, test.log, test.probe, test.lists"
-        sums = {name: self._ask(name, f"CHECKSUM TABLE {tables} EXTENDED") for name in names}
+        sums = {name: self.ask(name, f"CHECKSUM TABLE {tables} EXTENDED") for name in names}
         assert len(set(sums.values())) == 1, f"the servers have different rows: {sums}"
 
-    def _ask(self, name: str, sql: str) -> tuple[Any, ...]:
+    def ask(self, name: str, sql: str) -> tuple[Any, ...]:
         socket = self.cluster.directory / name / "data" / "mariadb" / "socket"
         with pymysql.connect(unix_socket=str(socket), user="root") as connection, connection.cursor() as cursor:
             cursor.execute(sql)
             return tuple(cursor.fetchall())
 
 
-def _caught(run: Any, problems: list[BaseException]) -> None:
+def caught(run: Any, problems: list[BaseException]) -> None:
     try:
         run()
     except BaseException as problem:
@@ -222,11 +229,12 @@ def report(done: list[dict[str, Any]]) -> str:
     return "\n".join([*lines, f"{len(done)} rounds ({shares}), {len(failed)} failed"])
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--log", type=Path, default=LOG)
+def main(kind: type[Drill] = Drill) -> int:
+    module = sys.modules[kind.__module__]
+    parser = argparse.ArgumentParser(description=module.__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--log", type=Path, default=kind.log)
     parser.add_argument("--coordinator", choices=SERVICES, help="[the one with fewer rounds in the log]")
-    parser.add_argument("--fault", choices=[*FAULTS, *OF_MACHINES], help="[those that were tried least]")
+    parser.add_argument("--fault", choices=kind.faults, help="[those that were tried least]")
     parser.add_argument("--rounds", type=int, default=1000)
     parser.add_argument("--minutes", type=float, default=45)
     parser.add_argument("--report", action="store_true", help="only say what is in the log")
@@ -235,12 +243,11 @@ def main() -> int:
         print(report(done_so_far(args.log)))
         return 0
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # as installed: else each program compiles all of its sources when it starts
-    faults, machines = FAULTS, None
+    faults, machines = [fault for fault in kind.faults if fault not in OF_MACHINES], None
     if os.environ.get(INSIDE):
-        faults, machines = FAULTS | OF_MACHINES, Machines()
+        faults, machines = list(kind.faults), Machines()
     elif not (lacking := missing()):
-        own = [sys.executable, "-m", "tests.cluster.drill", *sys.argv[1:]]
-        os.execvpe(ENTER[0], [*ENTER, *own], os.environ | {INSIDE: "1"})
+        os.execvpe(ENTER[0], [*ENTER, sys.executable, *sys.orig_argv[1:]], os.environ | {INSIDE: "1"})
     else:
         print(f"left out: {', '.join(OF_MACHINES)}: {lacking}", file=sys.stderr)
         if args.fault in OF_MACHINES:
@@ -248,18 +255,18 @@ def main() -> int:
     done = done_so_far(args.log)
     service = args.coordinator or min(SERVICES, key=lambda each: sum(line["coordinator"] == each for line in done))
     try:
-        return run(args, service, machines, [args.fault] if args.fault else list(faults))
+        return run(kind, args, service, machines, [args.fault] if args.fault else faults)
     finally:
         if machines is not None:
             machines.close()
 
 
-def run(args: argparse.Namespace, service: str, machines: Machines | None, faults: list[str]) -> int:
+def run(kind: type[Drill], args: argparse.Namespace, service: str, machines: Machines | None, faults: list[str]) -> int:
     """Rounds until the time is over or one has failed; what is left of that one stays.  SIGTERM and SIGINT end all of it in order."""
     for number in (signal.SIGTERM, signal.SIGINT):  # in a shell's background SIGINT is ignored
         signal.signal(number, signal.default_int_handler)
     directory = Path(tempfile.mkdtemp(prefix="fauna-drill-"))
-    drill, ends_s, failed = Drill(directory, service, machines), time.monotonic() + 60 * args.minutes, False
+    drill, ends_s, failed = kind(directory, service, machines), time.monotonic() + 60 * args.minutes, False
     try:
         drill.begin()
         for _ in range(args.rounds):

@@ -16,14 +16,15 @@ from tests.harness.local_cluster import LocalCluster, until
 class Struck:
     """The cluster's processes as they are now; signals go to them and nobody else."""
 
-    def __init__(self, cluster: LocalCluster, seed: int, machines: Machines | None) -> None:
+    def __init__(self, cluster: LocalCluster, seed: int, machines: Machines | None, shard: int = 0) -> None:
         self.machines = machines
         self.cluster = cluster
         self.dice = random.Random(seed)
         self.nodes = cluster.nodes()
         self.programs = read_processes(cluster.directory)
-        self.primary = next(name for name, node in self.nodes.items() if node["role"] == "primary")
-        self.replicas = [name for name, node in self.nodes.items() if node["role"] == "replica"]
+        self.primaries = [name for name, node in self.nodes.items() if node["role"] == "primary"]
+        self.primary = next(name for name in self.primaries if self.nodes[name]["shard"] == shard)
+        self.replicas = [name for name, node in self.nodes.items() if (node["role"], node["shard"]) == ("replica", shard)]
         self.members = [name for name, node in self.nodes.items() if node["kind"] == "coordinator"]
         self.paused: list[Process] = []
 
@@ -74,13 +75,14 @@ class Struck:
 
 
 def is_whole(nodes: Iterable[dict[str, Any]]) -> bool:
-    """Return whether all nodes are up and all data nodes agree on one primary."""
+    """Return whether all nodes are up and the data nodes of each shard agree on one primary."""
     nodes = list(nodes)
     data = [node for node in nodes if node["kind"] == "data"]
+    groups = [[node for node in data if node["shard"] == shard] for shard in {node["shard"] for node in data}]
     return (
         all(node["state"] == "up" for node in nodes)
-        and sorted(node["role"] for node in data) == ["primary", "replica", "replica"]
-        and len({node["epoch"] for node in data}) == 1
+        and all(sorted(node["role"] for node in group) == ["primary", "replica", "replica"] for group in groups)
+        and all(len({node["epoch"] for node in group}) == 1 for group in groups)
         and all(node["lag_ms"] is not None and node["lag_ms"] < 1000 for node in data)
     )
 
@@ -123,6 +125,17 @@ def _server_stands_still(struck: Struck) -> list[str]:
     return [struck.primary]
 
 
+def _pause_program(find: Callable[[Struck], str]) -> Callable[[Struck], list[str]]:
+    """Return a fault that pauses one FaunaDB process: an agent without its server, or a query node."""
+
+    def strike(struck: Struck) -> list[str]:
+        name = find(struck)
+        struck.pause([struck.programs[name]])
+        return [name]
+
+    return strike
+
+
 def _coordinator_stands_still(struck: Struck) -> list[str]:
     struck.pause([struck.programs[name] for name in struck.members])
     return struck.members
@@ -154,6 +167,9 @@ FAULTS: Final[dict[str, Callable[[Struck], list[str]]]] = {
     "kill the primary's machine and a coordinator node": _machines(lambda struck: [struck.primary, struck.member()]),
     "kill the primary's machine and the query node": _machines(lambda struck: [struck.primary, "query1"]),
     "kill the whole group": _machines(lambda struck: [struck.primary, *struck.replicas]),
+    "kill the machines of all primaries": _machines(lambda struck: struck.primaries),
+    "stop the primary's agent": _pause_program(lambda struck: struck.primary),
+    "stop the query node": _pause_program(lambda struck: "query1"),
     "stop the primary's machine": _primary_stands_still,
     "stop the primary's server": _server_stands_still,
     "stop the coordinator": _coordinator_stands_still,
@@ -166,6 +182,7 @@ OF_MACHINES: Final[dict[str, Callable[[Struck], list[str]]]] = {
     "cut the primary from the coordinator": lambda struck: struck.cut(struck.primary, ["coordinator"]),
     "cut the primary from the query node": lambda struck: struck.cut(struck.primary, ["query1"]),
     "cut the primary from all": lambda struck: struck.cut(struck.primary, [*struck.replicas, "coordinator", "query1"]),
+    "cut the query node from all": lambda struck: struck.cut("query1", [*struck.primaries, "coordinator"]),
     "cut a replica from the primary": lambda struck: struck.cut(struck.replica(), [struck.primary]),
     "fill the primary's disk": lambda struck: struck.fill(struck.primary),
     "fill a replica's disk": lambda struck: struck.fill(struck.replica()),

@@ -25,9 +25,7 @@ _LOOPBACK: Final = "127.0.0.1"
 ADDRESSES: Final = {
     "coordinator": "10.9.0.100",
     "query1": "10.9.0.101",
-    "node1": "10.9.0.1",
-    "node2": "10.9.0.2",
-    "node3": "10.9.0.3",
+    **{f"node{number}": f"10.9.0.{number}" for number in range(1, 7)},
 }
 _DISK: Final = "size=800M,mode=755"
 _BALLAST: Final = "ballast"
@@ -71,7 +69,7 @@ class Machines:
 
     def describe(self, cluster: LocalCluster, service: str) -> None:
         """Have its nodes begin there."""
-        made = description.LocalCluster.make(cluster.directory, 3, service, 0)
+        made = description.LocalCluster.make(cluster.directory, 3, service, 0, cluster.shards)
         members = tuple((ADDRESSES["coordinator"], port) for _, port in made.coordinator.members)
         address = CoordinatorAddress(service, members, made.coordinator.name)
         programs = tuple(self._placed(program, str(made.coordinator), str(address)) for program in made.programs)
