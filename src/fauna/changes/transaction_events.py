@@ -87,7 +87,7 @@ class PendingEvent:
         if shape is not None:
             before = shape.values(self.before) if self.before else None
             after = shape.values(self.after) if self.after else None
-            if self.op == events.UPDATE and before == after:
+            if self.op == events.UPDATE and before == after and not shape.has_new_hash(self.before, self.after):
                 return None
             key = shape.key(after if after is not None else before, self.row_id)
         origin = events.Origin(database, position, self.header, self.transaction, self.number, self.of_table)
@@ -303,6 +303,11 @@ class RowShape:
     def values(self, encoded: bytes) -> dict[str, Any]:
         row = self.row(encoded)
         return {name: None if (value := row[at]) is None else convert(value) for name, at, convert in self._columns}
+
+    def has_new_hash(self, before: bytes, after: bytes) -> bool:
+        """Tell whether an update has changed a HASHED column, which its masked values do not show."""
+        old, new = self.stored(before), self.stored(after)
+        return any(old.get(each.physical) != new.get(each.physical) for each in self.table.columns if each.is_hashed)
 
     def key(self, values: Values | None, row_id: int) -> Mapping[str, Any]:
         """Return the row's identity: its primary key, or else its row id."""

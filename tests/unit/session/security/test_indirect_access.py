@@ -234,3 +234,13 @@ def test_check_table_quotes_no_hidden_row(story: Story) -> None:
         u: CHECK TABLE d.c => [('d.c', 'check', 'status', 'OK')]
         u: SHOW WARNINGS => []
     """)
+
+
+def test_a_new_password_is_an_event(story):
+    story.tell("""
+        CREATE TABLE c (id INT PRIMARY KEY, p VARCHAR(200) HASHED)
+        INSERT INTO c VALUES (1, 'pw1')
+        UPDATE c SET p = 'pw2'
+        UPDATE c SET p = p
+        SELECT JSON_VALUE(`after`, '$.p') FROM fauna.changes WHERE `table` = 'c' AND op = 'u' => [('<secret>',)]
+    """)
