@@ -577,3 +577,15 @@ def test_a_partitioning_column_cannot_swap_its_name(client):
     assert errno(client, "ALTER TABLE q RENAME COLUMN a TO b, RENAME COLUMN b TO a") == 1235
     run(client, *[f"ALTER TABLE q RENAME COLUMN {old} TO {new}" for old, new in ("ax", "ba", "xb")])
     assert run(client, "SELECT b, a FROM q PARTITION (p0)") == [(0, 1)]
+
+
+@pytest.mark.parametrize("first", ["SELECT NEXTVAL(s)", "SELECT SETVAL(s, 9)", "SELECT * FROM s", "LOCK TABLES k WRITE"])
+def test_commit_ends_what_a_statement_without_rows_has_begun(group: Cluster, client: pymysql.Connection, first: str) -> None:
+    run(client, "CREATE TABLE k (v INT)", "INSERT INTO k VALUES (3)", "CREATE SEQUENCE s")
+    run(client, "SET autocommit = 0", first, "COMMIT", "SET SESSION TRANSACTION READ ONLY")
+    assert errno(client, "UPDATE k SET v = 9") == 1792
+    run(client, "ROLLBACK", "SET SESSION TRANSACTION READ WRITE", "UNLOCK TABLES", first, "COMMIT", "UNLOCK TABLES")
+    group.node.query("ALTER SEQUENCE relay.s INCREMENT 2", init_command="SET lock_wait_timeout = 5")
+    run(client, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "SELECT v FROM k")
+    group.node.query("UPDATE relay.k SET v = 50")
+    assert run(client, "SELECT v FROM k") == [(50,)]

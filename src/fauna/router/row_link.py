@@ -247,6 +247,10 @@ class Link:
         self.backend.remembered.lost = {**held, state: None} if taken else {each: None for each in held if each != state}
 
     @property
+    def has_transaction(self) -> bool:
+        return self.backend.has_transaction
+
+    @property
     def has_lost_locks(self) -> bool:
         return self.backend.has_lost_locks
 

@@ -5,13 +5,14 @@ primary could then issue the same values. Each change therefore holds a named lo
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from fauna.catalog.schema import Sequence
 from fauna.errors import SqlError, error
 from fauna.parser.deparse import quote_name
 from fauna.rowstore.named_locks import LOCK_WAIT_S_MAX
-from fauna.rowstore.server import WITHOUT_TIME_LIMIT, Effect, Server, first_row
+from fauna.rowstore.server import WITHOUT_TIME_LIMIT, Effect, Server, first_row, without_new_transaction
 
 _INTERRUPTED: Final = (1317, 1412)  # by KILL; by DDL under LOCK TABLES
 
@@ -19,8 +20,9 @@ _INTERRUPTED: Final = (1317, 1412)  # by KILL; by DDL under LOCK TABLES
 class RemoteSequences:
     """One session's access to the sequences. No transaction undoes a change, so repeating a lost request only leaves a gap."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: Server, autocommit: Callable[[], bool]) -> None:
         self._server = server
+        self._autocommit = autocommit
 
     def take(self, sequence: Sequence) -> int:
         return int(self._change(sequence, f"NEXTVAL({_name(sequence)})") or 0)
@@ -30,10 +32,15 @@ class RemoteSequences:
         return None if moved is None else int(moved)
 
     def read(self, sequence: Sequence) -> tuple[int, int]:
-        following, cycles = first_row(self._server, f"SELECT next_not_cached_value, cycle_count FROM {_name(sequence)} LIMIT 1")
-        return int(following or 0), int(cycles or 0)
+        with without_new_transaction(self._server, autocommit=self._autocommit()):
+            row = first_row(self._server, f"SELECT next_not_cached_value, cycle_count FROM {_name(sequence)} LIMIT 1")
+        return int(row[0] or 0), int(row[1] or 0)
 
     def _change(self, sequence: Sequence, call: str) -> bytes | None:
+        with without_new_transaction(self._server, autocommit=self._autocommit()):
+            return self._change_locked(sequence, call)
+
+    def _change_locked(self, sequence: Sequence, call: str) -> bytes | None:
         """Return the value of `call`.  Its statement opens the sequence first, so the lock's holder never waits for DDL."""
         lock = f"'sequence.{sequence.id}'"
         change = f"SELECT IF(GET_LOCK({lock}, {LOCK_WAIT_S_MAX}), {call}, NULL) LIMIT 1"

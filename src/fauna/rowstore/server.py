@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, TypeVar
 
@@ -106,6 +107,11 @@ class Server(Protocol):
         ...
 
     @property
+    def has_transaction(self) -> bool:
+        """Tell whether MariaDB has begun a transaction on the connection, or its loss is yet to be reported."""
+        ...
+
+    @property
     def has_lost_locks(self) -> bool:
         """Tell whether table or named locks were lost with a connection. The next request then fails with that error."""
         ...
@@ -157,6 +163,19 @@ class ShardServer(Server, Protocol):
 def ask(server: Server, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
     """Run statements in one round trip, and raise the first error."""
     return checked(server.run(statements, effect))
+
+
+@contextmanager
+def without_new_transaction(server: Server, *, autocommit: bool) -> Iterator[None]:
+    """Run requests that belong to no transaction of the session, and end the one that MariaDB begins for them without autocommit.
+
+    The session's COMMIT would not end it, so the next transaction would inherit its isolation level and access mode."""
+    begins = not (autocommit or server.has_transaction)
+    try:
+        yield
+    finally:
+        if begins:
+            ask(server, ROLLBACK, effect=Effect.ROLLS_BACK)
 
 
 def asking(server: Server, *statements: str, effect: Effect = Effect.READS) -> Steps[list[Reply]]:

@@ -15,7 +15,7 @@ from fauna.errors import SqlError, error
 from fauna.execute.run import UniqueProbes
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
-from fauna.rowstore.server import COMMIT, TABLE_LOCKS, Effect, RawRow, Reply, Server
+from fauna.rowstore.server import COMMIT, TABLE_LOCKS, Effect, RawRow, Reply, Server, without_new_transaction
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import REPEATABLE_READ, Isolation, Params
 from fauna.sqltypes import Row, Stored
@@ -101,7 +101,7 @@ class RowStore:
     def __init__(self, server: Server, engines: Engines, session: SessionView) -> None:
         self.server = server
         self.watch = session.watch
-        self.sequences = RemoteSequences(server)
+        self.sequences = RemoteSequences(server, lambda: self.autocommit)
         self.named_locks = RemoteLocks(server, lambda: self.watch.deadline_s)
         self.temporary_writes = 0  # the number of statements that have written a temporary table
         self.running_catalog: Catalog | None = None  # the catalog of the innermost running plan
@@ -116,6 +116,10 @@ class RowStore:
     @property
     def settings(self) -> Mapping[str, Any]:
         return self._session.settings()
+
+    @property
+    def autocommit(self) -> bool:
+        return bool(self.settings["autocommit"])
 
     @property
     def catalog(self) -> Catalog:
@@ -282,7 +286,8 @@ class RowStore:
         if locks:
             self.server.hold(TABLE_LOCKS, taken=True)
             try:
-                self._control(f"LOCK TABLES {', '.join(locks)} WAIT {max(math.ceil(timeout_s), 0)}")
+                with without_new_transaction(self.server, autocommit=self.autocommit):
+                    self._control(f"LOCK TABLES {', '.join(locks)} WAIT {max(math.ceil(timeout_s), 0)}")
             except BaseException:
                 self.server.hold(TABLE_LOCKS, taken=False)
                 raise

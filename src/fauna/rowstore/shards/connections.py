@@ -10,7 +10,17 @@ from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.engines import Engines
-from fauna.rowstore.server import TABLE_LOCKS, Effect, RawRow, Server, ShardServer, ask, checked, together
+from fauna.rowstore.server import (
+    TABLE_LOCKS,
+    Effect,
+    RawRow,
+    Server,
+    ShardServer,
+    ask,
+    checked,
+    together,
+    without_new_transaction,
+)
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.rowstore.shards.counters import Counters
 from fauna.rowstore.shards.deadlocks import WaitGraph
@@ -123,7 +133,10 @@ class ShardConnections(RowStore):
             try:
                 for server in map(self.server_of, range(self.node.shards.count)):
                     server.hold(TABLE_LOCKS, taken=True)
-                    ask(server, f"SET STATEMENT innodb_table_locks = 0 FOR LOCK TABLES {clauses} WAIT {int(timeout_s >= 0.5)}")
+                    with without_new_transaction(server, autocommit=self.autocommit):
+                        ask(
+                            server, f"SET STATEMENT innodb_table_locks = 0 FOR LOCK TABLES {clauses} WAIT {int(timeout_s >= 0.5)}"
+                        )
                 return
             except BaseException as problem:
                 self.unlock_tables()
