@@ -245,3 +245,20 @@ def test_a_default_that_repeats_a_random_default_is_filled(client):
     run(client, "ALTER TABLE t ADD x CHAR(36) DEFAULT UUID()")
     assert errno(client, "ALTER TABLE t ADD y CHAR(36) DEFAULT (DEFAULT(x)), ALGORITHM=INSTANT") == 1235
     assert run(client, "ALTER TABLE t ADD y CHAR(36) DEFAULT (DEFAULT(x))", "SELECT LENGTH(y), x = y FROM t") == [(36, 0)]
+
+
+@pytest.mark.parametrize("column", ["BIGINT DEFAULT (UNIX_TIMESTAMP('2020-07-01'))", "TIMESTAMP DEFAULT (MAKEDATE(2020, 183))"])
+def test_a_constant_default_follows_the_sessions_zone(client, column):
+    run(client, "SET time_zone = '+02:00'", f"CREATE TABLE u (id INT, c {column})", "INSERT INTO u (id) VALUES (1)")
+    assert run(client, "SELECT c + 0 FROM u") in ([(1593554400,)], [(20200701000000,)])
+
+
+@pytest.mark.parametrize("table", ["parent", "child"])
+@pytest.mark.parametrize("change", ["MODIFY v BIGINT", "ALGORITHM = COPY", "ADD CHECK (v > 0)"])
+def test_a_table_with_foreign_keys_is_not_renamed_by_a_copy(client, table, change):
+    run(client, "CREATE TABLE parent (id INT PRIMARY KEY, v INT)")
+    run(client, "CREATE TABLE child (p INT, v INT, FOREIGN KEY (p) REFERENCES parent (id))")
+    assert errno(client, f"ALTER TABLE {table} RENAME other, {change}") == 1235
+    run(client, f"ALTER TABLE {table} RENAME other, ADD w INT FIRST, FORCE", f"ALTER TABLE other RENAME {table}")
+    run(client, "INSERT INTO parent (id) VALUES (1)", "INSERT INTO child (p) VALUES (1)")
+    assert errno(client, "INSERT INTO child (p) VALUES (2)") == 1452

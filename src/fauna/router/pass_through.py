@@ -13,6 +13,7 @@ from fauna.catalog.mariadb import UNREADABLE_VIEW, is_alias, is_on_server
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, Procedure, Sequence, Table, View, is_reserved
 from fauna.ddl.mariadb.definitions import has_long_float_default
+from fauna.ddl.mariadb.fills import is_zoned_constant
 from fauna.ddl.mariadb.server_expressions import CASE_SENSITIVE, SETTINGS, ignores_case
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression, parse_flags_of
@@ -211,9 +212,9 @@ def _has_same_default(table: Table, column: Column) -> bool:
     """Tell whether MariaDB treats an omitted column as the local session does. There, ON UPDATE implies a default."""
     if column.on_update_now and not (column.nullable or column.has_default or column.default_expr):
         return False
-    if column.default_expr and ignores_case(table, column.default_expr):
+    if _uses_session(column.default_expr) or has_long_float_default(column):
         return False
-    return not (_uses_session(column.default_expr) or has_long_float_default(column))
+    return not (column.default_expr and (ignores_case(table, column.default_expr) or is_zoned_constant(column)))
 
 
 def _tables_among(catalog: Catalog, keys: Iterable[Key]) -> list[Table]:

@@ -102,3 +102,12 @@ def fill_statement(table: Table, column: str, value: str) -> str:
         f"WHILE fauna_high IS NOT NULL DO {update} AND {key} >= fauna_low AND {key} < fauna_high; "
         f"SET fauna_low = fauna_high, fauna_high = (SELECT {key} {rest}); END WHILE; {update}; END"
     )
+
+
+def is_zoned_constant(column: Column) -> bool:
+    """Tell whether a default is a constant that depends on the time zone. MariaDB computes it once, in whichever zone is set."""
+    nodes = list(walk(parse_expression(column.default_expr)))
+    calls = [each for each in nodes if isinstance(each, ast.Call)]
+    is_zoned = any(each.name in ("UNIX_TIMESTAMP", "FROM_UNIXTIME") for each in calls) or column.sql_type.kind is Kind.TIMESTAMP
+    reads_clock = any(each.name in CLOCK_FUNCTIONS and not (each.name == "UNIX_TIMESTAMP" and each.args) for each in calls)
+    return is_zoned and not reads_clock and not any(isinstance(each, ast.Name) for each in nodes)

@@ -22,7 +22,7 @@ from fauna.ddl.mariadb.secrets import must_not_need_plaintext
 from fauna.ddl.mariadb.server_expressions import Fill
 from fauna.ddl.mariadb.shards import without_foreign_keys
 from fauna.ddl.planned import Temporaries
-from fauna.errors import error, unsupported
+from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.parser.ast.partitions import RemovePartitioning
 from fauna.parser.ast.routines import AlterRoutine
@@ -155,8 +155,29 @@ def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
     if row_key != new.row_key and not new.native:
         new = replace(new, row_key=row_key)
         change.after = change.after.with_relation(new)
+    if (refusal := rename_refusal(statement, change)) is not None:
+        if statement.algorithm == "COPY":
+            raise refusal
+        statement = replace(statement, algorithm="INPLACE")
     old, new = change.on_server(old), change.on_server(new)
     return alter_table(statement, old, new, change.time_zone, change.fills, change.before.version)
+
+
+def rename_refusal(statement: ast.Statement, change: Change) -> SqlError | None:
+    """Return the error for copying the table, if ALTER TABLE renames a parent or child table and may copy it.
+
+    In such a copy MariaDB drops the table's own foreign keys, and leaves those of its children on the old name."""
+    if not isinstance(statement, ast.AlterTable) or statement.algorithm not in ("", "COPY"):
+        return None
+    old, new = change.altered(statement) or (None, None)
+    if old is None or new is None or (old.schema, old.name) == (new.schema, new.name):
+        return None
+    is_plain = all(isinstance(action, ast.RenameTableTo) for action in statement.actions) and not statement.algorithm
+    if is_plain or not (new.foreign_keys or change.after.references_to(new.schema, new.name)):
+        return None
+    return unsupported(
+        "an ALTER TABLE that both renames and copies a table with foreign keys or children, on a cluster; use two statements"
+    )
 
 
 def _truncate_table(statement: ast.TruncateTable, change: Change) -> Script:

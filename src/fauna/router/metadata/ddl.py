@@ -17,7 +17,7 @@ from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb import server_expressions
 from fauna.ddl.mariadb.alter import converts_timestamps, unsupported_method
 from fauna.ddl.mariadb.fills import adds_varying_default, locked_for_fill
-from fauna.ddl.mariadb.plan import Change, server_plan
+from fauna.ddl.mariadb.plan import Change, rename_refusal, server_plan
 from fauna.ddl.mariadb.script import Name, Script
 from fauna.ddl.mariadb.secrets import must_keep_secrets
 from fauna.ddl.mariadb.shards import Alteration, alteration_of, must_close, on_each_shard
@@ -57,9 +57,9 @@ _METHOD_REFUSED: Final = (1845, 1846)
 class _Work(NamedTuple):
     """A planned statement.
 
-    refusal      the planner's error for a statement that goes to MariaDB regardless
-    not_instant  the error if MariaDB refuses an ALGORITHM=INSTANT that the client has not written
-    locked       the tables that no other session may use while the script runs, with one shard
+    refusal         the planner's error for a statement that goes to MariaDB regardless
+    method_refusal  the error if MariaDB refuses an ALGORITHM that the client has not written
+    locked          the tables that no other session may use while the script runs, with one shard
     """
 
     seen: Loaded
@@ -67,7 +67,7 @@ class _Work(NamedTuple):
     intent: Intent
     refusal: SqlError | None = None
     alteration: Alteration | None = None
-    not_instant: SqlError | None = None
+    method_refusal: SqlError | None = None
     locked: Sequence[Name] = ()
 
 
@@ -183,15 +183,16 @@ class ClusterDdl:
                 )
         script = server_plan(statement, change) if planned.commits else Script()
         intent = Intent(script, store.changed_entries(draft, change.after), change.after.next_id)
+        not_copied = rename_refusal(statement, change) if planned.commits else None
         if not change.is_sharded or not planned.commits:
-            return _Work(seen, planned, intent, locked=locked)
+            return _Work(seen, planned, intent, method_refusal=not_copied, locked=locked)
         cross_shard_keys.check(draft, change.after)
         if not isinstance(statement, ast.AlterTable) or (tables := change.altered(statement)) is None:
             return _Work(seen, planned, intent)
         alteration = alteration_of(statement, *tables, change.after, zone, change.fills)
         sent = on_each_shard(statement, alteration, closes=bool(closed_tables(draft, change.after, intent, alteration)))
         if sent.algorithm == statement.algorithm:
-            return _Work(seen, planned, intent, None, alteration)
+            return _Work(seen, planned, intent, None, alteration, not_copied)
         return _Work(seen, planned, replace(intent, script=server_plan(sent, change)), None, alteration, must_close(statement))
 
     def _must_fill_alike(self, session: State, old: Table, new: Table) -> None:
@@ -259,8 +260,8 @@ class ClusterDdl:
             except SqlError as problem:
                 if work.refusal is not None and problem.errno in (_SYNTAX, work.refusal.errno):
                     raise work.refusal from None
-                if work.not_instant is not None and problem.errno in _METHOD_REFUSED:
-                    raise work.not_instant from None
+                if work.method_refusal is not None and problem.errno in _METHOD_REFUSED:
+                    raise work.method_refusal from None
                 raise
             finally:
                 self._cache.refresh()
