@@ -220,7 +220,8 @@ class Transactions:
     def begin(self, *, read_only: bool | None = None, consistent_snapshot: bool = False) -> None:
         """Run START TRANSACTION; the caller has committed the open transaction."""
         self.explicit = True
-        self.read_only = read_only if read_only is not None else self.next.take_read_only()
+        chosen = self.next.take_read_only()
+        self.read_only = chosen if read_only is None else read_only
         isolation = self.next.take_isolation()
         if consistent_snapshot:
             self.current = self._open(isolation, consistent_snapshot=True)
