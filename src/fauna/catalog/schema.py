@@ -135,6 +135,11 @@ class Index:
         """The name of the SQLite index that serves the order of UUID and INET columns.  It need not exist."""
         return f"{self.physical}o"
 
+    @property
+    def physical_of_empty(self) -> str:
+        """The name of the SQLite index that keeps empty byte strings unique in a prefix key.  It need not exist."""
+        return f"{self.physical}e"
+
 
 @dataclass(frozen=True, slots=True)
 class ForeignKey:

@@ -47,6 +47,19 @@ def key_part_text(column: Column, length: int | None, value: str = "") -> str:
     return value if length is None else f"substr({value}, 1, {length}){column_collation(column)}"
 
 
+def has_null_prefix(column: Column, length: int | None) -> bool:
+    """Tell whether `key_part_text` is NULL for an empty value, as SQLite's substr() is for a BLOB."""
+    return length is not None and column.sql_type.kind not in CHARS
+
+
+def equal_key_part(column: Column, length: int | None, left: str, right: str) -> str:
+    """Return the condition that two values of a column are equal in a key, and not NULL."""
+    first, second = key_part_text(column, length, left), key_part_text(column, length, right)
+    if has_null_prefix(column, length):
+        return f"{first} IS {second} AND {left} IS NOT NULL AND {right} IS NOT NULL"
+    return f"{first} = {second}"
+
+
 def collate_clause(sql_type: SqlType) -> str:
     return f" COLLATE {sql_type.collation}" if sql_type.kind in CHARS and sql_type.collation else ""
 

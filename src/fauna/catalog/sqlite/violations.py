@@ -15,7 +15,7 @@ from fauna.catalog.sqlite.encrypted_columns import revealed
 from fauna.errors import SqlError, error
 from fauna.sqltypes import Kind, Stored, from_unsigned
 
-_UNIQUE: Final = re.compile(r"UNIQUE constraint failed: (?:index '(i(\d+)_\d+)'|(t(\d+)\..*))")
+_UNIQUE: Final = re.compile(r"UNIQUE constraint failed: (?:index '(i(\d+)_\d+)e?'|(t(\d+)\..*))")
 _NOT_NULL: Final = re.compile(r"NOT NULL constraint failed: t(\d+)\.(c\d+)")
 _CHECK: Final = re.compile(r"CHECK constraint failed: t(\d+)([#:])(.*)", re.DOTALL)
 _NULL: Final = re.compile(r"null:(\d+)\.(c\d+):(\d+)")

@@ -16,7 +16,7 @@ from typing import Final
 from fauna.catalog.expressions import names_in
 from fauna.catalog.literals import sqlite_literal, sqlite_name
 from fauna.catalog.schema import Check, Column, Index, IndexPart, ScriptLine, Table
-from fauna.catalog.sqlite.columns import ROWID, collate_clause, column_class, column_collation
+from fauna.catalog.sqlite.columns import ROWID, collate_clause, column_class, column_collation, has_null_prefix, key_part_text
 from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.ddl.planned import DdlContext
 from fauna.ddl.sqlite import fulltext_keys, spatial_keys
@@ -87,7 +87,21 @@ def create_index(table: Table, index: Index) -> list[ScriptLine]:
     sort_keys = ", ".join(_part_text(table, index, part, by_sort_key=True) for part in index.parts)
     if sort_keys != parts:
         script.append((f"CREATE INDEX {index.physical_by_sort_key} ON {table.physical}({sort_keys})", ()))
-    return script
+    return script + _create_index_of_empty(table, index) if index.unique else script
+
+
+def _create_index_of_empty(table: Table, index: Index) -> list[ScriptLine]:
+    """Index the rows that a unique prefix key does not compare, because substr() of an empty BLOB is NULL."""
+    parts = [(table.by_name[part.column.lower()], part.length) for part in index.parts]
+    empty = [f"{column.physical} = x''" for column, length in parts if has_null_prefix(column, length)]
+    keys = [
+        f"ifnull({key_part_text(column, length)}, {column.physical})"
+        if has_null_prefix(column, length)
+        else key_part_text(column, length)
+        for column, length in parts
+    ]
+    sql = f"CREATE UNIQUE INDEX {index.physical_of_empty} ON {table.physical}({', '.join(keys)}) WHERE {' OR '.join(empty)}"
+    return [(sql, ())] if empty else []
 
 
 def _part_text(table: Table, index: Index, part: IndexPart, *, by_sort_key: bool = False) -> str:
@@ -116,7 +130,11 @@ def create_indexes(table: Table) -> list[ScriptLine]:
 def drop_index(index: Index) -> list[ScriptLine]:
     if index.kind in _KEPT_BY_TRIGGERS:
         return fulltext_keys.drop(index)
-    return [(f"DROP INDEX {index.physical}", ()), (f"DROP INDEX IF EXISTS {index.physical_by_sort_key}", ())]
+    optional = [
+        index.physical_by_sort_key,
+        *[index.physical_of_empty] * (index.unique and any(part.length for part in index.parts)),
+    ]
+    return [(f"DROP INDEX {index.physical}", ()), *[(f"DROP INDEX IF EXISTS {name}", ()) for name in optional]]
 
 
 def _counter_value(wanted: int) -> int:

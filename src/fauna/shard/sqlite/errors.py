@@ -96,7 +96,8 @@ def _constraint(text: str, extended: int) -> EngineError:
 def _unique(text: str, subject: str, *, primary: bool) -> UniqueViolation:
     """Parse a uniqueness error whose `subject` is "t1.c1, t1.c2" or "index 'i1'"."""
     if subject.startswith("index '"):
-        return UniqueViolation(text, "", (), subject[len("index '") : -1], primary=primary)
+        name = subject[len("index '") : -1].removesuffix("e")  # see `Index.physical_of_empty`
+        return UniqueViolation(text, "", (), name, primary=primary)
     parts = [part.rpartition(".") for part in subject.split(", ")]
     return UniqueViolation(text, parts[0][0], tuple(column for _, _, column in parts), primary=primary)
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from fauna.catalog.foreign_keys import search_value
 from fauna.catalog.literals import chained
 from fauna.catalog.schema import Column, Table
-from fauna.catalog.sqlite.columns import column_collation, key_part_text
+from fauna.catalog.sqlite.columns import column_collation, equal_key_part, has_null_prefix
 from fauna.catalog.sqlite.encrypted_columns import assignments, differs, held, looked_for, referred
 from fauna.ir import row_statements as r
 from fauna.ir.expressions import Typed
@@ -84,7 +84,10 @@ def read_key(statement: r.ReadKey) -> str:
         column = table.by_name[part.column.lower()]
         cut = f"substr({{}}, 1, {part.length})" if part.length is not None else "{}"
         value = looked_for(table, column, cut.format(f"?{i}"))
-        tests.append(f"{cut.format(column.physical)} = {value}{column_collation(column)}")
+        if has_null_prefix(column, part.length):
+            tests.append(equal_key_part(column, part.length, column.physical, f"?{i}"))
+        else:
+            tests.append(f"{cut.format(column.physical)} = {value}{column_collation(column)}")
         if part.length is not None and column.sql_type.kind in CHARS:
             inexact.append(f"{column.physical} IS NOT ?{i} COLLATE BINARY")
     order = f" ORDER BY {', '.join(inexact)}" if inexact else ""
@@ -133,7 +136,7 @@ def _same_key(statement: r.DeleteDuplicates) -> str:
         for part in key.parts:
             column = table.by_name[part.column.lower()]
             left, place = f"a0.{column.physical}", looked_for(table, column, f"?{statement.given.index(column) + 1}")
-            parts.append(f"{key_part_text(column, part.length, left)} = {key_part_text(column, part.length, place)}")
+            parts.append(equal_key_part(column, part.length, left, place))
         tests.append("(" + " AND ".join(parts) + ")")
     return " OR ".join(tests)
 
