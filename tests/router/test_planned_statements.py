@@ -589,3 +589,9 @@ def test_commit_ends_what_a_statement_without_rows_has_begun(group: Cluster, cli
     run(client, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "SELECT v FROM k")
     group.node.query("UPDATE relay.k SET v = 50")
     assert run(client, "SELECT v FROM k") == [(50,)]
+
+
+def test_ignore_does_not_hide_a_duplicate_that_an_upsert_cannot_find(client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE u (id INT PRIMARY KEY, x CHAR(6) COLLATE utf8mb4_nopad_bin, n INT, UNIQUE (x(2)))")
+    run(client, "INSERT INTO u VALUES (1, 'a b', 0)", "SET plan_all_statements = ON")
+    assert errno(client, "INSERT IGNORE INTO u VALUES (2, 'a', 0) ON DUPLICATE KEY UPDATE n = n + 1") == 1062

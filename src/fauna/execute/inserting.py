@@ -656,10 +656,10 @@ class Inserter:
             try:
                 self._insert(row, shards)
                 return
-            except UniqueViolation:  # without gap locks, another transaction may have added the row meanwhile
+            except UniqueViolation as problem:  # without gap locks, another transaction may have added the row meanwhile
                 rowid = self._lock_conflicting_row(by_row, row, shards[0])
-                if rowid is None:
-                    raise
+                if rowid is None:  # IGNORE must not hide that the update is lost
+                    raise run.explain(problem, plan.table, row, plan.columns) from None
         self._check_unwritten(row, shards[0])
         run.context.matched, run.context.row_values = 1, given
         if isinstance(by_row.values, RowQuery):
