@@ -71,7 +71,7 @@ class Source:
             self.is_mariadb = "MariaDB" in self.version
             self.link.run(
                 f"{_PATIENT}, sql_mode = '', time_zone = '+00:00', autocommit = 1, sql_quote_show_create = 1, "
-                f"sql_select_limit = {(1 << 64) - 1}, lock_wait_timeout = {_LOCK_WAIT_S}, "
+                f"sql_select_limit = {(1 << 64) - 1}, sql_big_selects = 1, lock_wait_timeout = {_LOCK_WAIT_S}, "
                 f"{'max_statement_time' if self.is_mariadb else 'max_execution_time'} = 0"
             )
             self.link.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")

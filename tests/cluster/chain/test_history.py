@@ -63,6 +63,19 @@ def test_cascaded_keys_are_recorded_as_stored(client, charset):
     assert problems(client) == []
 
 
+def test_a_parent_without_its_index_does_not_cascade(cluster, client):
+    if cluster.shards > 1:
+        pytest.skip("with several shards, the query node runs the actions and logs them")
+    timeline = Timeline(client)
+    timeline.run(
+        "CREATE TABLE p (id INT, k INT PRIMARY KEY, UNIQUE (id));; INSERT INTO p VALUES (1, 1)",
+        "CREATE TABLE c (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (k) ON DELETE CASCADE);; INSERT INTO c VALUES (1)",
+        "SET foreign_key_checks = 0;; ALTER TABLE p DROP PRIMARY KEY;; SET foreign_key_checks = 1",
+        "DELETE FROM p",
+    )
+    timeline.check()
+
+
 def test_past_rows_of_a_migrated_versioned_table_are_not_changes(cluster, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE) BROADCAST")
     until(lambda: not problems(client), "a node does not have the table")

@@ -19,7 +19,7 @@ from fauna.catalog.schema import ForeignKey, Table
 from fauna.ledger.node.logged_ddl import ALTERED
 from fauna.ledger.node.store import Store
 from fauna.ledger.node.tables import ImageDecoder, LedgerTable, first_rowid, has_history, key_of
-from fauna.ledger.unlogged_effects import CHANGING_ACTIONS
+from fauna.ledger.unlogged_effects import CHANGING_ACTIONS, lacks_parent_index
 from fauna.sqltypes import Row
 
 log = logging.getLogger(__name__)
@@ -136,6 +136,7 @@ class RowChanges:
             catalog = self._store.catalog
             found = catalog.children_of(table) if catalog.slots.shards == 1 else ()
             acting = [(child, key) for child, key in found if CHANGING_ACTIONS & {key.on_delete, key.on_update}]
+            acting = [(child, key) for child, key in acting if not lacks_parent_index(table, key)]
             self._children[table.id] = sorted(acting, key=lambda each: (each[0].schema, each[1].name, each[0].name))
         return self._children[table.id]
 
