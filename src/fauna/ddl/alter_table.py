@@ -131,7 +131,7 @@ def _check_drop_allowed(alteration: Alteration, column: Column) -> None:
         if column.name in key.columns:
             raise error("FK_COLUMN_CANNOT_DROP", column.name, key.name)
     for child, key in foreign_keys.other_references(alteration.work.catalog, alteration.old):
-        if column.name in key.ref_columns:
+        if column.name in key.ref_columns and alteration.work.context.foreign_key_checks:
             raise error("FK_COLUMN_CANNOT_DROP_CHILD", column.name, key.name, f"`{child.schema}`.`{child.name}`")
 
 
@@ -424,9 +424,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
         _ACTIONS[type(action)](alteration, action)
     if not alteration.draft.columns:
         raise error("CANT_REMOVE_ALL_FIELDS")
-    if work.context.foreign_key_checks:
-        for column in alteration.dropped_columns:
-            _check_drop_allowed(alteration, column)
+    for column in alteration.dropped_columns:
+        _check_drop_allowed(alteration, column)
     policies.check_dropped(old, alteration.dropped_columns, work.context)
     _apply_renames(alteration)
     _drop_lonely_checks(alteration)
