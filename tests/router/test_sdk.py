@@ -15,7 +15,7 @@ import pytest
 import fauna
 from fauna import database
 from fauna.link import hosts
-from fauna.link.exceptions import OperationalError
+from fauna.link.exceptions import Error, OperationalError
 from tests.harness import Server
 from tests.router.cluster import Cluster
 
@@ -143,8 +143,13 @@ def test_a_retry_on_another_host_has_the_sessions_settings(group: Cluster, is_id
 
 
 @pytest.mark.parametrize(
-    "state", ["CREATE TEMPORARY TABLE t (a INT)", "DO GET_LOCK('a', 0)", "SET @a = NOW()", "SELECT 1 INTO @a"]
-)
+    "state",
+    [
+        "CREATE TEMPORARY TABLE t (a INT)", "DO GET_LOCK('a', 0)", "SET @a = NOW()", "SELECT 1 INTO @a", "SELECT 1 INTO/**/@a",
+        "CREATE /*!32302 TEMPORARY */ TABLE t (a INT)", "SET STATEMENT max_statement_time = 10 FOR SET @a = 1",
+        "SET last_insert_id = 7",
+    ],
+)  # fmt: skip
 def test_work_is_not_retried_without_state_that_it_may_need(group: Cluster, state: str) -> None:
     with database.connect(uri=uri(group.node.port, group.node.port)) as db:
         db.execute(state)
@@ -153,3 +158,32 @@ def test_work_is_not_retried_without_state_that_it_may_need(group: Cluster, stat
             db.run(lambda tx: tx.query("SELECT 1"))
         assert not lost.value.retryable
         assert db.query("SELECT 1 AS one")[0].one == 1
+
+
+@pytest.mark.parametrize(
+    "sets, reads",
+    [
+        ("INSERT INTO t () VALUES ()", "LAST_INSERT_ID()"),
+        ("DO LAST_INSERT_ID(4)", "@@identity"),
+        ("DO NEXTVAL(s)", "LASTVAL(s)"),
+        ("SELECT 1", "FOUND_ROWS()"),
+    ],
+)
+def test_a_value_of_the_previous_session_cannot_be_read(group: Cluster, sets: str, reads: str) -> None:
+    with database.connect(uri=uri(group.node.port, group.node.port)) as db:
+        for sql in ("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY)", "CREATE SEQUENCE s", sets):
+            db.execute(sql)
+        _lose(db)
+        with pytest.raises(Error, match="was lost"):
+            db.run(lambda tx: tx.query(f"SELECT {reads}"))
+        db.execute(sets)
+        assert db.query(f"SELECT {reads}").scalar() > 0
+
+
+def test_a_repeated_variable_keeps_its_collation(group: Cluster) -> None:
+    binary, general = "SET collation_connection = utf8mb4_bin", "SET collation_connection = utf8mb4_general_ci"
+    with database.connect(uri=uri(group.node.port, group.node.port)) as db:
+        for sql in (binary, "SET @a = 'a'", *[general, binary] * 50):
+            db.execute(sql)
+        _lose(db)
+        assert db.run(lambda tx: tx.query("SELECT COLLATION(@a)").scalar()) == "utf8mb4_bin"

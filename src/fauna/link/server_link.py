@@ -36,6 +36,7 @@ STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the
 _SECURE_TRANSPORT_REQUIRED: Final = 3159
 _TOO_MANY_STATEMENTS: Final = 1461
 _SERVER_LOST: Final = 2013
+_STATE_LOST: Final = 1927
 _TRY_ANOTHER: Final = frozenset({1040, 1053, 1429, 2002, 2003, 2006, 2013})  # the host is down or busy
 _NEVER_COMMITS: Final = frozenset(
     {"SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "LOAD", "SHOW", "EXPLAIN", "DESCRIBE",
@@ -99,7 +100,7 @@ class ServerLink:
         commits = self._commits
         self._begin()
         try:
-            for sql, params in self._record.settings.items():
+            for sql, params in self._record.settings:
                 self._run(sql, params)
             self._connection.autocommit(commits)
         except BaseException:
@@ -115,11 +116,14 @@ class ServerLink:
             raise InterfaceError(0, "the connection is closed")
         with self._guard:
             held = succeeded = False
+            insert_id = 0
             try:
                 self._reconnect_if_lost()
+                if lost := self._record.lost_result(sql):
+                    raise error_of(_STATE_LOST, f"the value of {lost} was lost with the connection to the previous host", "70100")
                 held = self.in_transaction or not self._commits
                 answer = self._run(sql, params, stream, as_text)
-                succeeded = True
+                succeeded, insert_id = True, answer.insert_id
                 return answer
             except pymysql.err.Error as problem:
                 raise self._lost(_translated(problem), sql, held=held) from None
@@ -129,7 +133,14 @@ class ServerLink:
             finally:
                 if self._address.others and self.open:
                     is_script = self._is_script(sql.rstrip("; \n"))
-                    self._record.note(sql, params, is_script=is_script, succeeded=succeeded, in_transaction=self.in_transaction)
+                    self._record.note(
+                        sql,
+                        params,
+                        is_script=is_script,
+                        succeeded=succeeded,
+                        in_transaction=self.in_transaction,
+                        insert_id=insert_id,
+                    )
 
     def _run(self, sql: str, params: Any, stream: bool = False, as_text: bool = False) -> Answer:
         if params is None:
