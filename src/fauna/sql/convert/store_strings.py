@@ -225,6 +225,8 @@ def fitting_double(value: float, width: int) -> tuple[str, bool]:
             tight = len(text) == width and len(mantissa.lstrip("-")) == 1
             best, best_digits, mangled = text, digits, tight and float(text) != value
             break
+    if abs(value) >= 1e15 and (value.is_integer() or len(f"{value:.0f}") >= width):  # MariaDB never writes these out
+        return best, mangled
     for decimals in range(width, -1, -1):
         text = f"{value:.{decimals}f}"
         if len(text) <= width:
