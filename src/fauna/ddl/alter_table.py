@@ -11,7 +11,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.catalog.charsets import charset_of
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table, View
@@ -307,8 +306,7 @@ def _ignore_key(alteration: Alteration, action: ast.IgnoreKey) -> None:
 def _convert_charset(alteration: Alteration, action: ast.ConvertCharset) -> None:
     draft = alteration.draft
     default = alteration.work.catalog.databases[draft.table.schema].collation
-    named = action.charset if action.charset.upper() != "DEFAULT" else charset_of(default).name
-    collation = resolve(named, action.collation, default)
+    collation = resolve(action.charset, action.collation, default)
     if collation == "binary":
         raise unsupported("CONVERT TO CHARACTER SET binary")
     draft.table = replace(draft.table, collation=collation)
@@ -343,7 +341,8 @@ def _set_options(alteration: Alteration, action: ast.SetTableOptions) -> None:
     draft.table = policies.with_options(with_options(alteration.work, draft.table, options), options, alteration.work.context)
     if options.shard_key is not None or options.placement or options.partition_by:
         alteration.placement = options
-    draft.table = replace(draft.table, collation=resolve(options.charset, options.collation, draft.table.collation))
+    inherited = alteration.work.catalog.databases[draft.table.schema].collation if options.charset else ""
+    draft.table = replace(draft.table, collation=resolve(options.charset, options.collation, draft.table.collation, inherited))
     if options.auto_increment is not None:
         alteration.auto_increment = options.auto_increment
 

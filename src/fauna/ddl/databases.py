@@ -45,7 +45,7 @@ def alter_database(work: DdlWork, statement: ast.AlterDatabase) -> None:
     if database is None:
         raise error("BAD_DB", name)
     work.affected_rows = 1
-    collation = resolve(statement.charset, statement.collation, database.collation)
+    collation = resolve(statement.charset, statement.collation, database.collation, work.context.collation_server)
     comment = database.comment if statement.comment is None else statement.comment
     work.catalog = work.catalog.with_database(replace(database, collation=collation, comment=comment))
 

@@ -170,10 +170,10 @@ def _database_options(p: Stream) -> dict[str, Any]:
         p.accept("DEFAULT")
         if accept_charset_keyword(p):
             p.accept("=")
-            options["charset"] = None if p.accept("DEFAULT") else charset_name(p)
+            options["charset"] = "default" if p.accept("DEFAULT") else charset_name(p)
         elif p.accept("COLLATE"):
             p.accept("=")
-            options["collation"] = None if p.accept("DEFAULT") else any_word(p).lower()
+            options["collation"] = "default" if p.accept("DEFAULT") else any_word(p).lower()
         elif p.accept("COMMENT"):
             p.accept("=")
             options["comment"] = p.string()

@@ -193,14 +193,14 @@ def _charset(p: Stream, found: dict[str, Any]) -> bool:
     if not accept_charset_keyword(p):
         return False
     p.accept("=")
-    found["charset"] = None if p.accept("DEFAULT") else charset_name(p)
+    found["charset"] = "default" if p.accept("DEFAULT") else charset_name(p)
     return True
 
 
 def _collate(p: Stream, found: dict[str, Any]) -> bool:
     p.advance()
     p.accept("=")
-    found["collation"] = None if p.accept("DEFAULT") else any_word(p).lower()
+    found["collation"] = "default" if p.accept("DEFAULT") else any_word(p).lower()
     return True
 
 

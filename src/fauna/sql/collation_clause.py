@@ -6,8 +6,12 @@ from fauna.catalog.charsets import charset_of, find_collation, in_charset, must_
 from fauna.errors import error
 
 
-def resolve(charset: str | None, collation: str | None, default: str) -> str:
-    """Return the collation that the two clauses ask for; `default` when neither is given."""
+def resolve(charset: str | None, collation: str | None, default: str, inherited: str = "") -> str:
+    """Return the collation that the two clauses ask for; `default` when neither is given.
+
+    inherited  the collation of the enclosing database or server, whose character set CHARSET DEFAULT names; else `default`"""
+    if charset == "default":
+        charset = charset_of(inherited or default).name
     if collation is not None:
         own = must_charset(charset) if charset is not None else charset_of(default)
         found = must_collation(own.default_collation if collation == "default" else in_charset(collation, own.name))
