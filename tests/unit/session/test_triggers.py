@@ -167,6 +167,14 @@ def test_events(tmp_path: Path) -> None:
         assert db.query("SELECT last_executed IS NOT NULL FROM information_schema.events WHERE event_name = 'often'")[0][0]
         assert db.query("SELECT last_executed >= starts FROM mysql.event WHERE name = 'often'")[0][0]
         assert db.query("SELECT who FROM t WHERE a = 1")[0][0] == "root@localhost"
+        ran = "SELECT event_name FROM information_schema.events WHERE last_executed IS NOT NULL ORDER BY 1"
+        db.execute("ALTER EVENT often RENAME TO renamed")
+        db.execute("ALTER EVENT kept ON SCHEDULE AT NOW() + INTERVAL 1 DAY")
+        assert [row[0] for row in db.query(ran)] == ["kept", "renamed"]
+        db.execute("CREATE OR REPLACE EVENT kept ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 1")
+        db.execute("CREATE EVENT often ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO DO 1")
+        db.execute("DROP EVENT renamed")
+        assert not db.query(ran)
         db.execute("SET GLOBAL event_scheduler = OFF")
     with opened(tmp_path / "data") as db:
         assert [row[1] for row in db.query("SHOW EVENTS")] == ["kept", "often"]

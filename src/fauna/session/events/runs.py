@@ -8,19 +8,16 @@ from fauna.catalog.events import Event
 
 
 class EventRuns:
-    """The scheduler's callbacks and run times.
+    """The scheduler's callbacks.
 
-    changed   called when events change or event_scheduler is set
-    claim     tells whether this instance runs an event that is due at a UTC time; on a cluster, only one query node does
-    close     stops running events
-    last      the UTC time of each event's last run since the server started, by database and lower-case name
+    changed        called when events change or event_scheduler is set
+    claim          tells whether this instance runs an event that is due at a UTC time; on a cluster, only one query node does
+    close          stops running events
+    last_executed  returns the UTC time of an event's last run since the server started
     """
 
     def __init__(self) -> None:
         self.changed: Callable[[], None] = lambda: None
         self.claim: Callable[[Event, str], bool] = lambda event, due: True
         self.close: Callable[[], None] = lambda: None
-        self.last: dict[tuple[str, str], str] = {}
-
-    def last_executed(self, event: Event) -> str | None:
-        return self.last.get((event.schema, event.name.lower()))
+        self.last_executed: Callable[[Event], str | None] = lambda event: None

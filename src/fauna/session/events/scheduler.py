@@ -61,6 +61,7 @@ class EventScheduler:
         self._running: dict[int, Session] = {}
         self._room = threading.Semaphore(RUNNING_MAX)
         instance.event_runs.changed, instance.event_runs.close = self.changed, self.close
+        instance.event_runs.last_executed = self._timetable.last_executed
         self.changed()
 
     @property
@@ -113,7 +114,6 @@ class EventScheduler:
         return self._timetable.first()
 
     def _begin(self, entry: Entry, event: Event, due: str) -> None:
-        self._instance.event_runs.last[key_of(event)] = _now()
         self._room.acquire()
         if self._closing:
             self._room.release()

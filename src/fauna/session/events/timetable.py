@@ -16,13 +16,15 @@ Key = tuple[str, str]
 class Entry:
     """An event across ALTER and RENAME.
 
-    due   the time of its next run, or "" if it has none
-    last  the time for which it last started, or ""
+    due       the time of its next run, or "" if it has none
+    last      the time for which it last started, or ""
+    executed  the time at which it last started
     """
 
     event: Event
     due: str = ""
     last: str = ""
+    executed: str | None = None
 
 
 class Timetable:
@@ -42,7 +44,10 @@ class Timetable:
         for key, event in current.items():
             entry = self._entries.get(key)
             if entry is None or _identity(entry.event) != _identity(event):
-                entry = _take_renamed(renamed, event) or Entry(event)
+                is_rescheduled = entry is not None and event.execute_at and entry.event.created == event.created
+                entry = _take_renamed(renamed, event) or Entry(
+                    event, executed=entry.executed if entry and is_rescheduled else None
+                )
             elif entry.event == event and not is_switched:
                 entries[key] = entry
                 continue
@@ -54,9 +59,14 @@ class Timetable:
         """Return the entry that is due next."""
         return min([each for each in self._entries.values() if each.due], key=lambda each: each.due, default=None)
 
+    def last_executed(self, event: Event) -> str | None:
+        """Return when an event last started.  Any thread may call this, because `update` replaces the whole dictionary."""
+        entry = self._entries.get(key_of(event))
+        return entry.executed if entry is not None and _identity(entry.event) == _identity(event) else None
+
     def start(self, entry: Entry, now: str) -> None:
         """Record that the due run starts.  Runs that were missed up to `now` are skipped."""
-        entry.last = entry.due
+        entry.last, entry.executed = entry.due, now
         entry.due = "" if entry.event.execute_at else next_time(entry.event, max(now, entry.last))
 
     def cancel(self, entry: Entry, due: str) -> None:
