@@ -30,6 +30,7 @@ DIFFERENT = {
     ("whole/together", 128): _GAPS,
     **{("write/auto_increment", line): _GAPS for line in (99, 101)},
     ("write/ignored_rows", 24): _GAPS,
+    **{("write/negative_ids_keep_the_counter", line): _GAPS for line in (14, 16)},
     **{("write/unique_key_as_clustered_key", line): "ALTER TABLE numbers rows by their hidden key" for line in (9, 31)},
     **{("write/strict_mode", line): _GAPS for line in (220, 234, 244, 286)},
 }
@@ -37,6 +38,8 @@ NOT_COMPARED = {
     "write/generated_child_keys": "a foreign key of generated columns is error 1235 on several shards",
     "partitions/moving": "moving a partition to or from another table is error 1235",
     "session/alter_under_lock_tables": _DDL_UNDER_LOCKS,
+    "transactions/dropping_locked_tables": _DDL_UNDER_LOCKS,
+    "triggers/ignored_first_row": _GAPS,
     "transactions/xa_deadlock": "the victim of a deadlock that spans shards is its youngest transaction",
     "programs/who_waits": _LOCKS_MORE,
     **{f"transactions/{name}": _LOCKS_MORE for name in ("queue_batches", "queue_joins", "queue_parts", "skip_locked")},

@@ -295,10 +295,13 @@ UNPACKED_WIDTHS: Final = (16, 128, 999)
 
 @dataclass(frozen=True, slots=True)
 class GatheredSource:
-    """A table of the query node's scratch database, with rows that came from shards."""
+    """A table of the query node's scratch database, with rows that came from shards.
+
+    rowid: its INTEGER PRIMARY KEY column, if it has the row numbers of a table"""
 
     table: str
     alias: str
+    rowid: str = "_rowid_"
 
 
 @dataclass(frozen=True, slots=True)

@@ -87,14 +87,20 @@ class Rebuild:
 
     def _alter(self, runner: Runner) -> Applied:
         script, old = self._alteration.on_copy, self._alteration.old
-        name = f"`{SHARED}`.`{STAGING}`", name_of(old)
+
+        def renamed(message: str) -> str:
+            """Name the table instead of its copy, also in the name of a column's check."""
+            return message.replace(f"`{SHARED}`.`{STAGING}`", name_of(old)).replace(
+                f"CONSTRAINT `{STAGING}.", f"CONSTRAINT `{old.name}."
+            )
+
         try:
             for step in script.prepare:
                 run_step(runner, step, self._settings, self._stop)
             applied = run_main(runner, script.main, self._settings, self._stop)
         except SqlError as problem:
-            raise SqlError(problem.errno, problem.sqlstate, problem.message.replace(*name)) from None
-        return Applied(applied.affected, [replace(each, message=each.message.replace(*name)) for each in applied.warnings])
+            raise SqlError(problem.errno, problem.sqlstate, renamed(problem.message)) from None
+        return Applied(applied.affected, [replace(each, message=renamed(each.message)) for each in applied.warnings])
 
     def _distribute(self, after: Catalog) -> Table:
         """Copy the altered rows from shard 0 to a new table on their shards, and return that table."""

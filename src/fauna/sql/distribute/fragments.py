@@ -15,6 +15,7 @@ from fauna.ir.expressions import (
     BoundSelect,
     ColumnRef,
     Const,
+    GatheredSource,
     JoinSource,
     Op,
     OrderKey,
@@ -103,6 +104,12 @@ class Fragment:
         of_root = {column.physical for source, column in stored if source is root}
         return 0 < len(stored) == len(names) and not any(key <= of_root for key in unique_keys(root.table))
 
+    @property
+    def source(self) -> GatheredSource:
+        """The scratch table as a row source."""
+        column = self.members[0].table.rowid_column if len(self.members) == 1 else None
+        return GatheredSource(self.name, self.alias, ROWID if column is None else column.physical)
+
     def layout(self, needed: Collection[str], *, ordered: bool) -> Layout:
         """Return the table for the columns that the query names.  ordered: it has the rows in the order of a single shard."""
         if self.split is not None:
@@ -110,7 +117,7 @@ class Fragment:
         root = self.members[0]
         names = [name for name in self._names(needed) if name not in self.partials]
         is_grouped = bool(self.partials) or self.distinct and self.has_duplicates(names)
-        number = ROWID if len(self.members) > 1 or root.table.rowid_column is None else root.table.rowid_column.physical
+        number = self.source.rowid
         columns: list[tuple[str, Typed]] = []
         if not is_grouped and has_row_numbers(root) and (ordered or not names or number in names or ROWID in names):
             columns.append((f"{number} INTEGER PRIMARY KEY", rowid_of(root.alias)))

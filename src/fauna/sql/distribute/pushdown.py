@@ -298,14 +298,14 @@ def _places_of(select: BoundSelect, fragments: Sequence[Fragment]) -> dict[str, 
     places: dict[str, Source | None] = {}
     for fragment in fragments:
         aliases = sorted([each.alias for each in fragment.members], key=order.index)
-        places |= {**dict.fromkeys(aliases), aliases[0]: GatheredSource(fragment.name, fragment.alias)}
+        places |= {**dict.fromkeys(aliases), aliases[0]: fragment.source}
     return places
 
 
 def _without_pushed(select: BoundSelect, fragments: Sequence[Fragment]) -> BoundSelect:
     """Replace the tables by their fragments, and remove the terms that ran on the shards, which need not warn again."""
     pushed = {id(term) for fragment in fragments for term in conjuncts(fragment.select.where)}
-    names = {fragment.alias: fragment.name for fragment in fragments}
+    gathered = {fragment.alias: fragment.source for fragment in fragments}
 
     def rest(condition: Typed | None) -> Typed | None:
         terms = conjuncts(condition)
@@ -315,7 +315,7 @@ def _without_pushed(select: BoundSelect, fragments: Sequence[Fragment]) -> Bound
     def change(source: Source) -> Source:
         if isinstance(source, JoinSource):
             return JoinSource(change(source.left), change(source.right), source.kind, rest(source.on))
-        return GatheredSource(names[source.alias], source.alias) if isinstance(source, TableSource) else source
+        return gathered[source.alias] if isinstance(source, TableSource) else source
 
     assert select.source is not None
     return replace(select, source=change(select.source), where=rest(select.where))

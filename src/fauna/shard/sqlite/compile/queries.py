@@ -462,6 +462,8 @@ class Emitter:
         elif isinstance(source, TableSource) and depth > 1 and source.past is None:
             column = source.table.rowid_column
             self._rowid_columns[source.alias] = column.physical if column is not None else ROWID
+        elif isinstance(source, GatheredSource) and depth > 1:
+            self._rowid_columns[source.alias] = source.rowid
 
     def _select(self, select: BoundSelect) -> str:
         self._note_nested_tables(select.source)
