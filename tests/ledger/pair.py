@@ -46,10 +46,10 @@ def ask(connection: pymysql.Connection, sql: str, args: Any = None) -> tuple[tup
 
 
 def run(server: Server, script: str) -> None:
-    """Run statements, which end with semicolons, on one connection to the database `d`."""
+    """Run statements, which end with semicolons, on one connection to the database `d`. A body's statements end with `$`."""
     with closing(server.connect(database="d")) as connection:
         for sql in filter(str.strip, script.split(";")):
-            ask(connection, sql)
+            ask(connection, sql.replace("$ ", "; "))
 
 
 def reset(source: Server) -> None:

@@ -151,6 +151,9 @@ def test_purged_binlogs(pair: Pair) -> None:
     ("script", "message"),
     [
         ("SET binlog_format = STATEMENT; UPDATE t SET n = 1", "logged UPDATE as a statement"),
+        pytest.param(
+            "SET binlog_format = STATEMENT; CREATE TEMPORARY TABLE u SELECT 1", "TABLE … SELECT as a", marks=pytest.mark.long
+        ),
         pytest.param("SET binlog_row_image = MINIMAL; UPDATE t SET n = 1", "binlog_row_image", marks=pytest.mark.long),
         pytest.param("CREATE TABLE m (n INT) ENGINE MRG_MyISAM", "d.m cannot be followed", marks=pytest.mark.long),
     ],

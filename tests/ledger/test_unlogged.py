@@ -11,6 +11,7 @@ pytestmark = pytest.mark.long
 TABLE = "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v INT); INSERT INTO t VALUES (1, 1), (2, 2)"
 CHILD = "CREATE TABLE c (t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE); INSERT INTO c VALUES (1);"
 TEMPORARY = "CREATE TEMPORARY TABLE t (id INT, v INT);"
+UNCHECKED = "BEGIN DELETE FROM t WHERE id = 1$ SET foreign_key_checks = 0$ DELETE FROM t$ SET foreign_key_checks = 1$ END"
 SCRIPTS = {
     "mariadb: temporary rename": TEMPORARY + "RENAME TABLE t TO u",
     "mariadb: temporary truncate": f"SET binlog_format = MIXED; {TEMPORARY} TRUNCATE t",
@@ -28,6 +29,14 @@ SCRIPTS = {
         for options in ("ENGINE = MyISAM", "PARTITION BY HASH (id) PARTITIONS 2", "PARTITION BY KEY (id)")},
     "mariadb: parent without a key": CHILD + """SET foreign_key_checks = 0; ALTER TABLE t MODIFY id INT, DROP PRIMARY KEY;
         SET foreign_key_checks = 1; DELETE FROM t""",
+    **{f"mariadb: trigger {how}": CHILD + f"""INSERT INTO c VALUES (2); CREATE TABLE g (i INT); {before};
+        CREATE TRIGGER tr AFTER INSERT ON g FOR EACH ROW {body}; INSERT INTO g VALUES (1)"""
+        for how, before, body in (
+            ("that is left out", "SET sql_mode = 'EMPTY_STRING_IS_NULL'", UNCHECKED),
+            ("with a procedure", f"CREATE PROCEDURE p() {UNCHECKED}", "CALL p()"),
+        )},
+    "mariadb: default collation": """ALTER DATABASE d COLLATE utf8mb4_bin; ALTER DATABASE d COLLATE DEFAULT;
+        ALTER TABLE t CHARSET DEFAULT, ADD s CHAR(1) DEFAULT 'a'""",
     "mariadb: key of a skipped column": """CREATE TABLE c (t INT); INSERT INTO c VALUES (1);
         ALTER TABLE c ADD IF NOT EXISTS t INT REFERENCES t (id) ON DELETE CASCADE; DELETE FROM t""",
     "mariadb: newer comment": "ALTER TABLE t ADD n INT /*M!101115 DEFAULT 4 */",

@@ -3,7 +3,8 @@
     ledger.py        the thread that connects, applies, copies and promotes; start.py opens a ledger's directory
     source.py        queries and snapshots on the source; preflight.py: what prevents following it
     applier.py       event groups as local transactions; table_writer.py: row changes
-    unlogged_effects.py  when foreign key actions and savepoints cannot be repeated exactly
+    unlogged_effects.py  when foreign key actions cannot be repeated exactly
+    inner_statements.py  whether a trigger or a function may switch foreign key checks or set a savepoint
     statements.py    logged statements; alterations.py: which ALTER TABLE statements compute values
     state.py         the position and the stale tables, which are stored with every commit
     refresh.py       the copy of stale objects: definitions.py, row_copy.py and programs.py

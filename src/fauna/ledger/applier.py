@@ -6,6 +6,7 @@ import logging
 import pickle
 import re
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Final
 
 from fauna.binlog.events import Begin, Commit, Event, Heartbeat, Prepare, Rows
@@ -16,12 +17,13 @@ from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Sequence, Table
 from fauna.ledger.errors import CannotFollow, Mismatch
+from fauna.ledger.inner_statements import SETS_SAVEPOINT, SWITCHES_CHECKS
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State, listed
 from fauna.ledger.statements import StatementApplier
 from fauna.ledger.table_writer import SequenceWriter, TableWriter
 from fauna.ledger.target import Target
-from fauna.ledger.unlogged_effects import enforces_keys, occurs_inside_statements
+from fauna.ledger.unlogged_effects import enforces_keys
 from fauna.session.transactions import savepoint_key
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements
@@ -201,7 +203,7 @@ class Applier:
             branch.savepoint(name)
             return
         branch.rollback_to(name)
-        if occurs_inside_statements(self._target.catalog, "savepoint"):
+        if self._statements.programs.may_contain(SETS_SAVEPOINT, self._target.catalog):
             self._mark_stale(self._written, "a savepoint of a trigger or a function may hide one with the same name")
 
     def _write(self, event: Rows) -> None:
@@ -227,7 +229,12 @@ class Applier:
         if not isinstance(relation, (Table, Sequence)):
             raise Mismatch("the table does not exist in the ledger")
         try:
-            writer = TableWriter(catalog, relation, logged) if isinstance(relation, Table) else SequenceWriter(relation, logged)
+            if isinstance(relation, Table):
+                writer = TableWriter(
+                    catalog, relation, logged, partial(self._statements.programs.may_contain, SWITCHES_CHECKS, catalog)
+                )
+            else:
+                writer = SequenceWriter(relation, logged)
         except LayoutMismatch as problem:
             if self._state.horizon is None:
                 if self._misfits.get(logged) is relation:  # a copy has confirmed this definition

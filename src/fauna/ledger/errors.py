@@ -9,6 +9,10 @@ class CannotFollow(FaunaError):
     """A problem that stops the ledger until an operator has solved it."""
 
 
+class RowsRefused(CannotFollow):
+    """Copied rows that break their table's definition. If another table had its name at that moment, a new copy succeeds."""
+
+
 class Mismatch(FaunaError):
     """A difference between a table and the source's, which a new copy removes. The message holds no values of rows."""
 

@@ -18,7 +18,7 @@ from fauna.errors import FaunaError, StartError
 from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
 from fauna.ledger.applier import Applier, fingerprint
-from fauna.ledger.errors import CannotFollow, Closing
+from fauna.ledger.errors import CannotFollow, Closing, RowsRefused
 from fauna.ledger.preflight import server_problems
 from fauna.ledger.programs import disable_finished_events
 from fauna.ledger.refresh import Refresh, copy_counter
@@ -35,6 +35,7 @@ _POLL_S: Final = 1.0
 _SILENT_S: Final = 3.0  # without a heartbeat, after which the lag counts as unknown
 _CATCH_UP_MAX_S: Final = 5.0  # of a round, after which the source's snapshot would have to wait too long
 _CATCH_UP_ROUNDS_MAX: Final = 5
+_REFUSALS_MAX: Final = 3
 _DEFERRALS_MAX: Final = 5  # of a copy that would drop a table
 _CANNOT_SEND, _UNKNOWN_ERROR = 1236, 1105
 _PURGED: Final = re.compile(r"purged|too old")
@@ -75,7 +76,7 @@ class Ledger:
         self._retry_s = _RETRY_MIN_S
         self._waiting_since_s = math.inf
         self._gtid: Gtid | None = None  # of the latest group that has begun
-        self._copies = self._deferrals = 0
+        self._copies = self._deferrals = self._refusals = 0
         self._is_promoted = False
         self._closing, self._readable = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="fauna-ledger", daemon=True)
@@ -130,6 +131,9 @@ class Ledger:
         if errno == _CANNOT_SEND and _PURGED.search(str(problem)):
             log.warning("the source has purged binlogs that were not read yet; everything will be copied again")
             self._start_over()
+        elif isinstance(problem, RowsRefused) and self._refusals < _REFUSALS_MAX and self._readable.is_set():
+            self._refusals += 1
+            log.warning("a copy failed; retrying: %s", problem)
         elif is_transient(problem):
             log.warning("following %s was interrupted; retrying: %s", shown(self._address), problem)
             self._error, self._phase = (errno, str(problem)), CONNECTING
@@ -229,7 +233,7 @@ class Ledger:
     def _refresh(self, source: Source) -> None:
         refresh = Refresh(source, self._target, self._state, has_readers=self._readable.is_set())
         if refresh.run(is_patient=not self._state.copies_all and self._deferrals < _DEFERRALS_MAX):
-            self._copies, self._deferrals = self._copies + 1, 0
+            self._copies, self._deferrals, self._refusals = self._copies + 1, 0, 0
         else:
             self._deferrals += 1
         self._publish()

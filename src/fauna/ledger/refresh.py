@@ -16,7 +16,7 @@ from fauna.catalog.schema import Relation, Sequence, Table, View
 from fauna.exporting.programs import Program
 from fauna.importing.definitions import make
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, is_same, qualified, sequences_first
-from fauna.ledger.errors import CannotFollow
+from fauna.ledger.errors import CannotFollow, RowsRefused
 from fauna.ledger.programs import read_programs, replace_programs
 from fauna.ledger.row_copy import copy_rows, source_batches
 from fauna.ledger.source import Source
@@ -25,7 +25,7 @@ from fauna.ledger.table_writer import raise_counter, set_sequence
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 from fauna.progress import Progress
-from fauna.shard.engine_errors import EngineError
+from fauna.shard.engine_errors import EngineError, NotNullViolation, UniqueViolation
 from fauna.sqltypes import INT64_MAX
 
 log = logging.getLogger(__name__)
@@ -178,7 +178,10 @@ class Refresh:
         try:
             copy_rows(self._target, table, source_batches(self._source, table), inserted)
         except (BinlogError, EngineError) as problem:
-            raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {problem}") from None
+            is_violation = isinstance(problem, (UniqueViolation, NotNullViolation))
+            raise (RowsRefused if is_violation else CannotFollow)(
+                f"the rows of {listed([name])} cannot be stored: {problem}"
+            ) from None
 
 
 def copy_counter(source: Source, target: Target, table: Table) -> None:

@@ -16,6 +16,7 @@ from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions, keeps_rows
 from fauna.ledger.definitions import ENGINES
 from fauna.ledger.errors import CannotFollow
+from fauna.ledger.inner_statements import InnerStatements
 from fauna.ledger.row_copy import is_empty
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State
@@ -37,6 +38,8 @@ _SKIPPED: Final = re.compile(
     r"(?:GRANT|REVOKE|FLUSH|OPTIMIZE|ANALYZE TABLES?|SET PASSWORD|SET DEFAULT ROLE|(?:CREATE|CREATE OR REPLACE|ALTER|DROP|RENAME)"
     r" (?:USER|ROLE|SERVER|INSTANCE|TEMPORARY|(?:UNDO )?TABLESPACE))\b"
 )
+_TEMPORARY_WITH_ROWS: Final = re.compile(r"CREATE (?:OR REPLACE )?TEMPORARY TABLE\b.*\b(?:SELECT|VALUES)\b")
+_DEFAULT_COLLATION: Final = re.compile(r"\b(?:COLLATE|CHARSET|CHAR(?:ACTER)? SET) ?=? ?DEFAULT\b")
 _DDL: Final = re.compile(r"(?:CREATE|ALTER|DROP|RENAME|TRUNCATE|REPAIR)\b")
 _CONSTRAINT: Final = re.compile(r"\b(?:REFERENCES|UNIQUE|PRIMARY|SERIAL|CHECK)\b")
 _ROWS_FOLLOW: Final = " START TRANSACTION"  # ends MySQL's form of CREATE TABLE … SELECT
@@ -53,6 +56,7 @@ class StatementApplier:
 
     def __init__(self, source: Source, target: Target, state: State, mark_stale: Callable[[set[Name], str], None]) -> None:
         self._source, self._target, self._state, self._mark_stale = source, target, state, mark_stale
+        self.programs = InnerStatements(source)
 
     def apply(self, query: Query, record: Callable[[Statements], None]) -> None:
         """Apply a statement. If it commits, `record` is called in its transaction."""
@@ -61,8 +65,11 @@ class StatementApplier:
         text = self._source.as_executed(text)
         words = " ".join(_NOISE.sub(" ", masked(_LEADING_COMMENTS.sub("", text))).upper().split())
         words, has_settings = _WITH_SETTINGS.subn("", words)
+        if _TEMPORARY_WITH_ROWS.match(words):  # its stored functions may have written other tables
+            raise _logged_as_statement("CREATE TEMPORARY TABLE … SELECT")
         if _SKIPPED.match(words):
             return
+        self.programs.note_ddl(words, text)
         if not _DDL.match(words):
             raise _logged_as_statement(re.split(r"\W", words, maxsplit=1)[0])
         text, lost = (text, []) if self._source.is_mariadb else from_mysql(text)
@@ -106,7 +113,7 @@ class StatementApplier:
 
     def _with_collation(self, node: object, query: Query) -> object:
         """Add the source's default collation to a character set that has another default here."""
-        if not isinstance(node, _WITH_CHARSET) or node.collation or getattr(node, "binary", False):
+        if not isinstance(node, _WITH_CHARSET) or node.collation not in (None, "default") or getattr(node, "binary", False):
             return node
         charset = find_charset(node.charset or "")
         theirs = self._source.default_collations.get(charset.name) if charset else None
@@ -136,7 +143,9 @@ class StatementApplier:
         return tables | {(name, "") for name in databases}
 
     def _reads_differently(self, query: Query, words: str) -> bool:
-        """Return whether the source may have converted the text's characters, or executed other versioned comments."""
+        """Return whether the source may have converted characters, executed other versioned comments or used other defaults."""
+        if _DEFAULT_COLLATION.search(words):
+            return True
         client, connection = [charset_of(COLLATIONS_BY_ID[each].name).name for each in query.collation_ids[:2]]
         may_store_bytes = client != "utf8mb4" and ("BINARY" in words or "BLOB" in words)
         if (connection not in (client, "utf8mb4") or may_store_bytes) and not query.text.isascii():

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from functools import cached_property
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from fauna.binlog.events import Rows
@@ -12,7 +11,7 @@ from fauna.binlog.table_map import TableMap
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Sequence, Table
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.ledger.errors import Mismatch
-from fauna.ledger.unlogged_effects import acting_keys, lacks_parent_index, may_have_several_parents, occurs_inside_statements
+from fauna.ledger.unlogged_effects import acting_keys, lacks_parent_index, may_have_several_parents
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
 from fauna.shard.shard import Into, Statements
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
@@ -58,9 +57,12 @@ def raise_counter(writer: Statements, table_id: int, next_id: int) -> None:
 
 
 class TableWriter:
-    """The writer of one table's row events. Its statements match only a row that equals the before-image exactly."""
+    """The writer of one table's row events. Its statements match only a row that equals the before-image exactly.
 
-    def __init__(self, catalog: Catalog, table: Table, logged: TableMap) -> None:
+    switches_checks  tells whether a trigger or a function may change foreign_key_checks"""
+
+    def __init__(self, catalog: Catalog, table: Table, logged: TableMap, switches_checks: Callable[[], bool]) -> None:
+        self._switches_checks = switches_checks
         self.relation = table
         self.catalog = catalog
         self._decoder = RowDecoder(logged, table.declared_columns)
@@ -96,7 +98,7 @@ class TableWriter:
             places = [self._places[name.lower()] for name in key.ref_columns if name.lower() in self._places]
             if after is not None and all(before[place] == after[place] for place in places):
                 continue
-            if self._switches_checks:
+            if self._switches_checks():
                 raise Mismatch("a trigger or a function may have switched a foreign key action off or on")
             if key in shared and lacks_parent_index(self.relation, key):
                 raise Mismatch(f"the foreign key {key.name} refers to columns without an index")
@@ -105,10 +107,6 @@ class TableWriter:
                 sql, values = f"SELECT 1 FROM {self.relation.physical} WHERE {equal} LIMIT 1", [before[place] for place in places]
                 if list(writer.query(sql, tuple(values), (), inline=False)):
                     raise Mismatch(f"the rows of the foreign key {key.name} have several parents")
-
-    @cached_property
-    def _switches_checks(self) -> bool:
-        return occurs_inside_statements(self.catalog, "foreign_key_checks")
 
     def _update(self, writer: Statements, before: Row, after: Row) -> None:
         changed = [place for place, value in enumerate(after) if value != before[place]] or [0]

@@ -1,7 +1,7 @@
 """The cases in which logged events may have another effect in the ledger than they had on the source. Pure.
 
-The source logs neither the rows of a foreign key action nor the bounds of a trigger or a function. The ledger runs an action
-again, in commit order and with the statement's settings.
+The source does not log the rows of a foreign key action. The ledger runs the action again, in commit order and with the
+statement's settings.
 """
 
 from __future__ import annotations
@@ -38,10 +38,3 @@ def may_have_several_parents(parent: Table, key: ForeignKey) -> bool:
     named = {name.lower() for name in key.ref_columns}
     unique = [index for index in (parent.primary_key, *parent.indexes) if index is not None and index.unique]
     return not any({part.column.lower() for part in index.parts} <= named for index in unique)
-
-
-def occurs_inside_statements(catalog: Catalog, word: str) -> bool:
-    """Tell whether the body of a trigger or a function has this lower-case word."""
-    bodies = [trigger.body for table in catalog.tables() for trigger in table.triggers]
-    bodies += [function.body for database in catalog.databases.values() for function in database.functions.values()]
-    return any(word in body.lower() for body in bodies)
