@@ -92,8 +92,9 @@ def fill(login: Sequence[str], work: Workload) -> None:
         raise RuntimeError(f"sysbench could not fill the tables:\n{_complaint(done)}")
 
 
-def transactions_s(login: Sequence[str], work: Workload, test: str, threads: int) -> float:
-    done = _run(login, test, DATABASE, threads, work.time_s, "run", *_tables(work))
+def transactions_s(login: Sequence[str], work: Workload, test: str, threads: int, rate: int = 0) -> float:
+    """Return the measured rate.  rate: the transactions that are started in each second, or 0 for no limit."""
+    done = _run(login, test, DATABASE, threads, work.time_s, "run", f"--rate={rate}", *_tables(work))
     if done.returncode:
         raise RuntimeError(f"{test} failed:\n{_complaint(done)}")
     return _parse("", test, threads, 0.0, done.stdout).transactions_s

@@ -25,6 +25,7 @@ from tests.router.shards import bank
 from tests.router.shards.support import errno, run
 
 pytestmark = pytest.mark.long
+_PAGE_BYTES = 16384
 _WHOLE = [(bank.ACCOUNTS * bank.OPENING, bank.ACCOUNTS)]
 
 
@@ -139,6 +140,32 @@ def test_a_cluster_with_data_starts_its_chain_and_outlives_its_ledgers():
             assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []
             assert errno(client, f"SELECT * FROM notes FOR SYSTEM_TIME AS OF {timeline.states[0][1]}") == 1525
             assert errno(client, f"CALL fauna.changes({timeline.states[0][1]}, 1, 0)") == 1236
+
+
+def _crc32c(data: bytes) -> bytes:
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return (crc ^ 0xFFFFFFFF).to_bytes(4, "big")
+
+
+def test_verify_names_a_row_that_was_changed_in_its_file():
+    with started(1, 2) as cluster:
+        with _opened(cluster) as client:
+            run(client, "CREATE TABLE t (id INT PRIMARY KEY, s CHAR(8))", "INSERT INTO t VALUES (1, 'one'), (2, 'original')")
+            assert problems(client) == []
+        cluster.run("down")
+        (path,) = (cluster.directory / "node2").rglob("shop/t.ibd")
+        data = bytearray(path.read_bytes().replace(b"original", b"tampered"))
+        start = data.index(b"tampered") // _PAGE_BYTES * _PAGE_BYTES
+        end = start + _PAGE_BYTES - 4  # InnoDB accepts a page whose checksum is right
+        data[end : end + 4] = _crc32c(data[start:end])
+        path.write_bytes(data)
+        cluster.run("up")
+        with _opened(cluster) as client:
+            assert [(table, key, what[:5]) for table, key, what in problems(client)] == [("shop.t", "id=2", "node2")]
 
 
 def test_history_and_streams_span_resharding():

@@ -17,6 +17,7 @@ from fauna.coordinator.host_lookup import connect
 from fauna.errors import SqlError
 
 SOCKET: Final = "ledger.socket"
+NOT_RUNNING: Final = "the ledger process, which keeps this node's history, is not running"
 _CONNECT_S_MAX: Final = 2.0
 _SILENCE_S_MAX: Final = 10.0
 WORKING: Final = b"\n"
@@ -44,7 +45,7 @@ class LedgerConnection:
         line.settimeout(_CONNECT_S_MAX)
         if line.connect_ex(path):
             line.close()
-            raise Unreachable("the ledger process, which keeps this node's history, is not running")
+            raise Unreachable(NOT_RUNNING)
         return cls(line)
 
     @classmethod

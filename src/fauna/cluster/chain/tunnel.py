@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from fauna.cluster.chain.requests import NOT_RUNNING
 from fauna.errors import FaunaError
 
 
@@ -25,7 +26,7 @@ async def open_tunnel(client: asyncio.Transport, ledger_socket: str) -> None:
     try:
         ledger, _ = await asyncio.get_running_loop().create_unix_connection(lambda: _End(client), ledger_socket)
     except OSError:
-        raise FaunaError("the ledger process, which keeps this node's history, is not running") from None
+        raise FaunaError(NOT_RUNNING) from None
     if client.is_closing():
         ledger.abort()
     else:
