@@ -18,15 +18,17 @@ from typing import Final, NamedTuple
 import pymysql
 
 from bench import sysbench
+from fauna.binlog.gtid import Position
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import problems
 from tests.harness.local_cluster import LocalCluster, until
 from tests.harness.server import PASSWORD
-from tests.ledger.pair import ask, followed, start_source
+from tests.ledger.pair import ask, followed, position_of, start_source
 
 _TESTS: Final = ("oltp_write_only", "oltp_update_non_index")
 _THREADS: Final = 8
-_PROBE_EVERY_S: Final = 0.25
+_PROBE_EVERY_S: Final = 0.5
+_POLL_EVERY_S: Final = 0.1  # each poll costs the ledger a connection
 
 
 class Subject(NamedTuple):
@@ -41,9 +43,15 @@ class Subject(NamedTuple):
 @contextmanager
 def _mariadb() -> Iterator[Subject]:
     with start_source("mariadb", "--innodb-flush-log-at-trx-commit=1", "--sync-binlog=1") as source, followed(source) as pair:
+
+        def catch_up() -> None:
+            wanted = position_of(source)
+            while Position.parse(pair.status()["position"]).lacks(wanted):
+                time.sleep(_POLL_EVERY_S)
+
         source.query(f"CREATE DATABASE {sysbench.DATABASE}")
         login = sysbench.login(source.host, source.port, source.user, source.password)
-        yield Subject(login, [pair.ledger.process.pid], pair.catch_up, pair.must_be_equal)
+        yield Subject(login, [pair.ledger.process.pid], catch_up, pair.must_be_equal)
 
 
 def _ledger_pids(cluster: LocalCluster) -> list[int]:
