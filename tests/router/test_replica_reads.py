@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 
+import pymysql
 import pytest
 
 from fauna.cluster.topology import State
@@ -56,6 +57,20 @@ def test_session_state_is_respected(cursor, name: str) -> None:
     for statement in statements.split("; "):
         cursor.execute(statement)
     assert cursor.fetchall() == ((expected,),)
+
+
+@pytest.mark.parametrize("begin", ["BEGIN", "START TRANSACTION READ ONLY", "START TRANSACTION WITH CONSISTENT SNAPSHOT"])
+def test_a_lost_transaction_does_not_continue_on_a_replica(group: Cluster, cursor, begin: str) -> None:
+    cursor.execute(begin)
+    cursor.execute("SELECT * FROM t")
+    group.slam()
+    group.open_again()
+    group.publish(State.OPEN, with_replica=True)
+    group.node.query("SELECT * FROM relay.t")  # by now the query node has noticed the closed connections
+    with pytest.raises(pymysql.OperationalError) as lost:
+        cursor.execute("SELECT * FROM t")
+    assert lost.value.args[0] == 1213
+    assert cursor.execute("SELECT * FROM t") == 2
 
 
 def test_only_a_plain_query_runs_on_another_connection(group: Cluster, cursor) -> None:

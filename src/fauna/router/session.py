@@ -26,7 +26,7 @@ from fauna.router.backend.outcome import FINDS, GENERATES, HIDES_IDS, INSERTS, M
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.replies import replies_of
-from fauna.router.backend.session import CALLING_QUERY, IN_TRANSACTION, READ, BackendSession
+from fauna.router.backend.session import CALLING_QUERY, READ, BackendSession
 from fauna.router.backend.session_state import BackendSessionState
 from fauna.router.binding import may_return_bits
 from fauna.router.classify import LOCAL, Route, combined
@@ -450,7 +450,7 @@ class RouterSession:
         """Tell whether the client has asked for replica reads, and this is a read outside a transaction and without locks."""
         if not route.is_repeatable or route.locks or self.session.variables.values["read_from"] != "replica":
             return False
-        is_free = self.server.status & IN_TRANSACTION == 0 and self.session.transactions.autocommit
+        is_free = not self.server.has_transaction and self.session.transactions.autocommit
         return is_free and not (self.session.transactions.explicit or self.server.remembered.lost or self.server.has_lost_locks)
 
     async def at_replica(self) -> BackendSession | None:
