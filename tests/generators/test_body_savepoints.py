@@ -1,8 +1,10 @@
-"""Random savepoints in triggers and functions, inside statements that may fail, compared with a model.
+"""Random savepoints in triggers and functions, inside statements that may fail or wait, compared with a model.
 
 MariaDB is no oracle here: it keeps part of a failed statement whose trigger has used a savepoint.
 """
 
+import re
+from concurrent.futures import ThreadPoolExecutor
 from random import Random
 
 import pymysql
@@ -10,6 +12,7 @@ import pytest
 
 from tests.extent import extent
 from tests.harness import faunadb
+from tests.harness.local_cluster import until
 
 
 @pytest.fixture(scope="module", params=["1", "4"])
@@ -40,10 +43,24 @@ def steps(random, write, count):
     return texts, kept
 
 
+def _behind_a_lock(server, cursor, text):
+    """Run a statement whose last row waits for another transaction, which ends once it is awaited."""
+    last = re.findall(r"\d+", text)[-1]
+    with server.connect(database="d") as holder, ThreadPoolExecutor(1) as threads:
+        holder.query("BEGIN")
+        holder.query(f"INSERT INTO gate VALUES ({last})")
+        running = threads.submit(cursor.execute, text)
+        until(lambda: running.done() or server.query("SELECT 1 FROM information_schema.innodb_lock_waits"), "no lock wait")
+        holder.rollback()
+        running.result()
+
+
+@pytest.mark.parametrize("waits", [False, True])
 @pytest.mark.parametrize("seed", range(extent(12, 30)))
-def test_a_failed_statement_undoes_exactly_its_own_changes(server, seed):
+def test_a_failed_or_restarted_statement_undoes_exactly_its_own_changes(server, seed, waits):
     random = Random(seed)
     body, logged = steps(random, lambda number: (f"INSERT INTO log VALUES (n * 100 + {number})", [number]), 8)
+    body += ["INSERT IGNORE INTO gate VALUES (n)"] * waits
     caller = random.choice(["BEFORE", "AFTER", "function"])
 
     def insert(number):
@@ -60,6 +77,7 @@ def test_a_failed_statement_undoes_exactly_its_own_changes(server, seed):
             "USE d",
             "CREATE TABLE t (id INT PRIMARY KEY)",
             "CREATE TABLE log (id INT PRIMARY KEY)",
+            "CREATE TABLE gate (id INT PRIMARY KEY)",
             f"CREATE FUNCTION f(n INT) RETURNS INT BEGIN {'; '.join(body)}; RETURN n; END"
             if caller == "function"
             else f"CREATE TRIGGER g {caller} INSERT ON t FOR EACH ROW BEGIN DECLARE n INT DEFAULT NEW.id; {'; '.join(body)}; END",
@@ -68,7 +86,10 @@ def test_a_failed_statement_undoes_exactly_its_own_changes(server, seed):
             "COMMIT",
         ]:
             try:
-                cursor.execute(text)
+                if waits and text.startswith("INSERT"):
+                    _behind_a_lock(server, cursor, text)
+                else:
+                    cursor.execute(text)
             except pymysql.IntegrityError as problem:
                 assert problem.args[0] == 1062
         for table, expected in (("t", kept), ("log", [key * 100 + number for key in kept for number in logged])):

@@ -191,12 +191,13 @@ class PendingWrites:
             self.base = len(self.writer.change_capture.changes)
 
     def rollback_to(self, name: str) -> None:
-        """Roll back to a savepoint."""
+        """Roll back to a savepoint. One of a trigger or a function follows the start of its statement, which stays."""
         view = self.view
         replays = view is not None and self.locked and not self.savepoints.is_in_engine(name)
         if view is not None and replays:
             self._suspend(view)
-        kept = self.base = self.savepoints.rollback_to(name)
+        kept = self.savepoints.rollback_to(name)
+        self.base = min(self.base, kept) if self.savepoints.statements else kept
         self._tables_to = min(self._tables_to, kept)
         if replays or not self.locked:
             del self.changes[kept:]
