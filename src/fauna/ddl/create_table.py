@@ -272,7 +272,7 @@ def inheriting(column: Column, origin: Column | None) -> Column:
     """Give a selected column the default and the comment of the table's column that it copies.
 
     AUTO_INCREMENT becomes DEFAULT 0."""
-    if origin is None or origin.secret or origin.sql_type != column.sql_type:
+    if origin is None or origin.sql_type != column.sql_type:
         return column
     column = replace(column, comment=origin.comment, on_update_now=origin.on_update_now)
     if origin.auto_increment:

@@ -329,6 +329,8 @@ class ColumnSecrets:
             if self._column_cipher(key).has_made(value, place(key)):
                 found: bytes | str = value
                 return found
+            if type(value) is bytes and key != column:  # bytes that are not valid text equal no text
+                return b""
         return self._same(value, column)
 
     def _same(self, value: Any, column: str) -> bytes | str | None:

@@ -201,6 +201,16 @@ def test_what_is_sorted_on_disk_is_encrypted(db: Database) -> None:
     assert not any(b"planted" in each for each in put_aside)
 
 
+@pytest.mark.parametrize("kind", ["", "ENCRYPTED", "ENCRYPTED DETERMINISTIC"])
+def test_a_selected_column_keeps_its_default_and_equals_no_invalid_bytes(db: Database, kind: str) -> None:
+    db.execute(f"CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, v VARCHAR(5) {kind} NOT NULL DEFAULT 'Df' COMMENT 'hi')")
+    db.execute("CREATE OR REPLACE TABLE copied (PRIMARY KEY (id)) SELECT * FROM t")
+    db.execute("INSERT INTO copied (id) VALUES (1)")
+    assert "COMMENT 'hi'" in db.query("SHOW CREATE TABLE copied")[0][1]
+    tests = "v = UNHEX('e9'), v <> UNHEX('e9'), v IN (UNHEX('e9'), 'df')"
+    assert tuple(db.query(f"SELECT v, {tests} FROM copied")[0]) == ("Df", 0, 1, 1)
+
+
 def test_json_is_checked(db: Database) -> None:
     db.execute("CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, j JSON ENCRYPTED)")
     with pytest.raises(FaunaError, match="4025.*CONSTRAINT `t.j` failed"):

@@ -61,6 +61,14 @@ def test_every_way_of_writing(users: Session) -> None:
     assert found(users, "password = 'new'") == ["a", "b", "c"]
 
 
+def test_a_selected_column_keeps_its_default(users: Session) -> None:
+    run_on(users, "CREATE TABLE a (id INT, password VARCHAR(9) HASHED NOT NULL DEFAULT '')")
+    run_on(users, "CREATE TABLE b AS SELECT * FROM a")
+    for table in "ab":
+        run_on(users, f"INSERT INTO {table} (id) VALUES (1)")
+    assert rows(users, "SELECT password = '' FROM a") == rows(users, "SELECT password = '' FROM b") != [(None,)]
+
+
 def test_rows_that_are_copied_keep_their_hashes(users: Session) -> None:
     run_on(users, "INSERT INTO users (name, password) VALUES ('a', 'x'), ('b', 'y')")
     before = hashes(users)
