@@ -588,4 +588,6 @@ def _assembled(head: str, segments: list[_Segment], tail_text: str, flags: int) 
             found.append(Normalized(digest, tuple(segment.literals), text, segment.rows, tail.literals))
     if len(found[0].digest) > DIGEST_CHARACTERS_MAX:
         return None
+    if len(texts) > 1 and any(not digest.strip("() ") for digest in texts):  # an empty row is valid only among empty ones
+        return None
     return found[0]._replace(more=tuple(found[1:])) if len(found) > 1 else found[0]

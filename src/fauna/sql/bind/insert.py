@@ -223,6 +223,8 @@ class InsertBinder:
             return (), self._from_query(named, written)
         programs = []
         for number, row in enumerate(self.statement.rows, 1):
+            if len(row) != len(self.statement.rows[0]):
+                raise error("WRONG_VALUE_COUNT_ON_ROW", number)
             if not row and self.statement.columns is None or not row and not named:
                 row = ()
                 values: dict[str, Typed] = {}
