@@ -167,7 +167,9 @@ def test_history_streams_proofs_and_backups(pair: Pair, tmp_path: Path, capsys: 
     pair.follow(FAMILY)
     ((before,),) = pair.ledger.query("SELECT NOW(6)")
     command("backup", str(tmp_path / "backup"))
-    pair.follow("CREATE TABLE k (n INT CHECK (n > 0)); SET STATEMENT check_constraint_checks = 0 FOR INSERT INTO k VALUES (0)")
+    pair.follow("CREATE TABLE k (n INT CHECK (n > 0))")
+    if "mysql" not in pair.source.name:
+        pair.follow("SET STATEMENT check_constraint_checks = 0 FOR INSERT INTO k VALUES (0)")
     pair.follow("DELETE FROM k; DELETE FROM t WHERE id = 1")
     assert pair.ledger.query("SELECT COUNT(*) FROM d.c FOR SYSTEM_TIME AS OF %s", (before,)) == ((3,),)
     events = [json.loads(line) for line in command("changes", "--json", "--from", str(before)).splitlines()]

@@ -226,6 +226,7 @@ def test_another_history_is_refused_right_after_the_first_copy(pair: Pair) -> No
         run(pair.source, "SET timestamp = 1000;" + "INSERT INTO t (n) VALUES (1);" * number)
         later.ledger.restart()
         assert "that the ledger has applied" in later.stopped()
+    pair.ledger.stop()  # it is about to notice the same
 
 
 @pytest.mark.long

@@ -63,6 +63,8 @@ def test_rows(pair: Pair, name: str) -> None:
 
 @pytest.mark.parametrize("column", ["ENUM(0xff, 'b')", "ENUM('a ', 'b')", "SET(0xff, 'b')"])
 def test_a_binary_member_that_cannot_be_stored_stops_the_ledger(pair: Pair, column: str) -> None:
+    if "mysql" in pair.source.name and column.startswith("SET"):
+        pytest.skip("MySQL refuses this definition")
     pair.follow("CREATE TABLE ok (id INT, v SET('é', 'b') CHARSET binary, e ENUM('é', 'b') CHARSET binary)")
     pair.follow("INSERT INTO ok VALUES (1, 3, 1), (2, 0, NULL); ALTER TABLE ok MODIFY id BIGINT NOT NULL", copies=True)
     run(pair.source, f"SET sql_log_bin = 0; CREATE TABLE t (v {column} CHARSET binary); INSERT INTO t VALUES (1)")
