@@ -268,6 +268,10 @@ class Ticket(Protocol):
         """Arrange for `notifier` (see `fauna.native`) to be signalled without Python; return False if only `on_done` works."""
         ...
 
+    def sync_here(self) -> None:
+        """If the ticket waits only for a sync that has not begun, do that sync in this thread. `check` reports its failure."""
+        ...
+
     def check(self) -> None:
         """Raise the error the ticket failed with (lock wait timeout, disk full), if it did."""
         ...

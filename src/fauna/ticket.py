@@ -44,6 +44,9 @@ class OneShot:
     def signal_natively(self, notifier: Any) -> bool:
         return False
 
+    def sync_here(self) -> None:
+        pass
+
     def wait(self, timeout_s: float | None = None) -> bool:
         if not self._done:
             happened = threading.Event()

@@ -6,6 +6,7 @@
     blocking_calls.py  the driver for a program that embeds the database
     workers.py         the worker thread pool
     wakeups.py         callbacks from other threads to the event loop
+    inline_syncs.py    syncs on the event loop while one client has it to itself
     offload.py         the registry of offloaded sockets
     ports.py           listening ports
     writer.py          writing to sockets

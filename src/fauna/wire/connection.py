@@ -16,12 +16,14 @@ from typing import Any, Final, Protocol, cast
 from fauna.access.passwords import new_nonce
 from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
+from fauna.serving.inline_syncs import InlineSyncs
 from fauna.serving.offload import Offloads
 from fauna.serving.workers import Workers
 from fauna.serving.writer import SocketWriters
 from fauna.session.charset import UTF8MB4
 from fauna.session.status.global_counters import Counters
 from fauna.settings import Settings
+from fauna.sqltypes import Ticket
 from fauna.wire import replies
 from fauna.wire.auth import Authenticator
 from fauna.wire.backend import Backend
@@ -52,6 +54,7 @@ class Server(Protocol):
     workers: Workers
     socket_writers: SocketWriters
     offloads: Offloads
+    inline_syncs: InlineSyncs
     keys: Keys
     authenticator: Authenticator
     counters: Counters
@@ -90,6 +93,7 @@ class Connection(asyncio.Protocol):
         self.write_paused = False
         self.on_writable: Callable[[], None] | None = None
         self.since = server.loop.time()
+        self._inline_syncs = server.inline_syncs
 
     # --- the socket ------------------------------------------------------------------------------------------------
 
@@ -116,7 +120,13 @@ class Connection(asyncio.Protocol):
             self.broken(problem)
 
     def data_received(self, data: bytes) -> None:
+        self._inline_syncs.received_from(self.connection_id)
         self._received(data, self._unwrap)
+
+    def sync_if_alone(self, commit: Ticket) -> None:
+        """Sync a commit on the loop if no other client, and no further command of this one, would wait for that."""
+        if not self.incoming.reader.buffered():
+            self._inline_syncs.sync_if_alone(self.connection_id, commit)
 
     def _left_by_thread(self, data: bytes) -> None:
         self._received(data, None)

@@ -72,6 +72,8 @@ class Execution:
         reply = self._reply
         if result.durable is not None:
             if not result.durable.done():
+                reply.connection.sync_if_alone(result.durable)
+            if not result.durable.done():
                 reply.wait_for(result.durable, self.send_result, result)
                 return
             result.durable.check()

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fauna.access.server_keys import Keys, load_keys
 from fauna.errors import SqlError, error
+from fauna.serving.inline_syncs import InlineSyncs
 from fauna.serving.offload import Offloads
 from fauna.serving.ports import Port
 from fauna.serving.workers import Workers, submit
@@ -63,6 +64,7 @@ class WireServer:
         self.workers: Workers
         self.socket_writers: SocketWriters
         self.offloads: Offloads
+        self.inline_syncs = InlineSyncs()
         self.keys: Keys
         self.authenticator: Authenticator
         self._clients_max = sys.maxsize  # by the limit on open files

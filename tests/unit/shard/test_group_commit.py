@@ -9,12 +9,14 @@ import threading
 import time
 import warnings
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from fauna import native
 from fauna.errors import SqlError
+from fauna.serving import inline_syncs
 from fauna.serving.wakeups import Wakeups
 from fauna.shard.sqlite.wal.group_commit import CommitTicket, GroupCommit
 
@@ -220,3 +222,38 @@ def test_a_fork_uses_nothing_of_it(log: Path) -> None:
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 7
     assert group.ticket().wait()
     group.close()
+
+
+def _after_streak(client: int) -> inline_syncs.InlineSyncs:
+    syncs = inline_syncs.InlineSyncs()
+    for _ in range(inline_syncs.STREAK_MIN):
+        syncs.received_from(client)
+    return syncs
+
+
+def test_only_the_single_active_client_syncs_on_the_loop(log: Path) -> None:
+    syncs = _after_streak(1)
+    with closing(GroupCommit(log, threads=False)) as group:
+
+        def is_synced_for(client: int) -> bool:
+            syncs.sync_if_alone(client, ticket := group.ticket())
+            return ticket.done()
+
+        assert [is_synced_for(2), is_synced_for(1)] == [False, True]
+        syncs.received_from(2)
+        syncs.received_from(1)
+        assert [is_synced_for(2), is_synced_for(1)] == [False, False]
+
+
+def test_a_slow_sync_keeps_the_next_ones_off_the_loop(log: Path) -> None:
+    syncs, slow_s = _after_streak(1), 10 * inline_syncs.SLOW_SYNC_S
+    with closing(GroupCommit(log, lambda _: time.sleep(slow_s), threads=False)) as group:
+        syncs.sync_if_alone(1, first := group.ticket())
+        syncs.sync_if_alone(1, second := group.ticket())
+        assert first.done() and not second.done()
+
+
+def test_a_failed_sync_on_the_loop_is_reported_by_the_ticket() -> None:
+    with closing(GroupCommit(UNSYNCABLE)) as group:
+        _after_streak(1).sync_if_alone(1, ticket := group.ticket())
+        assert ticket.done() and "could not be synced" in failure(ticket)

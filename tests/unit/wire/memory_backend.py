@@ -58,6 +58,9 @@ class TestTicket:
                 return
         callback()
 
+    def sync_here(self) -> None:
+        pass
+
     def signal_natively(self, notifier: object) -> bool:
         return False
 

@@ -1,8 +1,8 @@
 """Group commit: one fdatasync of the write-ahead log covers every commit that waits for it.
 
 When its ticket is made, a commit is visible and in the log, but not yet durable. A thread that waits for a ticket syncs for
-all waiters, unless a sync is already running. For an event loop, a thread in C syncs and signals the loop's notifier. Without
-the native module, and for other callbacks, the committer thread syncs.
+all waiters, unless a sync is already running. For a busy event loop, a thread in C syncs and signals the loop's notifier.
+Without the native module, and for other callbacks, the committer thread syncs.
 Log order is commit order, so a commit is never durable before those that it depends on.
 """
 
@@ -59,6 +59,9 @@ class CommitTicket(OneShot):
 
     def signal_natively(self, notifier: Any) -> bool:
         return self._group.ask(self._number, notifier)
+
+    def sync_here(self) -> None:
+        self._group.wait(self._number, 0)
 
     def complete(self, error: FaunaError | None = None) -> None:
         """Run the callbacks of the finished ticket."""
