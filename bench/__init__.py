@@ -20,6 +20,8 @@ Other benchmarks are separate commands that print their results:
   python -m bench.long_chain    opening, verifying, restoring and AS OF with a million blocks
   python -m bench.spider        four shards against MariaDB Spider
   python -m bench.cluster_shards  a cluster with three shards against one shard and Spider; the pause of resharding
+  python -m bench.shard_queries  the TPC-H queries on four shards against one
+  python -m bench.ledger_lag    the lag of a ledger at half of its server's top write rate
   python -m bench.encryption    the cost of --encrypt, and of each cipher
   python -m bench.query_nodes   a query node against the MariaDB server behind it
   python -m bench.engine        the cost of one call to the storage engine

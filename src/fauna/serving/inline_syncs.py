@@ -1,7 +1,7 @@
 """Syncs on the event loop, for a client that has the loop to itself.
 
-Handing a sync to another thread and back costs about a quarter of a small write. It is worth that only if the loop has other
-clients to serve meanwhile.
+Handing a sync to another thread and back is a tenth to a third of a small write's CPU time. It is worth that only if the loop
+has other clients to serve meanwhile.
 """
 
 from __future__ import annotations
