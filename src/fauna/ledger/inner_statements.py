@@ -11,7 +11,7 @@ from fauna.ledger.source import Source
 SWITCHES_CHECKS: Final = "foreign_key_checks"
 SETS_SAVEPOINT: Final = "savepoint"
 _CALL: Final = "call"
-_WORDS: Final = re.compile(rf"\b(?:{SWITCHES_CHECKS}|{SETS_SAVEPOINT}|{_CALL})\b")
+_WORDS: Final = re.compile(rf"{SWITCHES_CHECKS}|{SETS_SAVEPOINT}|(?<![a-z_]){_CALL}\b")  # a version number may precede a word
 _PROGRAM: Final = re.compile(r"\b(?:TRIGGER|FUNCTION|PROCEDURE|PACKAGE)\b")
 _BODIES: Final = (
     "SELECT 'TRIGGER', action_statement FROM information_schema.triggers WHERE trigger_schema <> 'sys'",
