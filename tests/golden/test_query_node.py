@@ -22,6 +22,7 @@ _ROW_ORDER = "without ORDER BY the rows come in another order"
 
 # (script, line) -> why
 DIFFERENT = {
+    ("ddl/combined_actions", 101): "renaming and copying a table with foreign keys at once is error 1235, not 1452",
     ("ddl/defaults_beside_other_columns", 40): _NO_CHAIN,
     ("ddl/partition_by_key", 95): "a table of a cluster has no partitions to remove",
     ("ddl/sequences_as_tables", 60): _NO_CHAIN,
