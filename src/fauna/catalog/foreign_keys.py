@@ -186,8 +186,16 @@ def trigger_changes(old: Catalog, new: Catalog) -> tuple[list[ScriptLine], list[
 
 
 def in_checking_order(catalog: Catalog, schema: str, name: str) -> list[tuple[Table, ForeignKey]]:
-    """Return the keys that refer to a table in the order in which InnoDB applies them, which is by name."""
-    return sorted(catalog.references_to(schema, name), key=lambda found: f"{found[0].schema}/{found[1].name}")
+    """Return the keys that refer to a table in the order in which InnoDB applies them: by the table's index, and then by name."""
+    parent = catalog.without_temporaries().relation(schema, name)
+    indexes = [[part.column.lower() for part in index.parts] for index in parent.indexes] if isinstance(parent, Table) else []
+
+    def order(found: tuple[Table, ForeignKey]) -> tuple[int, str]:
+        child, key = found
+        named = [each.lower() for each in key.ref_columns]
+        return next((at for at, columns in enumerate(indexes) if columns[: len(named)] == named), 0), f"{child.schema}/{key.name}"
+
+    return sorted(catalog.references_to(schema, name), key=order)
 
 
 def _parent_triggers_in_order(catalog: Catalog, parent: tuple[str, str]) -> dict[str, str]:

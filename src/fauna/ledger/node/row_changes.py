@@ -15,6 +15,7 @@ from fauna.binlog.events import Rows
 from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.cascaded_values import cascaded_by_innodb
+from fauna.catalog.foreign_keys import in_checking_order
 from fauna.catalog.schema import ForeignKey, Table
 from fauna.ledger.node.logged_ddl import ALTERED
 from fauna.ledger.node.store import Store
@@ -134,10 +135,9 @@ class RowChanges:
         """Return the foreign keys with actions in InnoDB's order. With several shards, the query nodes log those actions."""
         if table.id not in self._children:
             catalog = self._store.catalog
-            found = catalog.children_of(table) if catalog.slots.shards == 1 else ()
+            found = in_checking_order(catalog, table.schema, table.name) if catalog.slots.shards == 1 else ()
             acting = [(child, key) for child, key in found if CHANGING_ACTIONS & {key.on_delete, key.on_update}]
-            acting = [(child, key) for child, key in acting if not lacks_parent_index(table, key)]
-            self._children[table.id] = sorted(acting, key=lambda each: (each[0].schema, each[1].name, each[0].name))
+            self._children[table.id] = [(child, key) for child, key in acting if not lacks_parent_index(table, key)]
         return self._children[table.id]
 
     def _cascade(self, parent: LedgerTable, before: Row, after: Row | None) -> None:
