@@ -28,8 +28,8 @@ class InnerStatements:
 
     def __init__(self, source: Source) -> None:
         self._source = source
-        self._logged: set[tuple[str, str]] = set()
-        self._found: set[tuple[str, str]] | None = None  # pairs of a kind of program and a word
+        self._logged: set[tuple[str, str]] = set()  # pairs of a kind of program and a word
+        self._found: set[str] | None = None
 
     def note_ddl(self, words: str, text: str) -> None:
         """Note a logged statement.  words: its text in upper case, without strings and quoted names."""
@@ -41,13 +41,17 @@ class InnerStatements:
     def may_contain(self, word: str, catalog: Catalog) -> bool:
         """Tell whether a trigger or a function, or a procedure that one may call, has this word."""
         if self._found is None:
-            bodies = [("TRIGGER", trigger.body) for table in catalog.tables() for trigger in table.triggers]
-            for database in catalog.databases.values():
-                bodies += [(each.kind, each.body) for each in (*database.functions.values(), *database.procedures.values())]
-            bodies += [(kind, body) for sql in _BODIES for kind, body in self._source.rows(sql)]
-            self._found = self._logged.union(*[_pairs(kind, body) for kind, body in bodies])
-        inner = {each for kind, each in self._found if kind != "PROCEDURE"}
-        return word in inner or _CALL in inner and ("PROCEDURE", word) in self._found
+            self._found = self._search(catalog)
+        return word in self._found
+
+    def _search(self, catalog: Catalog) -> set[str]:
+        bodies = [("TRIGGER", trigger.body) for table in catalog.tables() for trigger in table.triggers]
+        for database in catalog.databases.values():
+            bodies += [(each.kind, each.body) for each in (*database.functions.values(), *database.procedures.values())]
+        bodies += [(kind, body) for sql in _BODIES for kind, body in self._source.rows(sql)]
+        pairs = self._logged.union(*[_pairs(kind, body) for kind, body in bodies])
+        inner = {word for kind, word in pairs if kind != "PROCEDURE"}
+        return {word for _, word in pairs} if _CALL in inner else inner
 
 
 def _pairs(kind: str, body: str) -> set[tuple[str, str]]:
