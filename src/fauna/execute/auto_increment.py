@@ -216,24 +216,25 @@ class AutoIncrement:
         counter = self._counters.get(table.id)
         return counter is not None and 0 < number < counter.next
 
-    def take_alone(self, table: Table) -> int:
-        """Return the next value for a single-row statement, or 0 if the counter is not cached or is near its end."""
+    def take_alone(self, table: Table, count: int = 1) -> int:
+        """Return the first of `count` consecutive values for a statement, or 0 if the counter is not cached or near its end."""
         counter = self._counters.get(table.id)
         if counter is None:
             return 0
         with counter.lock:
             number = counter.next
-            if number > counter.limit or number >= INT64_MAX:
+            end = number + count
+            if end - 1 > counter.limit or end > INT64_MAX:
                 return 0
-            counter.next = counter.after_generated = number + 1
+            counter.next = counter.after_generated = end
         return number
 
-    def give_back(self, table: Table, number: int) -> None:
-        """Release the most recently taken value."""
+    def give_back(self, table: Table, number: int, count: int = 1) -> None:
+        """Release the values of the latest `take_alone`."""
         counter = self._counters.get(table.id)
         if counter is not None:
             with counter.lock:
-                if counter.next == number + 1:
+                if counter.next == number + count:
                     counter.next = number
 
     def kept_with(self, table: Table, number: int) -> Counted:

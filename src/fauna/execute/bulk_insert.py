@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.execute.run import Args, Run
-from fauna.plan.parameters import BuildOne
+from fauna.plan.parameters import BuildOne, Supply
 from fauna.sqltypes import Stored
 
 PIECE_ROWS: Final = 256
@@ -26,6 +26,7 @@ class BulkRows:
     constants   the values of the columns that are not named
     fill        computes the gaps of a row
     tail        the arguments of the clauses after the rows
+    has_gaps    some row needs `fill`
     """
 
     count: int
@@ -33,6 +34,7 @@ class BulkRows:
     constants: Sequence[BuildOne]
     fill: Callable[[Run, list[Stored], Leftovers], None]
     tail: Args
+    has_gaps: bool = True
 
     def __len__(self) -> int:
         return self.count
@@ -40,6 +42,10 @@ class BulkRows:
     def __iter__(self) -> Iterator[Args]:
         """Yield the plan's arguments for each row; the values of the row are not among them."""
         return (self.tail for _ in range(self.count))
+
+    def complete(self, supply: Supply) -> list[Sequence[Stored]]:
+        """Return all rows, which must have no gaps."""
+        return [row for rows, _ in self.pieces(tuple([make((), supply) for make in self.constants])) for row in rows]
 
     def stored(self, run: Run) -> Iterator[Sequence[Stored]]:
         """Yield the rows, and count them in `context.row`.  A row is completed only after the one before it has been taken."""

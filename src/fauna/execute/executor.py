@@ -95,8 +95,13 @@ class Executor(Protocol):
         means that nothing was done and the general path is needed.
         """
 
-    def write_alone(self, context: StatementContext, plan: InsertPlan | UpdatePlan | DeletePlan, args: Args) -> Counts | None:
+    def change_alone(self, context: StatementContext, plan: UpdatePlan | DeletePlan, args: Args) -> Counts | None:
         """Run and commit a plan that `autocommit_writes.is_one_statement` accepts.  None is as for `write_row`."""
+
+    def insert_alone(
+        self, context: StatementContext, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args
+    ) -> Counts | None:
+        """Run and commit an `insert` that `autocommit_writes.is_few_rows` accepts.  None is as for `write_row`."""
 
     def insert_stored(self, change: KeyedChange, rowid: int, values: Args, counter: Counted | None) -> Ticket | None:
         """Insert and commit stored values; they are durable when the ticket is done.  `counter` is committed with them."""

@@ -756,7 +756,7 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
     plan, first = plans[0]
     if isinstance(first, BulkRows):
         tail = first.tail
-    counts, rows_known = Counts(), _count(plans)
+    counts, rows_known = Counts(), rows_of_values(plans)
     inserter = make(run, plan, counts, rows_known, tail)
     hashes = run.context.session.hashes if plan.requirements.hashes else None
     if rows_known == 1 and plan.is_plain and not plan.parents and not plan.late_keys:
@@ -792,7 +792,7 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
     return counts
 
 
-def _count(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:
+def rows_of_values(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:
     """Return the number of VALUES rows; 0 for a SELECT or a file."""
     total = 0
     for plan, args in plans:

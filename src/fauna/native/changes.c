@@ -326,7 +326,48 @@ static PyObject *RowWriter_write(PyObject *object, PyObject *const *given, Py_ss
   return images;
 }
 
+/* Run an INSERT of one row, and append the row's image. */
+static Outcome insert_row(RowWriter *self, sqlite3_stmt *insert, sqlite3_stmt *reader, PyObject *table, PyObject *row, PyObject *images) {
+  Outcome outcome = run_statement(self, insert, row);
+  if (outcome != DONE) return outcome;
+  if (sqlite3_changes64(self->database) != 1) return LEFT;
+  long long rowid = sqlite3_last_insert_rowid(self->database);
+  PyObject *after = encoded_row(self, reader, rowid);
+  if (after == NULL) return PyErr_Occurred() ? FAILED : LEFT;
+  PyObject *image = Py_BuildValue("iOLLy#N", INSERT, table, rowid, rowid, "", (Py_ssize_t)0, after);
+  outcome = image == NULL || PyList_Append(images, image) < 0 ? FAILED : DONE;
+  Py_XDECREF(image);
+  return outcome;
+}
+
+/* insert(table, sql, rows, reader): run an INSERT that changes nothing else for each row, and return the rows' images. After
+   None the caller must roll back, because some rows may be written. */
+static PyObject *RowWriter_insert(PyObject *object, PyObject *const *given, Py_ssize_t number) {
+  RowWriter *self = (RowWriter *)object;
+  if (number != 4 || !PyUnicode_Check(given[0]) || !PyUnicode_Check(given[1]) || !PyList_Check(given[2]) || !PyUnicode_Check(given[3])) {
+    PyErr_SetString(PyExc_TypeError, "insert(table, sql, rows, reader)");
+    return NULL;
+  }
+  if (self->busy || self->database == NULL) Py_RETURN_NONE;
+  PyObject *images = PyList_New(0);
+  if (images == NULL) return NULL;
+  make_place(self, 2);
+  self->busy = 1;
+  sqlite3_stmt *insert = statement_of(self, given[1]), *reader = insert == NULL ? NULL : statement_of(self, given[3]);
+  Outcome outcome = reader != NULL ? DONE : PyErr_Occurred() ? FAILED : LEFT;
+  for (Py_ssize_t i = 0; outcome == DONE && i < PyList_Size(given[2]); i++) {
+    PyObject *row = Py_NewRef(PyList_GetItem(given[2], i));
+    outcome = insert_row(self, insert, reader, given[0], row, images);
+    Py_DECREF(row);
+  }
+  self->busy = 0;
+  if (outcome == DONE) return images;
+  Py_DECREF(images);
+  return outcome == FAILED ? NULL : Py_NewRef(Py_None);
+}
+
 static PyMethodDef RowWriter_methods[] = {
+    {"insert", (PyCFunction)(void (*)(void))RowWriter_insert, METH_FASTCALL, "Insert rows and return their images."},
     {"write", (PyCFunction)(void (*)(void))RowWriter_write, METH_FASTCALL, "Apply changes and return the image of each that was applied."},
     {"commit", (PyCFunction)(void (*)(void))RowWriter_commit, METH_FASTCALL, "Apply changes and commit them with their block."},
     {"seal", (PyCFunction)(void (*)(void))RowWriter_seal, METH_FASTCALL, "Write the block of captured changes."},

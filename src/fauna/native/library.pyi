@@ -64,6 +64,7 @@ class RowWriter:
         schema: int,
         /,
     ) -> bytes | None: ...
+    def insert(self, table: str, sql: str, rows: list[Any], reader: str, /) -> list[Any] | None: ...
     def seal(
         self,
         images: list[Any],

@@ -343,6 +343,8 @@ def _number(source: str) -> tuple[LiteralValue, str]:
 # ── INSERT of many rows ──
 
 _SEVERAL_ROWS: Final = re.compile(r"\)\s*,\s*\(")
+_FEW_ROWS_MAX: Final = 8
+_NOTHING: Final = re.compile("(?!)")
 _COMMA: Final = re.compile(rf"{GAP},{GAP}(?=\()")
 # The clauses that apply to each row separately; any other tail needs the whole statement.
 _TAIL: Final = re.compile(rf"{GAP}(?:\Z|(?:ON|AS|RETURNING)\b)", re.I)
@@ -380,12 +382,15 @@ def _build_grammar(flags: int) -> _Grammar:
 
 
 class _RowDigest:
-    """A decoder for the rows with one digest: a pattern with a group per literal, and a converter for each group."""
+    """A decoder for the rows with one digest: a pattern with a group per literal, and a converter for each group.
+
+    Without `is_reused` the pattern matches nothing, because building it costs more than reading a few rows one by one.
+    """
 
     __slots__ = ("digest", "pattern", "decoders", "sample")
 
-    def __init__(self, digest: str, row: str, flags: int) -> None:
-        parts = _split(row, flags)
+    def __init__(self, digest: str, row: str, flags: int, *, is_reused: bool) -> None:
+        parts = _split(row, flags) if is_reused else []
         pattern = [r"\s*,\s*"]
         self.decoders: list[Callable[[str], LiteralValue] | None] = []
         for position, part in enumerate(parts):
@@ -397,7 +402,7 @@ class _RowDigest:
                 self.decoders.append(decoder)
         self.digest = digest
         self.sample = row
-        self.pattern = re.compile("".join(pattern), re.S)
+        self.pattern = re.compile("".join(pattern), re.S) if is_reused else _NOTHING
 
     def decode(self, rows: list[tuple[str, ...]]) -> list[LiteralValue]:
         """Return the literals of the rows, one row after another."""
@@ -473,6 +478,7 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
     known: dict[str, _RowDigest] = {}
     segments: list[_Segment] = []
     position = head.end()
+    has_many = text.count("(", position) > _FEW_ROWS_MAX
     while True:
         row = grammar.row.match(text, position)
         if row is None:
@@ -484,9 +490,9 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
         if row_digest is None:
             if len(known) == ROW_DIGESTS_MAX or _OF_ONE_ROW.search(normalized.digest):
                 return None
-            row_digest = known[normalized.digest] = _RowDigest(normalized.digest, row[0], flags)
+            row_digest = known[normalized.digest] = _RowDigest(normalized.digest, row[0], flags, is_reused=has_many)
         _segment(segments, row_digest).add(normalized.literals, 1)
-        position = _read_known_rows(text, row.end(), segments, known)
+        position = _read_known_rows(text, row.end(), segments, known) if has_many else row.end()
         comma = _COMMA.match(text, position)
         if comma is None:
             return _assembled(text[: head.end()], segments, text[position:], flags)

@@ -221,6 +221,16 @@ class InsertPlan:
         """Return whether RETURNING needs each row from the engine, so that rows cannot be written in batches."""
         return self.returning is not None and not self.echoed
 
+    @property
+    def only_stores_values(self) -> bool:
+        """Return whether the engine's statement stores its parameters as they are, and returns nothing."""
+        if self.upsert is not None or self.reads_back:
+            return False
+        for column in self.columns:  # noqa: SIM110 (a generator takes longer, and this is asked at every write)
+            if column.secret:
+                return False
+        return True
+
     def echo(self, row: Sequence[Stored]) -> tuple[Stored, ...]:
         """Return the RETURNING values of a numbered row, for a plan that has `echoed`."""
         return tuple([row[position] for position in self.echoed])

@@ -196,13 +196,20 @@ class EmbeddedShards:
             return point_writes.update(run, plan, args)
         return point_writes.delete(run, plan, args) if isinstance(plan, DeletePlan) else None
 
-    def write_alone(self, context: StatementContext, plan: InsertPlan | UpdatePlan | DeletePlan, args: Args) -> Counts | None:
+    def change_alone(self, context: StatementContext, plan: UpdatePlan | DeletePlan, args: Args) -> Counts | None:
+        run = self._row_run
+        run.context, run.inline = context, self._session.statement.inline
+        return self._autocommit.change(self._session.storage.shards[0].autocommit, plan, args)
+
+    def insert_alone(
+        self, context: StatementContext, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args
+    ) -> Counts | None:
         session, run, writer = self._session, self._row_run, self._autocommit
         values = session.variables.values
         run.context, run.inline = context, session.statement.inline
         writer.steps_by_one = values["auto_increment_increment"] == 1
         writer.zero_is_value = "NO_AUTO_VALUE_ON_ZERO" in values["sql_mode"]
-        return writer.run(session.storage.shards[0].autocommit, plan, args)
+        return writer.insert(session.storage.shards[0].autocommit, plans, tail)
 
     def insert_stored(self, change: KeyedChange, rowid: int, values: Args, counter: Counted | None) -> Ticket | None:
         session = self._session

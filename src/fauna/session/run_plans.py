@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
@@ -16,8 +16,9 @@ from fauna.catalog.schema import MASK, Catalog, Column, Table
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
-from fauna.execute.autocommit_writes import is_one_statement
+from fauna.execute.autocommit_writes import ROWS_MAX, is_few_rows, is_one_statement
 from fauna.execute.executor import Locking
+from fauna.execute.inserting import rows_of_values
 from fauna.execute.run import Counts, Run
 from fauna.metrics.engine_counters import SORTED
 from fauna.plan.context import StatementContext, this_thread
@@ -56,6 +57,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 BATCH_ROWS: Final = 512
+INLINE_ROWS_MAX: Final = 16  # of an INSERT that the general path runs on the event loop
 _NO_CONTEXT: Final = nullcontext()
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]
@@ -404,9 +406,11 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     many = listed or not isinstance(first, (list, tuple)) or len(first) > 1
     tail = first[0] if isinstance(first, (list, tuple)) else ()
     counts = None
-    if not many and _may_write_alone(session, plan):
-        counts = session.executor.write_alone(insert_context(session, plan, many=False), plan, tail)
+    if _may_write_alone(session) and is_few_rows(plans, rows_of_values(plans)):
+        counts = session.executor.insert_alone(insert_context(session, plan, many=many), plans, tail)
     if counts is None:
+        if many and session.statement.inline and isinstance(first, Sized) and len(first) > INLINE_ROWS_MAX:
+            raise MustMove
         counts = _insert_in_transaction(session, plans, tail, many=many)
     return inserted(session, plan, session.diagnostics.context, counts, many)
 
@@ -435,10 +439,16 @@ def inserted(session: State, plan: InsertPlan, context: StatementContext, counts
     return finished(session, counts, info, plan.returning)
 
 
-def _may_write_alone(session: State, plan: InsertPlan | ChangePlan) -> bool:
-    """Tell whether the statement may try the autocommit fast path, which needs no transaction."""
+def must_fit_event_loop(session: State, rows: int) -> None:
+    """Leave the event loop before planning an INSERT of so many rows, unless the autocommit fast path may write them."""
+    if session.statement.inline and rows > INLINE_ROWS_MAX and not (rows <= ROWS_MAX and _may_write_alone(session)):
+        raise MustMove
+
+
+def _may_write_alone(session: State) -> bool:
+    """Tell whether the session may try the autocommit fast path, which needs no transaction."""
     is_ready = session.storage.gate is None and session.remote is None and not session.temporaries.may_be_lost
-    return is_ready and is_alone(session) and is_one_statement(plan)
+    return is_ready and is_alone(session)
 
 
 def insert_context(session: State, plan: InsertPlan, *, many: bool) -> StatementContext:
@@ -497,8 +507,8 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     counts = None
     if session.transactions.moved is not None:
         plan = _after_move(session, plan, args)
-    elif isinstance(plan, (UpdatePlan, DeletePlan)) and _may_write_alone(session, plan):
-        counts = session.executor.write_alone(change_context(session, plan), plan, args)
+    elif isinstance(plan, (UpdatePlan, DeletePlan)) and _may_write_alone(session) and is_one_statement(plan):
+        counts = session.executor.change_alone(change_context(session, plan), plan, args)
     if counts is None:
         counts = _change_in_transaction(session, plan, args)
     return changed(session, plan, session.diagnostics.context, counts)

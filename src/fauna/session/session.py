@@ -41,7 +41,7 @@ from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, BulkInsert, bulk_
 from fauna.session.fastpath.offload import count_offloaded, offload_socket, text_read
 from fauna.session.fastpath.point_write import fastpath_write, write
 from fauna.session.fastpath.select import ArgumentsOf, FastPathSelect, answer, fastpath_select
-from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_words
+from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_savepoint, of_words
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
@@ -71,7 +71,6 @@ from fauna.sqltypes import MustMove, MustWait, ResultColumn, SqlType, Stored
 if TYPE_CHECKING:
     from fauna.session.instance.instance import Instance
 
-INLINE_ROWS_MAX = 16
 REPLANS_MAX = 8
 PLANNED_INLINE_CHARACTERS_MAX = 4096  # the longest text that is planned on the event loop
 SHOWN_CHARACTERS_MAX = 65_536  # the longest text that a session keeps after its statement
@@ -126,10 +125,11 @@ class Session(State):
             scope = self.scope
             if self.scope_is_old or scope.catalog is not self.storage.catalog:
                 scope = self.current_scope()
-            if len(text) <= WORDS_CHARACTERS_MAX:
-                words = of_words(text)
-                if words is not None:
-                    return dispatch.run(self, words)
+            words = of_words(text) if len(text) <= WORDS_CHARACTERS_MAX else None
+            if words is None and (text.startswith("SAVEPOINT ") or text.startswith("RELEASE ")):  # noqa: PIE810 (mypyc)
+                words = of_savepoint(text)
+            if words is not None:
+                return dispatch.run(self, words)
             if not inline and type(text) is LongText:
                 text = self.statement.text = text.for_definitions(scope.flags)
             if len(text) >= CHARACTERS_MIN and text.lstrip()[:1] in "iIrR/-#" and type(text) is str:
@@ -229,8 +229,7 @@ class Session(State):
 
     def _run_rows(self, normalized: Normalized) -> Result:
         """Run a multi-row INSERT … VALUES."""
-        if self.statement.inline and normalized.rows > INLINE_ROWS_MAX:
-            raise MustMove
+        run_plans.must_fit_event_loop(self, normalized.rows)
         try:
             return self.guarded(lambda: run_plans.insert(self, insert_plans(self, normalized)))
         except MustPlanRowsTogether:
@@ -238,8 +237,6 @@ class Session(State):
 
     def _run_listed(self, listed: BulkInsert) -> Result:
         """Run a multi-row INSERT … VALUES whose rows C parses."""
-        if self.statement.inline and len(listed.rows) > INLINE_ROWS_MAX:
-            raise MustMove
         known = [listed]  # for the first attempt; the table may have changed before another
 
         def insert() -> Result:

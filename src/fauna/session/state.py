@@ -405,7 +405,7 @@ class State:
         name = str(self.variables.values["time_zone"])
         if not utc and self.zone() != "UTC":
             stamp = stamp.astimezone(zone(name))
-        return stamp.strftime("%Y-%m-%d %H:%M:%S.%f")
+        return stamp.isoformat(" ", "microseconds")[:26]
 
     def must_be_writable(self, *, local: bool = False) -> None:
         """Raise error 1290 on a follower or a ledger. A ledger allows `local` writes: accounts, checkpoints and retention."""

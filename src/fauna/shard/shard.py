@@ -148,8 +148,12 @@ class AutocommitWrites(Protocol):
         """Run the statement, with its constraints and cascades.  Return None if it would have to wait for a row."""
         ...
 
+    def insert(self, sql: str, rows: list[Params], watch: Watch | None, *, inline: bool) -> bool:
+        """Run a plain INSERT without RETURNING for each row, in place of `write`.  Return False if one fails or would wait."""
+        ...
+
     def commit(self, user: str, counter: Counted | None) -> Ticket | None:
-        """Commit what `write` has done, together with `counter`."""
+        """Commit what `write` or `insert` has done, together with `counter`."""
         ...
 
     def commit_row(self, rowid: int, sql: str, params: Params, user: str, counter: Counted | None) -> Ticket | None:

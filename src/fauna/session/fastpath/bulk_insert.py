@@ -20,6 +20,7 @@ from fauna.plan.parameters import BuildOne, value_of
 from fauna.plan.writing import InsertPlan
 from fauna.session.digest_plans import plan_of
 from fauna.session.fastpath.bulk_leftovers import LeftoverValues, NotSeparable
+from fauna.session.run_plans import must_fit_event_loop
 from fauna.sql.bind.context import ListOutOfPlace
 from fauna.sql.convert.plain import UTF8_SETS, PlainStore, null_store, plain_store
 from fauna.sqltypes import MustMove
@@ -71,6 +72,7 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
     count, width, end = library.measure_values(data, start, quoting)
     if count < 2 or start + width + len(data) - end > _FRAME_CHARACTERS_MAX:
         return None
+    must_fit_event_loop(session, count)
     tail = data[end:]
     frame = InsertFrame(head, (tail if isinstance(tail, str) else tail.decode()).rstrip(" \t\r\n;"), width, flags)
     template = frame.with_row({})
@@ -96,10 +98,12 @@ def _planned(session: State, library: ModuleType, text: str, head: str, row: str
             yield list(map(list, rows)) if stored.computed and constants is not None else rows, leftovers
 
     values = LeftoverValues(session, frame, plan, template.literals, stored.computed)
+    has_gaps = bool(stored.computed)
     for _, leftovers in pieces(None):
         for left in dict.fromkeys(leftovers):
             values.prepare(left)
-    rows = BulkRows(count, pieces, stored.constants, values.fill, template.literals)
+            has_gaps = has_gaps or bool(left)
+    rows = BulkRows(count, pieces, stored.constants, values.fill, template.literals, has_gaps)
     return BulkInsert((frame.around(row) or template).digest, template, plan, rows)
 
 

@@ -48,9 +48,25 @@ class SqliteAutocommit:
         return True
 
     def write(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> Written | None:
-        writer, locks = self._writer, self._locks
+        self._writer.begin()
+        written = self._writer.write(sql, params, watch, inline=inline, mode=Mode.FIRST_WRITE)
+        return written if self._meets_no_lock() else None
+
+    def insert(self, sql: str, rows: list[Params], watch: Watch | None, *, inline: bool) -> bool:
+        writer = self._writer
         writer.begin()
-        written = writer.write(sql, params, watch, inline=inline, mode=Mode.FIRST_WRITE)
+        reader = writer.reader_of_new_rows(self._table)
+        if reader:
+            return writer.insert(self._table, sql, rows, reader, watch, inline=inline) and self._meets_no_lock()
+        for row in rows:
+            writer.write(sql, row, watch, inline=inline, mode=Mode.FIRST_WRITE)
+            if not self._meets_no_lock():
+                return False
+        return True
+
+    def _meets_no_lock(self) -> bool:
+        """Bar the other tables that the last statement has changed or relied on. Return False if it would have to wait."""
+        writer, locks = self._writer, self._locks
         captured, relied_on, left_alone = writer.change_capture, writer.relied_on, writer.left_alone
         others = {change[0] for change in captured.changes if change[0] != self._table}
         if captured.whole or relied_on.tables or left_alone.rows:
@@ -58,13 +74,12 @@ class SqliteAutocommit:
         for table in others:
             self._bars_others = True
             if not locks.bar_if_free(_OWNER, table):
-                return None
+                return False
         if relied_on.rows and locks:
             self._bars_others = True
             locks.bar(_OWNER, {key[0] for key in relied_on.rows})
-            if locks.blocked(_OWNER, relied_on.rows, shared=True) is not None:
-                return None
-        return written
+            return locks.blocked(_OWNER, relied_on.rows, shared=True) is None
+        return True
 
     def commit(self, user: str, counter: Counted | None) -> Ticket | None:
         if counter is not None and not self._writer.apply(_change_of(counter)):

@@ -16,6 +16,7 @@ from fauna.errors import FaunaError, error
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Params, Written
 from fauna.shard.sqlite.chain.block_sealer import BY_ITSELF, Sealer, Stamp
+from fauna.shard.sqlite.chain.netting import Image
 from fauna.shard.sqlite.connection import LARGE_BYTES, Handle, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
@@ -438,6 +439,38 @@ class Writer:
         change_capture.end_statement(mark, sql, params)
         connection = self._connection
         return Written(connection.changes(), connection.last_insert_rowid(), rows)
+
+    def reader_of_new_rows(self, table: str) -> str:
+        """Return the query that `insert` needs for this table, or "" if the pre-update hook must capture its rows."""
+        if self._rows is None or self.sealer is None:
+            return ""
+        return self.sealer.tables.readers((table,))[table] or ""
+
+    def insert(self, table: str, sql: str, rows: list[Params], reader: str, watch: Watch | None, *, inline: bool) -> bool:
+        """Run an INSERT for each row in one call to C, as the first write of a transaction that is never replayed.
+
+        After False or an exception, the caller must roll back.
+        """
+        guard, connection = self.handle.guard, self._connection
+        guard.start(watch, inline=inline, mode=Mode.FIRST_WRITE)
+        if self.relied_on.rows:
+            self.relied_on.clear()
+        if self.left_alone.rows:
+            self.left_alone.clear()
+        connection.preupdate_hook(None)
+        try:
+            images: list[Image] | None = self._rows.insert(table, sql, rows, reader)
+        except apsw.Error:
+            images = None
+        finally:
+            guard.timed = False
+            connection.preupdate_hook(self.change_capture.note)
+        if images is None:
+            return False
+        assert self.sealer is not None
+        self.sealer.captured.add(images)
+        self.change_capture.changes += [(table, "INSERT", image[2], image[2], None, None) for image in images]
+        return True
 
     def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
         """Run an UPDATE or DELETE. After the first few rows, `fauna.native` captures the changes."""

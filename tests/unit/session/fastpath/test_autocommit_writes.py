@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from fauna.sqltypes import MustWait
+from fauna.sqltypes import MustMove, MustWait
 from tests.generators.interleavings import answer, database
 
 SCHEMA = (
@@ -15,6 +15,8 @@ SCHEMA = (
     "FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE)",
     "CREATE TABLE k (name VARCHAR(5) PRIMARY KEY, p INT, n INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE SET NULL)",
     "CREATE TABLE plain (id INT AUTO_INCREMENT PRIMARY KEY, n INT NOT NULL)",
+    "CREATE TABLE links (id TINYINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, p INT, tag VARCHAR(2) UNIQUE, up TINYINT UNSIGNED, "
+    "FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE, FOREIGN KEY (up) REFERENCES links (id) ON DELETE SET NULL)",
 )
 WRITES = (
     "INSERT INTO p (u, n) VALUES ('{a}', {n})", "INSERT INTO p VALUES ({a}, NULL, {n}) RETURNING id, n + 1",
@@ -24,6 +26,14 @@ WRITES = (
     "UPDATE p SET n = n + {n} WHERE id <= {a}", "UPDATE p SET u = '{b}' WHERE id = {a}", "UPDATE c SET p = {n} WHERE id > {a}",
     "UPDATE k SET n = (SELECT COUNT(*) FROM c), p = {n} WHERE name = '{b}'", "UPDATE c SET d = d * 1.11 WHERE p = '{b}x'",
     "UPDATE plain SET n = LAST_INSERT_ID(n + 1) WHERE id = {a}", "DELETE FROM p WHERE id = {a}", "DELETE FROM plain WHERE id > {a}",
+    "INSERT INTO plain (n) VALUES ({a}), ({n}), ('{b}x'), (1.5) RETURNING id", "INSERT INTO plain (n) VALUES ({a}), ({n}), (1.5)",
+    "INSERT INTO plain VALUES ({a}, 1), ({b}, {n})", "INSERT IGNORE INTO plain VALUES ({a}, {n}), (NULL, '{b}x')",
+    "INSERT IGNORE INTO plain (n) VALUES ({n}), (1e20)", "INSERT IGNORE INTO k VALUES ('{a}', {n}, 0), ('long {b}', NULL, {n})",
+    "INSERT IGNORE INTO p (u, n) VALUES ('{a}', {n})", "INSERT INTO c (p, d) VALUES ({n}, 1.25), (NULL, {a}) RETURNING id",
+    "INSERT INTO links (p, tag, up) VALUES (NULL, '{a}', NULL), ({n}, '{b}{n}', {a})", "DELETE FROM links WHERE id > {a}",
+    "INSERT IGNORE INTO links (p, tag) VALUES ({n}, '{a}'), (NULL, '{b}00')",
+    "INSERT INTO plain (n) VALUES " + "({a}),                      " * 40 + "({n})",
+    "INSERT INTO links (p, up) VALUES " + "(NULL, NULL),               " * 70 + "({n}, {a})",
 )  # fmt: skip
 SETTINGS = (
     "sql_mode = DEFAULT", "sql_mode = DEFAULT", "sql_mode = ''", "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'", "insert_id = 70",
@@ -31,9 +41,16 @@ SETTINGS = (
 )  # fmt: skip
 
 
+def executed(session, sql):
+    try:
+        return session.execute(sql, inline=True)
+    except MustMove:
+        return session.execute(sql, inline=False)
+
+
 def outcome(session, sql):
     try:
-        result = session.execute(sql, inline=False)
+        result = executed(session, sql)
     except Exception as problem:  # noqa: BLE001
         found = repr(problem)
     else:
@@ -41,13 +58,13 @@ def outcome(session, sql):
     return sql, found, answer(session, "SHOW WARNINGS"), answer(session, "SELECT LAST_INSERT_ID()")
 
 
-def story(*, is_explicit: bool):
+def story(seed, *, is_explicit: bool):
     """Run random writes.  A transaction of one statement, begun explicitly, takes the general path."""
-    dice, told = random.Random(1), []
+    dice, told = random.Random(seed), []
     with database(1, 1) as (session,):
         for sql in SCHEMA:
             answer(session, sql)
-        for _ in range(300):
+        for _ in range(500):
             if dice.random() < 0.06:
                 answer(session, f"SET {dice.choice(SETTINGS)}")
             n = dice.choice((1, 2, 3, 4, 7, 200, "NULL")) if dice.random() < 0.5 else 1
@@ -55,13 +72,14 @@ def story(*, is_explicit: bool):
             answer(session, "BEGIN" if is_explicit else "DO 0")
             told.append(outcome(session, sql))
             answer(session, "COMMIT")
-        told += [answer(session, f"SELECT * FROM {table} ORDER BY 1") for table in ("p", "c", "k", "plain")]
+        told += [answer(session, f"SELECT * FROM {table} ORDER BY 1") for table in ("p", "c", "k", "plain", "links")]
         assert {row[0] for row in answer(session, "CALL fauna.verify()")} == {"ok"}
     return told
 
 
-def test_random_writes_agree_with_the_general_path():
-    for fast, general in zip(story(is_explicit=False), story(is_explicit=True), strict=True):
+@pytest.mark.parametrize("seed", range(3))
+def test_random_writes_agree_with_the_general_path(seed):
+    for fast, general in zip(story(seed, is_explicit=False), story(seed, is_explicit=True), strict=True):
         assert fast == general
 
 
@@ -83,7 +101,9 @@ def test_ordinary_writes_open_no_transaction_and_save_their_counter(pair):
     first, second = pair
     answer(second, "BEGIN")
     answer(second, "SELECT * FROM p WHERE id = 1 LOCK IN SHARE MODE")
-    for sql in ("INSERT INTO c (p) VALUES (1)", "INSERT INTO c (p) VALUES (2)", "UPDATE c SET d = 1", "DELETE FROM c"):
+    answer(first, "INSERT INTO links (p) VALUES (1)")
+    inserts = ("INSERT INTO c (p) VALUES (1)", "INSERT IGNORE INTO c (p) VALUES (2)", "INSERT INTO links (p) VALUES (1), (2)")
+    for sql in (*inserts, "UPDATE c SET d = 1", "DELETE FROM c"):
         assert not opens_transaction(first, sql)
     number = first.catalog.relation(first.database, "c").id
     saved = first.storage.shards[0].autocommit_query(
@@ -97,6 +117,8 @@ def test_ordinary_writes_open_no_transaction_and_save_their_counter(pair):
     [
         ("DELETE FROM p WHERE id = 2", "INSERT INTO c (p) VALUES (2)"),
         ("SELECT * FROM p WHERE id = 2 FOR UPDATE", "UPDATE c SET p = 2"),
+        ("DELETE FROM p WHERE id = 2", "INSERT INTO k VALUES ('a', 2, 0), ('b', 1, 0)"),
+        ("SELECT * FROM p WHERE id = 2 FOR UPDATE", "INSERT IGNORE INTO k VALUES ('a', 1, 0), ('b', 2, 0)"),
         ("UPDATE c SET d = 1", "DELETE FROM p WHERE id = 1"),
         ("INSERT INTO k VALUES ('a', 2, 0)", "DELETE FROM p WHERE id = 2"),
         ("INSERT INTO p (u) VALUES ('x')", "INSERT INTO p (u) VALUES ('X')"),
