@@ -132,6 +132,13 @@ def test_ddl_and_the_rows_that_it_rewrites_are_events(db: Database) -> None:
     assert {e["op"] for e in events if e["source"]["table"] == "t"} == {"c", "u", "d", "r", "t", "ddl"}
 
 
+def test_rows_are_sent_once_when_one_statement_adds_several_columns(db: Database) -> None:
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
+    db.execute("INSERT INTO t VALUES (1), (2)")
+    db.execute("ALTER TABLE t ADD a INT DEFAULT 7, ADD v INT AS (id) VIRTUAL, ADD w INT AS (id) VIRTUAL")
+    assert [event["op"] for event in check(db, "d.t", hidden=("v", "w"))].count("r") == 2
+
+
 def test_a_table_is_emptied_and_tables_exchange_their_names(db: Database) -> None:
     for name in "ab":
         db.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY)")

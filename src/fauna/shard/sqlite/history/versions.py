@@ -118,9 +118,10 @@ class Versions:
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
         """Yield the row versions that began with a DDL statement at this time, without their time spans."""
-        for layout in self.layouts(name):
+        # Each column that a statement adds begins a layout, and the last one has the rows.
+        for layout in [each for each in self.layouts(name) if each.row_start == time_us][-1:]:
             sql = f"SELECT rowid, * FROM {layout.table} WHERE rowid > ? AND row_start = ? ORDER BY rowid LIMIT ?"
-            found = self.rows(sql, (0, time_us, _READ_AT_ONCE)) if layout.row_start == time_us else []
+            found = self.rows(sql, (0, time_us, _READ_AT_ONCE))
             while found:
                 for row in found:
                     yield layout, tuple(row[1:-2])
