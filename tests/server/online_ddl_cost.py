@@ -18,7 +18,7 @@ LOAD = (
 STATEMENTS = (
     *[
         f"ALTER TABLE beside.big {each}"
-        for each in ("ADD INDEX n (name)", "DROP INDEX n", "ADD x INT NOT NULL DEFAULT 0", "DROP x")
+        for each in ("ADD INDEX n (name)", "DROP INDEX n", "ADD x INT NOT NULL DEFAULT 0", "DROP x", "FORCE")
     ],
     "CREATE TABLE beside.copy SELECT * FROM beside.big",
     "DROP TABLE beside.copy",

@@ -5,6 +5,7 @@ values                            stored values as text and as Python objects
 inet6                             the spellings of INET6 values
 charsets                          character sets and collations by name
 placement, shard_slots, slot_map  the distribution of rows over shards
+sqlite.dropped_columns            the SQL for dropped columns that stay in stored rows
 sqlite.row_versions               the tables that hold earlier row versions
 sqlite.store                      storage of the catalog in a shard's file
 sqlite.violations                 translation of SQLite's constraint errors to MySQL's names

@@ -105,6 +105,29 @@ class Column:
         return self.is_deterministic and self.sql_type.kind in CHARS and not collation.endswith("_nopad_bin")
 
 
+_FILLERS: Final[Mapping[str, Stored]] = {"": None, "INTEGER": 0, "ANY": 0, "REAL": 0.0, "TEXT": "0", "BLOB": b""}
+
+
+@dataclass(frozen=True, slots=True)
+class DroppedColumn:
+    """A column that an instant DROP COLUMN has left in the stored rows.
+
+    required  its storage class if it is NOT NULL; otherwise ''
+    """
+
+    number: int
+    required: str = ""
+
+    @property
+    def physical(self) -> str:
+        return f"c{self.number}"
+
+    @property
+    def filler(self) -> Stored:
+        """The value of new rows.  It satisfies SQLite's NOT NULL, and the check of a JSON column."""
+        return _FILLERS[self.required]
+
+
 @dataclass(frozen=True, slots=True)
 class IndexPart:
     column: str  # name
@@ -172,6 +195,7 @@ class Table:
     rowid_column          the column that is the SQLite rowid (a one-column integer primary key), if the rowid is not hidden
     shard_key, placement  as declared; `placement.placement_of` returns the effective placement.  `shard_key` holds the
                           columns of PARTITION BY KEY, and is empty for the default (the primary key).
+    dropped_columns       the columns that SQLite's table with this id still has, in the order in which they were dropped
     row_key               on a cluster, MariaDB's table has the hidden key column `mariadb.ROW_KEY`
     native                on a cluster, MariaDB's SHOW CREATE TABLE if only MariaDB understands it; the rest is an approximation
     """
@@ -201,6 +225,7 @@ class Table:
     row_key: bool = False
     native: str = ""
     time_zone: str = ""  # in which generated columns and checks convert TIMESTAMPs; '' if none does, or an old release made them
+    dropped_columns: tuple[DroppedColumn, ...] = ()
     by_name: Mapping[str, Column] = field(default_factory=dict, compare=False, repr=False)
 
     def __post_init__(self) -> None:

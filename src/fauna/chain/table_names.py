@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.catalog.schema import Column
+from fauna.catalog.schema import Column, DroppedColumn
 from fauna.catalog.sqlite.store import load_table
 from fauna.catalog.values import column_type_text, to_python
 from fauna.chain.document import ProofError
@@ -31,7 +31,7 @@ class TableNames:
 
     database: str
     name: str
-    columns: tuple[Column | None, ...]
+    columns: tuple[Column | DroppedColumn | None, ...]
 
     def as_json(self) -> dict[str, Any]:
         return {"database": self.database, "name": self.name, "columns": [_described(each) for each in self.columns]}
@@ -45,13 +45,15 @@ class TableNames:
         return {
             column.name: value if value is None or column.secret else to_python(column.sql_type)(value)
             for column, value in zip(self.columns, row, strict=True)
-            if column is not None and not column.is_functional
+            if isinstance(column, Column) and not column.is_functional
         }
 
 
-def _described(column: Column | None) -> dict[str, str]:
+def _described(column: Column | DroppedColumn | None) -> dict[str, str]:
     if column is None:
         return {"name": _ROW_ID, "type": "bigint"}
+    if isinstance(column, DroppedColumn):
+        return {"name": column.physical, "type": "dropped"}
     return {"name": column.name, "type": column.secret.partition(" ")[0].lower() or column_type_text(column)}
 
 
@@ -74,11 +76,9 @@ def table_names(physical: str, entry: Sequence[Stored] | None, creation: str) ->
         raise
     except (FaunaError, ValueError, TypeError, KeyError) as problem:
         raise ProofError(f"the definition of table {physical} cannot be read: {problem}") from None
-    stored: dict[str, Column | None] = {
-        column.physical: column
-        for column in sorted(table.columns, key=lambda each: each.number)
-        if not column.generated or column.stored
-    }
+    columns: list[Column | DroppedColumn] = [column for column in table.columns if not column.generated or column.stored]
+    columns += table.dropped_columns
+    stored = {column.physical: column for column in sorted(columns, key=lambda each: each.number)}
     # A column that was added later comes last, wherever it is declared.
     order = dict.fromkeys([*_COLUMN.findall(_QUOTED.sub("", creation)), *stored])
     return TableNames(table.schema, table.name, tuple([stored.get(name) for name in order if name in stored or name == _ROW_ID]))

@@ -7,7 +7,7 @@ consumer keeps its own position.
     reader.py              `ChangeSource`, `ChangeReader`: merges the chains in bounded steps (read this first)
     transaction_events.py  the events of one transaction, from its blocks
     netting.py             combines the removal and insertion of the same primary key
-    added_columns.py       the row events of ADD COLUMN
+    added_columns.py       the row events of ADD COLUMN and DROP COLUMN
     table_definitions.py   the tables that exist at a block, and the stored order of their columns
     event.py               an event as JSON; json_values.py: stored values as JSON; position.py: stream positions
     chain_rows.py          the chains as the tables fauna.blocks, fauna.changes and fauna.transactions

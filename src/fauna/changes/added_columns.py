@@ -1,4 +1,4 @@
-"""Row events for ALTER TABLE … ADD COLUMN: the table's rows are emitted again with the new column.
+"""Row events for an instant ADD COLUMN or DROP COLUMN: the table's rows are emitted again with its new columns.
 
 The chain has only the DDL statement. The rows come from the row versions that begin at its time.
 """
@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from fauna.catalog.sqlite.dropped_columns import DROP_MARKER
 from fauna.chain.encoding import RESET, REWRITE, SCHEMA, decode_change, encode_change, encode_reset, encode_row, text
 from fauna.shard.row_versions import Past
 
@@ -17,12 +18,13 @@ _ROW_ID: Final = "_rowid"
 
 
 def with_rows(past: Past, time_us: int, changes: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the changes of a DDL block at `time_us`, followed by the rows to which it added columns."""
+    """Yield the changes of a DDL block at `time_us`, followed by the rows whose columns it changed."""
     added: dict[str, None] = {}
     for encoded in changes:
         yield encoded
         if encoded[0] == SCHEMA:
-            found = _ADDS.match(decode_change(encoded).statement)
+            statement = decode_change(encoded).statement
+            found = _ADDS.match(statement) or DROP_MARKER.match(statement)
             if found is not None:
                 added[found[1]] = None
         elif encoded[0] == RESET:

@@ -46,7 +46,7 @@ def of_event(source: ChangeSource, text: str) -> list[Place]:
         raise error(
             "WRONG_POSITION",
             text,
-            "this row was not written by the commit, which only added a column; "
+            "this row was not written by the commit, which only added or dropped a column; "
             "prove its block instead, with CALL fauna.proof(block, shard)",
         )
     return of_new + of_old

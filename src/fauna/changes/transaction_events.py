@@ -354,7 +354,8 @@ def _is_alike(one: Table, other: Table) -> bool:
     """Return whether two tables differ only in their physical identifiers."""
 
     def plain(table: Table) -> Table:
-        return replace(table, id=0, indexes=tuple([replace(index, physical="") for index in table.indexes]))
+        indexes = tuple([replace(index, physical="") for index in table.indexes])
+        return replace(table, id=0, indexes=indexes, dropped_columns=())
 
     return plain(one) == plain(other)
 

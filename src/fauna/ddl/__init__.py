@@ -10,6 +10,7 @@ Invariants
   - ALTER TABLE works in place where possible (`sqlite.rebuild`).  Otherwise it copies the rows, converting each value as a
     strict assignment would.  A column that becomes NOT NULL is checked during the copy, and the error names the first row
     with a NULL.
+  - A dropped column may stay in SQLite's table (`sqlite.instant_drop`).  Every INSERT must then give it its filler.
 
 Known limits
   - Changing the placement of an existing table is error 1235.

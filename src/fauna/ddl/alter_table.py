@@ -51,6 +51,7 @@ class Alteration:
         self.placement: ast.TableOptions | None = None
         self.partitions: list[ast.PartitionAction] = []
         self.rebuilds = False
+        self.purges = False  # the values of dropped columns must go
 
     @property
     def renames(self) -> dict[str, str]:
@@ -343,6 +344,7 @@ def _set_options(alteration: Alteration, action: ast.SetTableOptions) -> None:
         alteration.placement = options
     inherited = alteration.work.catalog.databases[draft.table.schema].collation if options.charset else ""
     draft.table = replace(draft.table, collation=resolve(options.charset, options.collation, draft.table.collation, inherited))
+    alteration.purges |= options.engine is not None
     if options.auto_increment is not None:
         alteration.auto_increment = options.auto_increment
 
@@ -415,6 +417,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if old.row_security.enabled:
         work.context.definer_privileges.must_govern(old)  # ALTER reads all rows, and its errors can quote their values
     alteration = Alteration(work, old)
+    alteration.purges = statement.algorithm == "COPY"
     additions = [each for each in statement.actions if isinstance(each, ast.AddColumn)]
     alteration.added_names = {each.column.name.lower() for each in additions if not each.if_not_exists}
     dropped = {each.column.lower() for each in statement.actions if isinstance(each, ast.DropColumn)}
@@ -469,7 +472,7 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
     old = alteration.old
     new = rebuild.apply(
         work, old, new, renames=alteration.renames, auto_increment=alteration.auto_increment, ignore=ignore,
-        force=alteration.rebuilds,
+        force=alteration.rebuilds, purge=alteration.purges,
     )  # fmt: skip
     if alteration.partitions or alteration.placement is not None:
         work.online = None

@@ -115,6 +115,7 @@ def like(work: DdlWork, model: Table, schema: str, name: str, *, temporary: bool
         temporary=temporary,
         created=work.context.now_utc[:19],
         origin=0,
+        dropped_columns=(),
         row_security=RowSecurity(),
         triggers=(),
     )

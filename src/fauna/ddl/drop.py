@@ -80,7 +80,7 @@ def truncate_table(work: DdlWork, statement: ast.TruncateTable) -> None:
 
 
 def with_new_id(table: Table, number: int) -> Table:
-    """Return the table with another id and correspondingly renamed indexes."""
+    """Return the table with another id and correspondingly renamed indexes.  Its rows will have no dropped columns."""
     old, new = f"i{table.id}_", f"i{number}_"
     indexes = tuple(replace(index, physical=index.physical.replace(old, new, 1)) for index in table.indexes)
-    return replace(table, id=number, indexes=indexes)
+    return replace(table, id=number, indexes=indexes, dropped_columns=())

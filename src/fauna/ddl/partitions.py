@@ -67,6 +67,12 @@ def _subparted(table: Table, by: Partitioning, sub: SubpartitionBy | None, conte
     return replace(by, sub=Subpartitioning(method, sub.linear, expression or ",".join(map(quote_name, columns)), count).text())
 
 
+def partition_columns(table: Table, context: DdlContext) -> list[str]:
+    """Return the names of the columns that decide a row's partition and subpartition."""
+    by = table.partitioning
+    return [*by.columns, *_sub_columns(by, context)] if by is not None else []
+
+
 def _sub_columns(by: Partitioning, context: DdlContext) -> list[str]:
     sub = by.subpartitioning
     return names_in(context.parse_expression(f"concat({sub.subject})")) if sub is not None else []

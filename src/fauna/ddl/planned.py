@@ -85,6 +85,7 @@ class DdlContext:
     temporaries         the session's temporary tables
     temporary_id        returns an id for a new temporary table from TEMPORARY_IDS, which no catalog contains
     is_cheap_to_copy    tells whether copying a table costs less than SQLite's ADD COLUMN, which rereads the whole schema
+    drops_instantly     DROP COLUMN may leave a column in SQLite's table
     must_be_setting     raises error 1193 for an unknown system variable
     words               the tokenizer rules for new full-text indexes; ngram: for those WITH PARSER ngram
     row_ids             allocates row ids for tables that span several shards
@@ -117,6 +118,7 @@ class DdlContext:
     temporaries: Temporaries = field(default_factory=dict)
     temporary_id: Callable[[], int] = lambda: TEMPORARY_IDS + secrets.randbits(48)
     is_cheap_to_copy: Callable[[Table], bool] = lambda table: False
+    drops_instantly: bool = field(default=False, kw_only=True)
     on_cluster: bool = field(default=False, kw_only=True)
     of_server: bool = False
     must_be_setting: Callable[[str], object] = lambda name: None

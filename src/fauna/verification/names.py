@@ -48,8 +48,17 @@ class Names:
         for name, before, after in zip(columns, sealed, stored, strict=True):
             if (type(before), before) != (type(after), after) and not (before != before and after != after):
                 label = self.column(table, name)
-                parts.append(label if table in _SECRET else f"{label} is {shown(after)}, but the chain records {shown(before)}")
+                if self._is_dropped(table, name):
+                    parts.append(f"the dropped column {name} differs from the chain")
+                elif table in _SECRET:
+                    parts.append(label)
+                else:
+                    parts.append(f"{label} is {shown(after)}, but the chain records {shown(before)}")
         return "; ".join(parts) or "the difference cannot be displayed"
+
+    def _is_dropped(self, table: str, name: str) -> bool:
+        found = self._tables.get(table)
+        return found is not None and any(column.physical == name for column in found.dropped_columns)
 
 
 def shown(value: Stored) -> str:

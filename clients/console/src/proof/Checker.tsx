@@ -6,6 +6,7 @@ import { exactUtc } from "../lib/time";
 import { ChangedValues } from "../ui/Diff";
 import { check, type Verdict } from "./check";
 import type { Stored } from "./encoding";
+import { DROPPED } from "./names";
 import { shownValue } from "./stored";
 
 export interface Documents {
@@ -18,10 +19,10 @@ function Proved({ proved: { header, change, names } }: { proved: NonNullable<Ver
   const values = (row?: Stored[]) =>
     row
       ? new Map(
-          row.map((value, index) => [
-            names?.columns[index]?.name ?? `#${index + 1}`,
-            shownValue(value, names?.columns[index]?.type),
-          ]),
+          row.flatMap((value, index) => {
+            const column = names?.columns[index];
+            return column?.type === DROPPED ? [] : [[column?.name ?? `#${index + 1}`, shownValue(value, column?.type)] as const];
+          }),
         )
       : null;
   const [before, after] = [values(change?.before), values(change?.after)];

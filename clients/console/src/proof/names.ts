@@ -19,6 +19,8 @@ interface CatalogColumn {
   type: { kind: string; length?: number; scale?: number; unsigned?: boolean; zerofill?: boolean; members?: string[] };
 }
 
+/** The type of a column that DROP COLUMN has left in the stored rows. */
+export const DROPPED = "dropped";
 const ESCAPES: Record<string, string> = { "'": "''", "\\": "\\\\", "\n": "\\n", "\r": "\\r", "\0": "\\0", "\x1a": "\\Z" };
 const INT_WIDTHS: Record<string, number[]> = {
   tinyint: [4, 3],
@@ -60,12 +62,14 @@ export function provedNames(claimed: Json, change: Change, definition: Change, c
     !creation.statement?.startsWith(`CREATE TABLE ${change.table} (`)
   )
     throw mismatch;
-  const table: { id: number; columns: CatalogColumn[] } = JSON.parse(String(json));
+  const table: { id: number; columns: CatalogColumn[]; dropped_columns?: { number: number }[] } = JSON.parse(String(json));
   const stored = new Map(
     table.columns
       .filter((column) => !column.generated || column.stored)
+      .map((column) => ({ number: column.number, name: column.name, type: typeText(column) }))
+      .concat((table.dropped_columns ?? []).map(({ number }) => ({ number, name: `c${number}`, type: DROPPED })))
       .sort((a, b) => a.number - b.number)
-      .map((column) => [`c${column.number}`, { name: column.name, type: typeText(column) }]),
+      .map(({ number, name, type }) => [`c${number}`, { name, type }]),
   );
   const created = creation.statement
     .replace(/'[^']*'|"[^"]*"/g, "")

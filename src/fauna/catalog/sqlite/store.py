@@ -26,6 +26,7 @@ from fauna.catalog.schema import (
     Check,
     Column,
     Database,
+    DroppedColumn,
     ForeignKey,
     Index,
     IndexPart,
@@ -44,7 +45,8 @@ from fauna.parser import parse_expression
 from fauna.parser.deparse import deparse
 from fauna.sqltypes import Kind, SqlType, Stored
 
-FORMAT: Final = 1
+FORMAT: Final = 2
+"""The newest format, that of a table with `dropped_columns`.  All other definitions are written in format 1."""
 ACCOUNT: Final = "account"
 ROLE: Final = "role"
 Entry = tuple[str, str, str, str | None]
@@ -140,7 +142,8 @@ def _kind(relation: Relation) -> str:
 
 
 def _dump(definition: dict[str, Any]) -> str:
-    return json.dumps({"format": FORMAT, **definition}, ensure_ascii=False, separators=(",", ":"))
+    version = FORMAT if "dropped_columns" in definition else 1
+    return json.dumps({"format": version, **definition}, ensure_ascii=False, separators=(",", ":"))
 
 
 def _database_json(database: Database) -> dict[str, Any]:
@@ -225,9 +228,11 @@ def _brief(value: object, names: Iterable[str]) -> dict[str, Any]:
 
 
 def _table_json(table: Table) -> dict[str, Any]:
+    dropped = [_brief(column, ("number", "required")) for column in table.dropped_columns]
     return {
         **_fields(table, _TABLE_FIELDS),
         **_brief(table, ("retention", "origin", "dropped_secrets", "row_key", "native", "time_zone")),
+        **({"dropped_columns": dropped} if dropped else {}),
         **policies.saved(table.row_security),
         **triggers.saved(table.triggers),
         **partitioning.saved(table.partitioning),
@@ -393,6 +398,7 @@ def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
         checks=tuple(Check(**check) for check in saved["checks"]),
         shard_key=tuple(saved.pop("shard_key", ())),
         dropped_secrets=tuple(saved.pop("dropped_secrets", ())),
+        dropped_columns=tuple([DroppedColumn(**column) for column in saved.pop("dropped_columns", ())]),
         row_security=policies.loaded(saved),
         triggers=triggers.loaded(saved),
         partitioning=partitioning.loaded(saved),

@@ -10,6 +10,7 @@ from __future__ import annotations
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID
+from fauna.catalog.sqlite.dropped_columns import filler_literals, filler_names
 from fauna.ddl import foreign_keys
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.sqlite import tables
@@ -80,7 +81,7 @@ def exchange(work: DdlWork, table: Table, condition: str, other: Table) -> None:
     delete(work, table, condition)
     move_in(work, table, other)
     _run(work, f"DELETE FROM {other.physical}")
-    _run(work, f"INSERT INTO {other.physical}({_with_id(other)}) SELECT {columns} FROM {kept}")
+    _insert(work, other, _with_id(other), columns, kept)
     _run(work, f"DROP TABLE {kept}")
     work.late_script += tables.raise_auto_increment(other, 1, other)
     if work.context.row_ids is not None and table.rowid_column is None:
@@ -100,7 +101,7 @@ def move_in(work: DdlWork, table: Table, other: Table) -> None:
     targets, values = _columns(table), _columns(other)
     if (row_id := _new_row_id(work, table, other)) is not None:
         targets, values = f"{targets}, {ROWID}", f"{values}, {row_id}"
-    _run(work, f"INSERT INTO {table.physical}({targets}) SELECT {values} FROM {other.physical}")
+    _insert(work, table, targets, values, other.physical)
     work.late_script += tables.raise_auto_increment(table, 1, table)
 
 
@@ -125,6 +126,11 @@ def _columns(table: Table) -> str:
 
 def _with_id(table: Table) -> str:
     return _columns(table) if table.rowid_column is not None else f"{_columns(table)}, {ROWID}"
+
+
+def _insert(work: DdlWork, table: Table, targets: str, values: str, source: str) -> None:
+    targets, values = ", ".join([targets, *filler_names(table)]), ", ".join([values, *filler_literals(table)])
+    _run(work, f"INSERT INTO {table.physical}({targets}) SELECT {values} FROM {source}")
 
 
 def _run(work: DdlWork, sql: str) -> None:

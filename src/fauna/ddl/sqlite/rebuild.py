@@ -1,8 +1,8 @@
 """Execution of ALTER TABLE in SQLite: in place where possible, otherwise by copying the table.
 
 In-place changes are: names, defaults, comments and column order (catalog only); columns appended to an SQLite table with many
-rows; indexes; and type changes that keep the stored values.  Any other change creates t<new id>, copies the rows with the
-conversions of a strict assignment, and drops the old table.
+rows, or dropped from it (`instant_drop`); indexes; and type changes that keep the stored values.  Any other change creates
+t<new id>, copies the rows with the conversions of a strict assignment, and drops the old table.
 """
 
 from __future__ import annotations
@@ -21,12 +21,13 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Check, Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite import columns as sqlite_schema
+from fauna.catalog.sqlite.dropped_columns import drop_marker
 from fauna.catalog.sqlite.encrypted_columns import decrypted, encrypted, json_check, key_columns, referred
 from fauna.catalog.values import has_own_text, implicit_default, keeps_values
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
 from fauna.ddl.planned import OnlineCopy, OrderedCopy
-from fauna.ddl.sqlite import shadows, tables
+from fauna.ddl.sqlite import instant_drop, shadows, tables
 from fauna.ddl.sqlite.stored_expressions import compiled_expressions, stored_expression, stored_value, with_time_zone
 from fauna.errors import unsupported
 from fauna.parser import ast
@@ -47,8 +48,11 @@ def apply(
     auto_increment: int | None,
     ignore: bool,
     force: bool = False,
+    purge: bool = False,
 ) -> Table:
-    """Add the statements that change the SQLite table to match `new`; return `new` with its final id."""
+    """Add the statements that change the SQLite table to match `new`; return `new` with its final id.
+
+    `force` rebuilds the table, and `purge` does so if it would otherwise hold the values of dropped columns."""
     is_rezoned = new.time_zone != old.time_zone
     new = with_time_zone(work.context, new)
     force = force or is_rezoned and bool(new.time_zone)
@@ -57,7 +61,11 @@ def apply(
     skips = ignore and not _unique_keys(new) <= _unique_keys(old)
     if ignore and not skips and _fills_nulls_in_key(old, new):
         ignore = skips = not _keeps_types(old, new)  # MariaDB drops duplicates only while it copies the table
-    in_place = not skips and _in_place(work, old, new, renames)
+    dropped = instant_drop.dropped_by(old, new)
+    may_drop = not dropped or not (ignore or force or purge) and instant_drop.may_stay(work, old, new, dropped)
+    in_place = not skips and may_drop and _in_place(work, instant_drop.without(old, dropped), new, renames)
+    new = instant_drop.with_dropped(new, dropped) if in_place else new
+    force = force or instant_drop.must_purge(new, requested=purge)
     # A change stream names rows by their primary key, so it must repeat them under a new one, as it does after a copy.
     force = force or _key_columns(old) != _key_columns(new)
     if in_place and not force and not _prefers_copy(work, old, new):
@@ -87,9 +95,10 @@ def apply(
 
 
 def _prefers_copy(work: DdlWork, old: Table, new: Table) -> bool:
-    """Tell whether to add columns by copying the table.  A copy would compute generated columns again."""
+    """Tell whether to add or drop columns by copying the table.  A copy would compute generated columns again."""
     is_plain = not any(column.generated for column in old.columns)
-    return len(new.columns) > len(old.columns) and is_plain and work.context.is_cheap_to_copy(old)
+    has_other_columns = {column.number for column in new.columns} != {column.number for column in old.columns}
+    return has_other_columns and is_plain and work.context.is_cheap_to_copy(old)
 
 
 def _key_columns(table: Table) -> list[int]:
@@ -175,9 +184,7 @@ def _copied(old: SqlType, new: SqlType) -> bool:
 
 
 def _in_place(work: DdlWork, old: Table, new: Table, renames: Mapping[str, str]) -> bool:
-    after = {column.number: column for column in new.columns}
-    if any(column.number not in after for column in old.columns):
-        return False
+    """Tell whether SQLite's table can become `new`, which has all columns of `old`."""
     if (old.rowid_column and old.rowid_column.number) != (new.rowid_column and new.rowid_column.number):
         return False
     if not _keeps_places(old, new):
@@ -302,6 +309,8 @@ def _change_in_place(work: DdlWork, old: Table, new: Table) -> None:
             value = None if column.generated else _value_for_old_rows(work, column)
             work.script.append(tables.add_column(new, column, value, work.context))
             added[column.physical] = sqlite_literal(value)
+    if new.dropped_columns != old.dropped_columns and not added:  # an added column begins new row versions too
+        work.script.append((drop_marker(new), ()))
     had = {index.physical: lines for index, lines in before.items()}
     built = [index for index in new.indexes if index.physical and had.get(index.physical) != after[index.physical]]
     for index in reversed(built):

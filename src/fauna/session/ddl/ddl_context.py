@@ -70,6 +70,7 @@ def ddl_context(session: State) -> DdlContext:
         temporaries=session.temporaries.by_name,
         must_be_setting=must_variable,
         words=lambda: rules_of_new_keys(session),
+        drops_instantly=session.instance.cluster is None and not session.instance.is_ledger,
         on_cluster=session.instance.cluster is not None,
         row_ids=session.instance.numbers.row_ids if session.instance.cluster is None else None,
         definer_privileges=DefinerPrivileges(

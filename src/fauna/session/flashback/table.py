@@ -12,6 +12,8 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import chained
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table, is_reserved
+from fauna.catalog.sqlite.columns import ROWID
+from fauna.catalog.sqlite.dropped_columns import filler_literals, filler_names
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import ROW_END, Layout
 from fauna.catalog.sqlite.row_versions import SCHEMA as VERSIONS
@@ -143,16 +145,22 @@ def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
     return next((each for each in layouts if each.row_start <= time_us < each.row_end), None)
 
 
+def _columns(table: Table, layout: Layout) -> tuple[str, ...]:
+    """Return the layout's columns without the dropped ones, which need not be the same as those of today's table."""
+    present = {ROWID, *[column.physical for column in table.columns]}
+    return tuple([name for name in layout.columns if name in present])
+
+
 def _matching(table: Table, layout: Layout, time_us: int) -> tuple[str, str, str]:
     """Return the row id's column, and the conditions that version `v` is row `t` at that time and that it is unchanged."""
     key = table.rowid_column.physical if table.rowid_column is not None else "_rowid"
     valid = f"v.row_start <= {time_us} AND v.row_end > {time_us} AND v.{key} = t.{key}"
-    return key, valid, chained("AND", [f"v.{column} IS t.{column} COLLATE BINARY" for column in layout.columns])
+    return key, valid, chained("AND", [f"v.{column} IS t.{column} COLLATE BINARY" for column in _columns(table, layout)])
 
 
 def _differences(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> Iterator[Difference]:
     """Yield the rows that `_restoring_sql` changes, in an order that depends only on the data."""
-    versions, name, columns = f"{VERSIONS}.{layout.table}", table.physical, layout.columns
+    versions, name, columns = f"{VERSIONS}.{layout.table}", table.physical, _columns(table, layout)
     key, valid, same = _matching(table, layout, time_us)
     now, then = (", ".join([f"{alias}.{column}" for column in columns]) for alias in "tv")
     queries = (
@@ -176,9 +184,9 @@ def _restoring_sql(table: Table, layout: Layout, time_us: int) -> list[tuple[str
     """Return the SQL that deletes added or changed rows and then inserts the missing ones."""
     versions, name = f"{VERSIONS}.{layout.table}", table.physical
     key, valid, same = _matching(table, layout, time_us)
-    written = [column for column in layout.columns if column not in generated_columns(table)]
-    columns = ", ".join(written)
-    given = ", ".join(f"v.{column}" for column in written)
+    written = [column for column in _columns(table, layout) if column not in generated_columns(table)]
+    columns = ", ".join([*written, *filler_names(table)])
+    given = ", ".join([*[f"v.{column}" for column in written], *filler_literals(table)])
     return [
         (f"DELETE FROM {name} AS t WHERE NOT EXISTS (SELECT 1 FROM {versions} AS v WHERE {valid} AND {same})", ()),
         (

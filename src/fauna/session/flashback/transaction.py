@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, cast
 from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table, is_reserved
+from fauna.catalog.sqlite.dropped_columns import filler_names
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import Layout
 from fauna.chain.encoding import DELETE, INSERT, RESHARDING, UPDATE, Change, Header
@@ -218,7 +219,18 @@ def _undo(session: State, shard: int, change: Change, time_us: int, name: str, k
     layouts = known[table.id] if table is not None else ()
     if table is None or not layouts or layouts[-1].row_start > time_us:
         raise unsupported(f"FLASHBACK TRANSACTION '{name}': a table that it changed has been altered or truncated since")
-    return Undo(table, shard, change.key, layouts[-1].columns, change.row_after, change.row_before)
+    undo = Undo(table, shard, change.key, layouts[-1].columns, change.row_after, change.row_before)
+    return _without_dropped_columns(undo) if table.dropped_columns else undo
+
+
+def _without_dropped_columns(undo: Undo) -> Undo | None:
+    """Leave out the dropped columns, which must not cause a conflict.  Return None if nothing else has changed."""
+    dropped = filler_names(undo.table)
+    kept = [at for at, name in enumerate(undo.columns) if name not in dropped]
+    expected, wanted = (row and tuple([row[at] for at in kept]) for row in (undo.expected, undo.wanted))
+    if encoded(expected) == encoded(wanted):
+        return None
+    return replace(undo, columns=tuple([undo.columns[at] for at in kept]), expected=expected, wanted=wanted)
 
 
 def _copies(session: State, undo: Undo) -> list[Undo]:
@@ -266,6 +278,7 @@ def _insertions(undone: Sequence[Undo]) -> Iterator[tuple[str, Params]]:
             continue
         computed = generated_columns(undo.table)
         given = [(name, value) for name, value in zip(undo.columns, undo.wanted, strict=True) if name not in computed]
+        given += [(column.physical, column.filler) for column in undo.table.dropped_columns]
         names, marks = ", ".join(name for name, _ in given), ", ".join("?" * len(given))
         yield f"INSERT INTO {undo.table.physical} ({names}) VALUES ({marks})", tuple(value for _, value in given)
 

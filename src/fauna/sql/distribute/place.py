@@ -107,9 +107,11 @@ def _written(table: Table) -> tuple[list[Column], list[str]]:
 
 
 def written_names(table: Table) -> tuple[str, ...]:
-    """Return the physical names of the columns that recreate a row on another shard."""
+    """Return the physical names of the columns that recreate a row on another shard.
+
+    Dropped columns come last.  They keep their values, because the copies of a BROADCAST row must be equal as stored."""
     columns, hidden = _written(table)
-    return (*hidden, *[column.physical for column in columns])
+    return (*hidden, *[column.physical for column in columns], *[column.physical for column in table.dropped_columns])
 
 
 def rows_move(compiler: Compiler, table: Table) -> RowsMove:

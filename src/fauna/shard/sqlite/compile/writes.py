@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from fauna.catalog.literals import chained
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
+from fauna.catalog.sqlite.dropped_columns import filler_literals, filler_names
 from fauna.catalog.sqlite.encrypted_columns import assignments, differs, encrypted
 from fauna.errors import unsupported
 from fauna.ir import statements as s
@@ -135,9 +136,11 @@ def _inserted(statement: Insert) -> str:
         encrypted(table, column, places[column.physical], lambda part: places[part.physical]) for column in statement.columns
     ]
     names = [column.physical for column in statement.columns] + [HIDDEN_ROWID] * statement.numbered
+    values += [f"?{len(names)}"] * statement.numbered
+    names += filler_names(table)
+    values += filler_literals(table)
     if not names:
         return f"INSERT INTO {table.physical} DEFAULT VALUES"
-    values += [f"?{len(names)}"] * statement.numbered
     return f"INSERT INTO {table.physical} AS a0 ({', '.join(names)}) VALUES ({', '.join(values)})"
 
 

@@ -10,6 +10,7 @@ from typing import Final
 
 import apsw
 
+from fauna.catalog.sqlite.dropped_columns import DROP_MARKER
 from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.shard.sqlite.columns import read_columns, value_before
 from fauna.shard.sqlite.connection import Configure
@@ -108,19 +109,23 @@ class VersionTables:
         self.current.clear()
         if table is not None and not table[2].endswith("_guard"):
             self._remember(statement)
-            verb, name = table.groups()
-            known = self.layouts.setdefault(name, [])
-            if known and known[-1].row_end == CURRENT and verb != "CREATE":
-                self._end_layout(known, time_us)
-            if verb != "DROP" and not (known and known[-1].row_end == CURRENT):
-                self._begin_layout(name, known, time_us)
-            if verb == "ALTER" and len(known) > 1:
-                self._carry_over(known[-2], known[-1], time_us)
+            self._change_layout(table[1], table[2], time_us)
+        elif (marker := DROP_MARKER.match(statement)) is not None:
+            self._change_layout("ALTER", marker[1], time_us)
         elif index is not None:
             self._remember(statement)
             self._index(index[1], index[2])
         elif goes is not None and self._has_index(goes[1]):
             self._remember(statement)  # its name may be reused; the version table keeps its index for lookups
+
+    def _change_layout(self, verb: str, name: str, time_us: int) -> None:
+        known = self.layouts.setdefault(name, [])
+        if known and known[-1].row_end == CURRENT and verb != "CREATE":
+            self._end_layout(known, time_us)
+        if verb != "DROP" and not (known and known[-1].row_end == CURRENT):
+            self._begin_layout(name, known, time_us)
+        if verb == "ALTER" and len(known) > 1:
+            self._carry_over(known[-2], known[-1], time_us)
 
     def _has_index(self, name: str) -> bool:
         """Return whether the index is recorded. Only unique indexes are."""
