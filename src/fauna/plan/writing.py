@@ -243,7 +243,8 @@ class InsertPlan:
         if self.reads_back or self.requirements.calls or any(column.secret for column in self.columns):
             return None
         names = [column.physical for column in self.columns]
-        return Into(self.table.physical, (*names, ROWID) if self.numbers_rows else tuple(names))
+        fillers = tuple([(column.physical, column.filler) for column in self.table.dropped_columns])
+        return Into(self.table.physical, (*names, ROWID) if self.numbers_rows else tuple(names), fillers)
 
     @property
     def is_plain(self) -> bool:

@@ -100,10 +100,13 @@ class FixedColumns:
 
 @dataclass(frozen=True, slots=True)
 class Into:
-    """The target of an INSERT of one row of parameters: the table, and the column of each parameter."""
+    """The target of an INSERT of one row of parameters: the table, and the column of each parameter.
+
+    fillers  the statement's other columns, which are dropped ones, with their constant values"""
 
     table: str
     columns: tuple[str, ...]
+    fillers: tuple[tuple[str, Stored], ...] = ()
 
 
 @dataclass(slots=True, unsafe_hash=True)
@@ -349,11 +352,14 @@ class ParentKey(NamedTuple):
 
 
 class NewRow(NamedTuple):
-    """The target of a deferred INSERT: the physical names of its table and of its values' columns, and its foreign keys."""
+    """The target of a deferred INSERT: the physical names of its table and of its values' columns, and its foreign keys.
+
+    fillers  the values of the last `columns`, which are dropped ones; they follow the statement's values"""
 
     table: str
     columns: tuple[str, ...]
     parents: tuple[ParentKey, ...]
+    fillers: tuple[Stored, ...] = ()
 
 
 class Statements(Protocol):

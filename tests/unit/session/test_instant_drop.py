@@ -145,6 +145,18 @@ def test_new_tables_do_not_inherit_dropped_columns(db: Database) -> None:
     assert rows(db, "SELECT * FROM t UNION ALL SELECT * FROM u ORDER BY id") == [(1, 10), (2, 20), (3, 30)]
 
 
+@pytest.mark.parametrize("key", ["INT", "VARCHAR(9)"])
+def test_a_bulk_insert_meets_a_duplicate(db: Database, key: str) -> None:
+    run(db, f"CREATE TABLE t (id {key} PRIMARY KEY, x DOUBLE NOT NULL, n INT); INSERT INTO t VALUES (2500, 1, 0)")
+    db.execute("ALTER TABLE t DROP x")
+    insert = "INSERT INTO t SELECT seq, 1 FROM seq_1_to_3000"
+    with pytest.raises(Error, match="Duplicate entry '2500'"):
+        db.execute(insert)
+    assert db.execute(f"{insert} ON DUPLICATE KEY UPDATE n = 7") == 3001
+    assert rows(db, "SELECT n, COUNT(*) FROM t GROUP BY n ORDER BY n") == [(1, 2999), (7, 1)]
+    check(db, "d.t")
+
+
 def test_a_row_may_have_no_given_values(db: Database) -> None:
     run(db, "CREATE TABLE t (x INT NOT NULL, g INT AS (7) STORED); ALTER TABLE t DROP x; INSERT INTO t VALUES ()")
     assert rows(db, "SELECT * FROM t") == [(7,)]

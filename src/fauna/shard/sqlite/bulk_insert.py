@@ -7,6 +7,7 @@ values instead of the pre-update hook.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import apsw
@@ -15,6 +16,7 @@ from fauna import native
 from fauna.chain.encoding import INSERT, text
 from fauna.shard.shard import Into, Params
 from fauna.shard.sqlite.errors import has_ended, translate
+from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:
     from fauna.shard.sqlite.branch import SqliteBranch
@@ -33,10 +35,11 @@ class BulkInserter:
     another thread, so the transaction closes the inserter before it releases the lock.
     """
 
-    __slots__ = ("_branch", "_connection", "_insert", "_is_sealed", "_table", "is_open", "last_rowid")
+    __slots__ = ("_branch", "_connection", "_fillers", "_insert", "_is_sealed", "_table", "is_open", "last_rowid")
 
-    def __init__(self, branch: SqliteBranch, table: str, insert: Any, *, is_sealed: bool) -> None:
-        """Wrap a `library.Insert`."""
+    def __init__(self, branch: SqliteBranch, table: str, insert: Any, fillers: tuple[Stored, ...], *, is_sealed: bool) -> None:
+        """Wrap a `library.Insert`, whose parameters are a row's values followed by `fillers`."""
+        self._fillers = fillers
         self._branch = branch
         self._table = table
         self._insert = insert
@@ -55,6 +58,9 @@ class BulkInserter:
         branch = self._branch
         writer, change_capture = branch.work.writer, branch.work.writer.change_capture
         found: list[Any] = []
+        fillers = self._fillers
+        if fillers:
+            rows = map(partial(_with_fillers, fillers), rows)
         writer.handle.guard.start(None, inline=False)
         if writer.relied_on:
             writer.relied_on.clear()
@@ -99,7 +105,7 @@ class BulkInserter:
             elif branch.snapshot.overwrites:
                 branch.snapshot.note_overwritten(mark)
             self.last_rowid = found[-1][2]
-        return count, ended
+        return count, ended[: -len(fillers)] if fillers and isinstance(ended, tuple) else ended
 
     def close(self) -> None:
         """Finalize the statement and restore the pre-update hook. Only the first call uses the connection."""
@@ -110,6 +116,10 @@ class BulkInserter:
         work.before_unlock = None
         self._insert.close()
         self._connection.preupdate_hook(work.writer.change_capture.note)
+
+
+def _with_fillers(fillers: tuple[Stored, ...], row: Params) -> Params:
+    return (*row, *fillers)
 
 
 def _locks_rows(branch: SqliteBranch, count: int, size: int) -> bool:
@@ -132,11 +142,15 @@ def bulk_inserter(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | 
         return None
     if not (rows.have_none({table}) if _locks_rows(branch, 1, 0) else rows.try_whole(table)):
         return None
-    places = [into.columns.index(name) if name in into.columns else _OF_ROWID for name in shape.columns]
+    columns = (*into.columns, *[name for name, _ in into.fillers])
+    if into.fillers:  # the changes are derived from the parameters, so the constants must be among them
+        sql = f"INSERT INTO {table} ({', '.join(columns)}) VALUES ({', '.join('?' * len(columns))})"
+    places = [columns.index(name) if name in columns else _OF_ROWID for name in shape.columns]
     if places.count(_OF_ROWID) > (places[shape.rowid] == _OF_ROWID):
         return None
     places[shape.rowid] = _OF_ROWID
     head = bytes((INSERT,)) + text(table)
     classes = bytes([_CLASSES[each] for each in shape.classes])
     insert = library.Insert(writer.handle.connection, sql, table, tuple(places), classes, head)
-    return BulkInserter(branch, table, insert, is_sealed=sealer is not None and sealer.captured.is_sealed(table))
+    fillers = tuple([value for _, value in into.fillers])
+    return BulkInserter(branch, table, insert, fillers, is_sealed=sealer is not None and sealer.captured.is_sealed(table))

@@ -429,6 +429,8 @@ class SqliteStatements:
         check = insert_check(new, writer.shapes)
         if check is None or has_large(values):
             return False
+        if new.fillers:
+            values = (*values, *new.fillers)
         shape, row = check.shape, [values[at] if at >= 0 else None for at in check.sources]
         found = writer.read(check.query, [row[at] for at in check.positions], branch.terms.watch, inline=inline)[0]
         if shape.hidden:

@@ -53,7 +53,9 @@ def keyed_insert(context: BindContext, table: Table, written: Sequence[Column]) 
         if parent is None:
             return None
         parents.append(parent)
-    return KeyedInsert(NewRow(table.physical, tuple([each.physical for each in written]), tuple(parents)), _required(written))
+    names = (*[each.physical for each in written], *[each.physical for each in table.dropped_columns])
+    fillers = tuple([each.filler for each in table.dropped_columns])
+    return KeyedInsert(NewRow(table.physical, names, tuple(parents), fillers), _required(written))
 
 
 def _parent_key(catalog: Catalog, table: Table, key: ForeignKey) -> ParentKey | None:
