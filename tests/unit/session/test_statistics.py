@@ -7,8 +7,10 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import apsw
 import pytest
 
+from fauna import database
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
@@ -98,6 +100,23 @@ def test_a_flag_is_searched_for_its_rare_value_only(session: Session) -> None:
     gather(session)
     assert key_of(session, "SELECT * FROM t WHERE active = 0 ORDER BY at LIMIT 10") == "active"
     assert key_of(session, "SELECT * FROM t WHERE active = 1 ORDER BY at LIMIT 10") == "at"
+
+
+def test_an_equality_without_a_histogram_is_prepared_once(tmp_path: Path) -> None:
+    with database.connect(path=tmp_path, database="d", settings=Settings(shards=1)) as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT, b VARCHAR(9), c DATE, KEY (a, b))")
+        db.execute("INSERT INTO t VALUES (1, 1, 'x', '2020-01-01')")
+        with db.transaction() as tx:
+            tx.execute("UPDATE t SET a = 2")  # the queries now run on the write connection
+            prepared: list[int] = []
+            connection = db._link._session.storage.shards[0].writer.handle.connection
+            connection.authorizer = lambda action, *names: prepared.append(action) or apsw.SQLITE_OK
+            for number in range(4):
+                prepared.clear()
+                sql = f"SELECT t.id FROM t JOIN t u ON u.id = t.id WHERE t.a = {number} AND t.b = 'X' AND t.c <=> '2020-01-01' ORDER BY t.c"
+                assert len(tx.query(sql)) == (number == 2)
+                assert (apsw.SQLITE_SELECT in prepared) == (number == 0)
+            connection.authorizer = None
 
 
 @pytest.mark.parametrize("is_on", [True, False])

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.catalog.literals import sqlite_literal
-from fauna.ir.expressions import ColumnRef, Typed
+from fauna.ir.expressions import ColumnRef, Op, SessionValue, Slot, Typed
 from fauna.ir.operations import Among, Between, Comparison, Free, InSubquery, Is, Like, Logic, NotZero, Operation, WithTiesTest
 from fauna.shard.sqlite.compile.text import chained, collated
 from fauna.sqltypes import CHARS, to_wide
@@ -44,6 +44,22 @@ def _overridden(node: Typed, operands: Sequence[str]) -> str:
 
 def _may_override(operand: str, collation: str) -> bool:
     return _COLLATE in operand and not operand.endswith(_COLLATE + collation)
+
+
+def planned_once(term: Typed) -> Typed:
+    """Name the column's own collation in a WHERE or ON term `column = parameter`.
+
+    SQLite 3.54 estimates such a term from the value of a bare parameter, and so prepares the statement again for each run.
+    COLLATE hides the value from that estimate, but not from an index's histogram."""
+    if not isinstance(term, Op) or not isinstance(term.operation, Comparison) or term.operation.collation:
+        return term
+    column, value = term.args
+    if term.operation.operator not in ("=", "<=>") or not isinstance(value, (Slot, SessionValue)):
+        return term
+    if not isinstance(column, ColumnRef) or column.table is None or column.column is None or column.column.secret:
+        return term
+    collation = column.type.collation if column.type.kind in CHARS else "BINARY"
+    return replace(term, operation=replace(term.operation, collation=collation))
 
 
 def comparison(operation: Comparison, operands: Sequence[str]) -> str:

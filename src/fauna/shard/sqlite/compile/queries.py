@@ -70,7 +70,7 @@ from fauna.ir.operations import (
     Operation,
     ShortCircuit,
 )
-from fauna.shard.sqlite.compile.conditions import logic, with_column_collation
+from fauna.shard.sqlite.compile.conditions import logic, planned_once, with_column_collation
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
 from fauna.shard.sqlite.compile.exists_as_in import exists_as_in, hides_indexes
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes
@@ -185,13 +185,16 @@ class Emitter:
         Given the term `column = constant`, SQLite puts the constant in place of the column in all other terms, and may test
         those first.  That would open a barrier, and would pass functions a value of another type.  COLLATE hides a term from
         this rewrite, but not from the choice of indexes."""
-        terms = [(term, self.has_barrier or _equates_other_type(term)) for term in conjuncts(node)]
+        given = list(conjuncts(node))
+        terms = [(planned_once(term), self.has_barrier or _equates_other_type(term)) for term in given]
         columns: list[str] = []
         if rows is not None and not isinstance(rows, TableSource) and has_varying_call(node):
             columns = self._columns_of(rows)
-        if not columns and not any(hidden for _, hidden in terms):
+        if not columns and not any(hidden or term is not before for (term, hidden), before in zip(terms, given, strict=True)):
             return self.expr(node)
         texts = [(self._for_each_row(term, columns), hidden) for term, hidden in terms]
+        if len(texts) == 1 and not texts[0][1]:
+            return texts[0][0]
         return logic(AND, [f"({text}) COLLATE BINARY" if hidden else text for text, hidden in texts])
 
     def _for_each_row(self, term: Typed, columns: list[str]) -> str:
