@@ -73,7 +73,7 @@ MODULES = [
     shard/sqlite/history/version_tables shard/sqlite/history/versions shard/sqlite/mvcc/change_capture
     shard/sqlite/mvcc/lock_waits shard/sqlite/mvcc/matched_rows shard/sqlite/mvcc/pending_writes shard/sqlite/mvcc/recent_commits
     shard/sqlite/mvcc/row_locks shard/sqlite/mvcc/savepoints shard/sqlite/mvcc/snapshot shard/sqlite/mvcc/write_set
-    shard/sqlite/mvcc/private_views shard/sqlite/mvcc/deferred_inserts
+    shard/sqlite/mvcc/private_views shard/sqlite/mvcc/deferred_inserts shard/sqlite/mvcc/mixed_mode shard/sqlite/mvcc/row_copy
     shard/sqlite/open_results shard/sqlite/read_transactions shard/sqlite/reader_pool shard/sqlite/settings shard/sqlite/shard
     shard/sqlite/shard_parts shard/sqlite/statements shard/sqlite/two_phase/prepared_branches
     shard/sqlite/two_phase/prepared_writes shard/sqlite/two_phase/recorded_texts shard/sqlite/wal/checkpoint

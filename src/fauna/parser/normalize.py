@@ -210,7 +210,7 @@ def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> N
     library = native.compiled()
     plain = library.split_literals(text) if library is not None else None
     if plain is not None:
-        return Normalized(plain[0], plain[1], text)
+        return tuple.__new__(Normalized, (plain[0], plain[1], text, 1, (), ()))  # its constructor is interpreted code
     quiet, full = _SPLITTERS.get(flags) or _splitters(flags)
     if len(text) > PIECE:
         quiet = full = _long_splitter(flags)

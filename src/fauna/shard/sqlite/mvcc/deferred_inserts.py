@@ -10,11 +10,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, cast
 
 from fauna.shard.row_locks import Key
 from fauna.shard.shard import NewRow, ParentKey
-from fauna.shard.sqlite.mvcc.write_set import Change, TableMetadata, TableMetadataCache
+from fauna.shard.sqlite.mvcc.write_set import Change, Searched, TableMetadata, TableMetadataCache
 from fauna.sqltypes import Stored
 
 _BY_ENGINE: Final = object()  # cached for a row that has no `InsertCheck`
@@ -26,7 +26,7 @@ class Parent:
     positions  the places of the key's values in the child's row
     """
 
-    __slots__ = ("_assigns", "_insert", "_stored_at", "positions", "table")
+    __slots__ = ("_assigns", "_harmless", "_insert", "_stored_at", "positions", "table")
 
     def __init__(self, key: ParentKey, positions: list[int], stored: list[str], insert: str) -> None:
         """`stored` are the parent's columns in the order of its frozen `insert`."""
@@ -35,6 +35,7 @@ class Parent:
         self._insert: Final = insert
         self._stored_at: Final = [stored.index(name) for name in key.referenced]
         self._assigns: Final = re.compile(rf"\b({'|'.join(key.referenced)})\b", re.ASCII)
+        self._harmless: object = None  # the last statement that `_keeps_key` has accepted
 
     def row_among(self, changes: list[Change], values: list[Stored], committed: Stored) -> int | None:
         """Return the rowid of a row that is sure to have these key values after `changes`, or None.
@@ -42,17 +43,27 @@ class Parent:
         `committed` is the rowid of a row that has them in the latest commit, or None.
         """
         doubtful: set[int] = set()
-        for table, op, rowid, rowid_new, sql, params in reversed(changes):
+        for change in reversed(cast(Searched, changes)):
+            table: str = change[0]
             if table != self.table:
                 continue
+            _, op, rowid, rowid_new, sql, params = cast(Change, change)
             if op == "INSERT":
                 if rowid not in doubtful and sql == self._insert and [params[at] for at in self._stored_at] == values:
                     return rowid
-            elif op == "UPDATE" and rowid == rowid_new and self._assigns.search(sql) is None:
-                continue  # a frozen UPDATE names only the columns that it assigns
+            elif op == "UPDATE" and rowid == rowid_new and self._keeps_key(sql):
+                continue
             doubtful.add(rowid)
             doubtful.add(rowid_new)
         return committed if isinstance(committed, int) and committed not in doubtful else None
+
+    def _keeps_key(self, update: str) -> bool:
+        """Tell whether a frozen UPDATE, which names only the columns that it assigns, leaves the referenced ones alone."""
+        if update is not self._harmless:
+            if self._assigns.search(update) is not None:
+                return False
+            self._harmless = update
+        return True
 
 
 class InsertCheck:
@@ -128,7 +139,9 @@ def parent_rows(check: InsertCheck, row: list[Stored], committed: Sequence[Store
 def highest_rowid(changes: list[Change], table: str, committed: Stored) -> int:
     """Return the highest rowid that a table has had in the latest commit or in `changes`; 0 if there is none."""
     highest = committed if isinstance(committed, int) else 0
-    for change in changes:
-        if change[0] == table and change[3] > highest:
-            highest = change[3]
+    for change in cast(Searched, changes):
+        name: str = change[0]
+        if name == table:
+            rowid: int = change[3]
+            highest = max(highest, rowid)
     return highest

@@ -12,13 +12,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from typing import Final
+from typing import Final, cast
 
 from fauna.shard.row_locks import Key
 from fauna.shard.shard import TableAccess
 from fauna.shard.sqlite.mvcc.private_views import PrivateView, PrivateViews
 from fauna.shard.sqlite.mvcc.savepoints import Savepoints
-from fauna.shard.sqlite.mvcc.write_set import Change, size_of, size_of_values
+from fauna.shard.sqlite.mvcc.write_set import Change, Searched, size_of, size_of_values
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.writer import Writer
 from fauna.shard.write_lock import WriteQueue
@@ -326,9 +326,12 @@ class PendingWrites:
 
     def done_to(self, key: Key) -> str:
         """Return the latest operation on a row, or "". Valid only while the write lock is not held."""
-        for change in reversed(self.changes):
-            if change[0] == key[0] and (change[2] == key[1] or change[3] == key[1]):
-                return change[1]
+        table, rowid = key
+        for change in reversed(cast(Searched, self.changes)):
+            name: str = change[0]
+            if name == table and (change[2] == rowid or change[3] == rowid):
+                op: str = change[1]
+                return op
         return ""
 
     # -- what has been written
@@ -368,9 +371,11 @@ class PendingWrites:
             self._tables = self._tables.union([change[0] for change in changes[self._tables_to :]])
             self._tables_to = len(changes)
             return any(access.table in self._tables for access in reads)
-        for table, low, high in ((access.table, access.low, access.high) for access in reads):
-            for change in changes:
-                if change[0] != table:
+        for access in reads:
+            table, low, high = access.table, access.low, access.high
+            for change in cast(Searched, changes):
+                name: str = change[0]
+                if name != table:
                     continue
                 least, greatest = min(change[2], change[3]), max(change[2], change[3])  # an UPDATE can lower the rowid
                 if (low is None or low <= greatest) and (high is None or least <= high):

@@ -60,10 +60,14 @@ class Commit:
         for change in self.changes:
             if deleted_from is not None and change[1] == "DELETE":
                 deleted_from.add(change[0])
-            rowids = changed.setdefault(change[0], set())
+            table = change[0]
+            rowids = changed.get(table)
+            if rowids is None and table not in changed:
+                rowids = changed[table] = set()
             if rowids is not None:
                 rowids.add(change[2])
-                rowids.add(change[3])
+                if change[3] != change[2]:
+                    rowids.add(change[3])
         for table in self.whole:
             if table != SOMETHING:
                 changed[table] = None

@@ -27,6 +27,8 @@ from fauna.sqltypes import Stored
 # `no_change` for those that an UPDATE left alone; it is None for a DELETE and when values are not needed.
 # Frozen: (table, op, rowid, rowid_new, sql, params). It is a plain tuple because one is made per written row.
 Change = tuple[str, str, int, int, Any, Any]
+# A list of changes for a search: mypyc unpacks all six fields of each `Change` that it reads, but only the used ones of these.
+Searched = list[tuple[Any, ...]]
 
 # The table name of a change that is a whole statement on a table without row locks. The real table takes the place of the
 # operation, and the statement is replayed verbatim. The rowid is that of the only row that it updates, or 0 if that is unknown.
