@@ -18,6 +18,8 @@ _MODES: Final = """
 _MARIADB_MODES: Final = [*_MODES, "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "TIME_ROUND_FRACTIONAL"]
 _FLAGS, _SQL_MODE, _COLLATIONS, _TIME_ZONE, _CATALOG, _INVOKER, _DATABASES = 0, 1, 4, 5, 6, 11, 12
 _EXPLICIT_DEFAULTS, _UTF8MB4_COLLATION, _DEFAULT_COLLATIONS = 16, 18, 131
+_GTID_FLAGS: Final = 130
+_START_ALTER, _COMMIT_ALTER, _ROLLBACK_ALTER = 2, 4, 8
 _SKIPPED_BYTES: Final = {3: 4, 7: 2, 8: 2, 9: 8, 10: 4, 13: 3, 17: 8, 19: 1, 20: 1, 128: 3, 129: 8}
 _EXPLICIT_DEFAULTS_FLAG: Final = 1 << 24
 _TIME_TRUNCATE_FRACTIONAL: Final = 1 << 32  # without this mode, MySQL rounds
@@ -29,7 +31,8 @@ class Query:
     """A logged statement.
 
     text               in the client's character set
-    is_repeatable      False if it failed on the server or has an unknown setting, such as the phase of a two-phase ALTER
+    is_repeatable      False if it failed on the server or has an unknown setting
+    has_effect         False for the start and the rollback of a two-phase ALTER, whose commit repeats the statement
     collation_ids      those of the client, the connection and the server
     explicit_defaults  explicit_defaults_for_timestamp
     """
@@ -43,6 +46,7 @@ class Query:
     explicit_defaults: bool = True
     utf8mb4_collation_id: int = 0  # MySQL's default_collation_for_utf8mb4
     is_session_specific: bool = False  # it may have used a temporary table
+    has_effect: bool = True
 
 
 def read_query(body: bytes, is_mariadb: bool) -> Query:
@@ -82,6 +86,11 @@ def _read_setting(cursor: Cursor, query: Query, is_mariadb: bool) -> None:
             cursor.at = cursor.data.index(0, cursor.at) + 1
     elif code == _DEFAULT_COLLATIONS:
         cursor.take(4 * cursor.number(1))
+    elif code == _GTID_FLAGS and is_mariadb:
+        flags = cursor.number(1)
+        query.has_effect = not flags & (_START_ALTER | _ROLLBACK_ALTER)
+        if flags & (_COMMIT_ALTER | _ROLLBACK_ALTER):
+            cursor.take(8)  # the sequence number of the start
     else:  # its size is unknown, so the settings after it cannot be read either
         query.is_repeatable = False
         cursor.rest()

@@ -28,7 +28,7 @@ _MARKERS: Final = ("renaming", "renamed")  # the internal tables that take part 
 
 def effects_of(query: Query, catalog: Catalog) -> dict[str, str]:
     text = _PREAMBLE.sub("", query.text.decode(errors="replace"))
-    if _HARMLESS.match(text):
+    if not query.has_effect or _HARMLESS.match(text):
         return {}
     try:
         statement = parse(text)
