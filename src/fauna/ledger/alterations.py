@@ -41,11 +41,11 @@ def keeps_rows(statement: ast.AlterTable, old: Table, new: Table) -> bool:
 
 def has_interacting_actions(statement: ast.AlterTable) -> bool:
     """Return whether several actions name one column. Servers differ in the order in which they resolve such actions."""
-    names = [name for action in statement.actions for name in {each.lower() for each in _columns_of(action)}]
+    names = [name for action in statement.actions for name in {each.lower() for each in columns_of(action)}]
     return len(names) != len(set(names))
 
 
-def _columns_of(action: object) -> tuple[str, ...]:
+def columns_of(action: object) -> tuple[str, ...]:
     if isinstance(action, ast.AddColumn):
         return (action.column.name,)
     if isinstance(action, ast.ChangeColumn):

@@ -113,6 +113,8 @@ class Applier:
             state.resume = next((each.start for each in self._prepared.values()), None)
             if state.horizon is not None and not state.position.lacks(state.horizon):
                 state.horizon = None
+            if state.compared_at is not None and not state.position.lacks(state.compared_at):
+                state.compared, state.compared_at = frozenset(), None
             self._unsaved += 1
 
     def _end(self) -> None:
@@ -194,7 +196,7 @@ class Applier:
             self._write(event)
         elif found := _CONTROL.match(event.text):
             self._savepoint(self._savepoint_key(_unquoted(found[2].decode(errors="replace"))), sets=found[1] == b"SAVEPOINT")
-        else:
+        elif event.has_effect:
             self._statements.apply(event, self._record_ddl)
 
     def _savepoint(self, name: str, *, sets: bool) -> None:

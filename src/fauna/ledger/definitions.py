@@ -6,15 +6,16 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
-from fauna.catalog.schema import Catalog, Database, Relation, Sequence, Table
+from fauna.catalog.schema import Catalog, Database, ForeignKey, Index, Relation, Sequence, Table
 from fauna.importing.definitions import from_mysql, make
 from fauna.ledger.errors import CannotFollow
-from fauna.ledger.source import Listing, Source
+from fauna.ledger.source import Listing, Source, is_transient
 from fauna.ledger.state import Name, State, listed
 from fauna.ledger.target import Target
+from fauna.ledger.unlogged_effects import enforces_keys
 from fauna.link.exceptions import Error
 from fauna.sql.runtime.collation import is_supported
-from fauna.sqltypes import CHARS, INTEGERS
+from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 
 ENGINES: Final = frozenset({"innodb", "myisam", "aria", "memory", "csv", "archive", "rocksdb"})
 """The storage engines whose rows change only through their own table."""
@@ -70,6 +71,21 @@ class Translator:
             self._check(name, definition.relation)
         return definition
 
+    def current(self, names: set[Name]) -> dict[Name, Relation | None]:
+        """Return the source's present tables with these names, or None for a free name. Omit those that cannot be read."""
+        found: dict[Name, Relation | None] = {}
+        for name in names:
+            try:
+                listing = self._source.listing(name)
+                found[name] = self.read(name, listing).relation if listing else None
+            except CannotFollow:
+                continue
+            except Error as problem:
+                if is_transient(problem):
+                    raise
+        self._source.release_tables()
+        return found
+
     def _check(self, name: Name, table: Table) -> None:
         for held in [column.sql_type for column in table.columns]:
             if held.kind in CHARS and not is_supported(held.collation):
@@ -102,23 +118,68 @@ def _refusal(name: Name, reason: str) -> CannotFollow:
     return CannotFollow(f"the table {listed([name])} cannot be followed: {reason}; change it, or use --ignore '{listed([name])}'")
 
 
-def is_same(ours: Relation | None, theirs: Relation) -> bool:
-    """Return whether two definitions differ at most in what has no effect on rows, such as internal numbers."""
-    return ours is not None and _essentials(ours) == _essentials(theirs)
+def is_same(ours: Relation | None, theirs: Relation | None) -> bool:
+    """Return whether two definitions differ at most in what has no effect on rows or their display, such as internal numbers."""
+    return _essentials(ours) == _essentials(theirs)
 
 
-def _essentials(relation: Relation) -> object:
+def has_same_structure(ours: Relation | None, theirs: Relation | None) -> bool:
+    """Return `is_same` without the texts of expressions and partition bounds, which MariaDB may print in another spelling."""
+    return is_same(_without_expressions(ours), _without_expressions(theirs)) and _partitions(ours) == _partitions(theirs)
+
+
+def _partitions(relation: Relation | None) -> list[str] | None:
+    partitioning = relation.partitioning if isinstance(relation, Table) else None
+    return None if partitioning is None else [each.name for each in partitioning.partitions]
+
+
+def _without_expressions(relation: Relation | None) -> Relation | None:
+    if not isinstance(relation, Table):
+        return relation
+    columns = [
+        replace(each, generated=each.generated and "?", default_expr=each.default_expr and "?") for each in relation.columns
+    ]
+    checks = [replace(each, text=each.column.lower() or each.name) for each in relation.checks]
+    return replace(relation, columns=tuple(columns), checks=tuple(checks), partitioning=None)
+
+
+def has_same_layout(ours: Table, theirs: Table) -> bool:
+    """Return whether two tables differ at most in their indexes, foreign keys, display widths and engines."""
+    return _layout(ours) == _layout(theirs)
+
+
+def display_width(held: SqlType) -> int:
+    """Return an integer's width if it has a meaning: for ZEROFILL, and for BOOLEAN. MySQL does not show other widths."""
+    is_boolean = held.kind is Kind.TINYINT and held.length == 1 and not held.unsigned
+    return held.length if held.kind in INTEGERS and (held.zerofill or is_boolean) else 0
+
+
+def indexes_of(table: Table) -> dict[object, Index]:
+    """Return the indexes in order, each under the attributes that are compared."""
+    return {(each.name.lower(), each.kind, each.parts): each for each in table.indexes}
+
+
+def foreign_keys_of(table: Table) -> dict[object, ForeignKey]:
+    """Return the foreign keys, each under the attributes that are compared."""
+    return {
+        (each.name, tuple(map(str.lower, each.columns)), each.ref_schema, each.ref_table, tuple(map(str.lower, each.ref_columns)),
+         f"{each.on_delete}, {each.on_update}".replace("NO ACTION", "RESTRICT")): each
+        for each in table.foreign_keys
+    }  # fmt: skip
+
+
+def _essentials(relation: Relation | None) -> object:
     if not isinstance(relation, Table):
         return replace(relation, id=0) if isinstance(relation, Sequence) else relation
+    widths = [display_width(each.sql_type) for each in relation.columns]
+    return _layout(relation), widths, set(indexes_of(relation)), set(foreign_keys_of(relation)), enforces_keys(relation)
+
+
+def _layout(table: Table) -> object:
     columns = [
         (each.name, each.sql_type.with_(length=0) if each.sql_type.kind in INTEGERS else each.sql_type, each.declared,
-         each.nullable, each.default, each.default_expr, each.on_update_now, each.auto_increment, each.generated, each.invisible)
-        for each in relation.columns
+         each.nullable, each.default, each.default_expr, each.on_update_now, each.auto_increment, each.generated, each.stored,
+         each.invisible)
+        for each in table.columns
     ]  # fmt: skip
-    indexes = {(each.name, each.kind, each.parts) for each in relation.indexes}
-    keys = {
-        (each.name, each.columns, each.ref_schema, each.ref_table, each.ref_columns,
-         f"{each.on_delete}, {each.on_update}".replace("NO ACTION", "RESTRICT"))
-        for each in relation.foreign_keys
-    }  # fmt: skip
-    return columns, indexes, keys, {each.clause for each in relation.checks}, relation.collation, relation.partitioning
+    return columns, {each.clause for each in table.checks}, table.collation, table.partitioning

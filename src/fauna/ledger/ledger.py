@@ -160,6 +160,7 @@ class Ledger:
         if state.copies_all:
             self._phase = COPYING
             state.position, state.resume, state.previous, state.last = self._begin_snapshot(source), None, None, ""
+            state.compared, state.compared_at = frozenset(), None
             _identify_source(source, state)
             self._refresh(source)
         _must_be_same_source(source, state)

@@ -15,6 +15,7 @@ from fauna.catalog.literals import quote_name, quote_plain
 from fauna.catalog.schema import Relation, Sequence, Table, View
 from fauna.exporting.programs import Program
 from fauna.importing.definitions import make
+from fauna.ledger.corrections import correct, correctable
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, is_same, qualified, sequences_first
 from fauna.ledger.errors import CannotFollow, RowsRefused
 from fauna.ledger.programs import read_programs, replace_programs
@@ -49,6 +50,9 @@ class Refresh:
         if is_patient and self._drops_tables(definitions) and state.position.lacks(self._source.position()):
             self._source.end_snapshot()
             return False
+        if differing := correctable(target, definitions):
+            self._commit()  # after a crash, the altered tables must be stale
+            correct(target, differing)
         self._define(definitions)
         self._copy_programs()
         names = sorted(definitions, key=lambda name: not self._tables[name].needs_lock)

@@ -50,6 +50,14 @@ class Listing(NamedTuple):
         return self.kind == "BASE TABLE" and not self.has_transactions
 
 
+def _listing(row: list[str]) -> Listing:
+    return Listing(row[2], row[3], row[4] == "YES")
+
+
+def _naming(name: Name) -> str:
+    return f"table_schema = {quote_plain(name[0])} AND table_name = {quote_plain(name[1])}"
+
+
 class Definitions(Snapshot):
     """The definitions of one database, read in the source's current transaction instead of a new one."""
 
@@ -65,7 +73,7 @@ class Source:
         self._address = replace(address, database=None, read_timeout=address.read_timeout or _QUERY_TIMEOUT_S)
         self.link = ServerLink(self._address)
         self._links = [self.link]
-        self.is_locked = False
+        self.is_locked = self._has_snapshot = False
         try:
             self.version = self.value("SELECT VERSION()")
             self.is_mariadb = "MariaDB" in self.version
@@ -121,8 +129,12 @@ class Source:
 
     def tables(self, state: State) -> dict[Name, Listing]:
         """Return the followed tables, views and sequences."""
-        found = {(row[0], row[1]): Listing(row[2], row[3], row[4] == "YES") for row in self.rows(_TABLES)}
+        found = {(row[0], row[1]): _listing(row) for row in self.rows(_TABLES)}
         return {name: found[name] for name in sorted(found) if state.follows(name)}
+
+    def listing(self, name: Name) -> Listing | None:
+        found = self.rows(f"{_TABLES} WHERE {_naming(name)}")
+        return _listing(found[0]) if found else None
 
     def engine(self, name: Name) -> str:
         """Return a table's current engine, or '' if the table is gone."""
@@ -133,8 +145,7 @@ class Source:
         return int(self._attribute(name, "auto_increment") or 0)
 
     def _attribute(self, name: Name, column: str) -> str:
-        where = f"table_schema = {quote_plain(name[0])} AND table_name = {quote_plain(name[1])}"
-        found = self.rows(f"SELECT {column} FROM information_schema.tables WHERE {where}")
+        found = self.rows(f"SELECT {column} FROM information_schema.tables WHERE {_naming(name)}")
         return found[0][0] if found else ""
 
     def as_executed(self, text: str) -> str:
@@ -169,10 +180,12 @@ class Source:
     def _start_transaction(self) -> None:
         self.link.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         self.link.run("SAVEPOINT no_tables")
+        self._has_snapshot = True
 
     def release_tables(self) -> None:
-        """Let others alter the tables that the snapshot has read."""
-        self.link.run("ROLLBACK TO SAVEPOINT no_tables")
+        """Let others alter the tables that the snapshot has read, if there is one."""
+        if self._has_snapshot:
+            self.link.run("ROLLBACK TO SAVEPOINT no_tables")
 
     def unlock(self) -> None:
         if self.is_locked:
@@ -182,6 +195,7 @@ class Source:
     def end_snapshot(self) -> None:
         self.unlock()
         self.link.run("ROLLBACK")
+        self._has_snapshot = False
 
     # ── the binlog ──
 

@@ -15,7 +15,7 @@ from fauna.shard.shard import Shard, Statements, locked
 Name = tuple[str, str]
 """A database and a table. An empty table name stands for the database's own definition, its views and its stored programs."""
 _CREATE: Final = "CREATE TABLE ledger_state (id INTEGER PRIMARY KEY, document TEXT NOT NULL) STRICT"
-_POSITIONS: Final = ("position", "resume", "horizon", "previous")
+_POSITIONS: Final = ("position", "resume", "horizon", "previous", "compared_at")
 
 
 @dataclass(slots=True)
@@ -29,6 +29,8 @@ class State:
     copies_all     the binlog is of no use until everything has been copied
     is_incomplete  some tables have been created and not filled yet
     stale          the objects that must be copied again
+    compared       the tables whose definitions matched the source's at `compared_at`, until that position is reached; DDL up to
+                   there may have hidden a difference
     ignored        patterns for the `database.table` names that are not followed
     """
 
@@ -41,6 +43,8 @@ class State:
     is_incomplete: bool = False
     stale: frozenset[Name] = frozenset()
     ignored: tuple[str, ...] = ()
+    compared: frozenset[Name] = frozenset()
+    compared_at: Position | None = None
 
     @property
     def needs_copy(self) -> bool:
@@ -74,7 +78,7 @@ class State:
         positions = {name: str(value) for name in _POSITIONS if (value := getattr(self, name)) is not None}
         others = {
             "last": self.last, "copies_all": self.copies_all, "is_incomplete": self.is_incomplete, "stale": sorted(self.stale),
-            "ignored": self.ignored,
+            "ignored": self.ignored, "compared": sorted(self.compared),
         }  # fmt: skip
         return json.dumps(positions | {name: value for name, value in others.items() if value})
 
@@ -91,7 +95,8 @@ def load_state(shard: Shard) -> State:
     ((document,),) = shard.autocommit_query("SELECT document FROM ledger_state", (), inline=False)
     stored = json.loads(str(document))
     stored |= {name: Position.parse(stored[name]) for name in _POSITIONS if name in stored}
-    stored |= {"stale": frozenset(map(tuple, stored.get("stale", ()))), "ignored": tuple(stored.get("ignored", ()))}
+    stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared")}
+    stored["ignored"] = tuple(stored.get("ignored", ()))
     return State(**stored)
 
 

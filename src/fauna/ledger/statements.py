@@ -10,17 +10,18 @@ from typing import Final, cast
 from fauna.binlog.query import Query
 from fauna.catalog import difference
 from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, find_charset, string_codec
-from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.schema import Catalog, Relation, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions, keeps_rows
-from fauna.ledger.definitions import ENGINES
+from fauna.ledger.definitions import ENGINES, Translator, has_same_structure
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.inner_statements import InnerStatements
 from fauna.ledger.row_copy import is_empty
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State
 from fauna.ledger.target import Target
+from fauna.ledger.trusted_ddl import is_trusted
 from fauna.link.exceptions import Error
 from fauna.link.sql_text import masked
 from fauna.parser import ast
@@ -41,7 +42,6 @@ _SKIPPED: Final = re.compile(
 _TEMPORARY_WITH_ROWS: Final = re.compile(r"CREATE (?:OR REPLACE )?TEMPORARY TABLE\b.*\b(?:SELECT|VALUES)\b")
 _DEFAULT_COLLATION: Final = re.compile(r"\b(?:COLLATE|CHARSET|CHAR(?:ACTER)? SET) ?=? ?DEFAULT\b")
 _DDL: Final = re.compile(r"(?:CREATE|ALTER|DROP|RENAME|TRUNCATE|REPAIR)\b")
-_CONSTRAINT: Final = re.compile(r"\b(?:REFERENCES|UNIQUE|PRIMARY|SERIAL|CHECK)\b")
 _ROWS_FOLLOW: Final = " START TRANSACTION"  # ends MySQL's form of CREATE TABLE … SELECT
 _OF_DATABASES: Final = (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)
 _OF_TABLES: Final = (
@@ -85,9 +85,32 @@ class StatementApplier:
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
         is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
         is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
-        reason = self._obstacle(query, statement, names) or self._run(text, statement, names, record, is_inexact)
-        if reason:
+        is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared))
+        if reason := self._obstacle(query, statement, names):
             self._mark_stale(names, reason)
+            return
+        compare = None
+        if not is_inexact and not is_trusted(statement, names, self._target.catalog):
+            compare = self._prepare_comparison(names)
+            self._parsed(query, text)  # restores the statement's settings
+        if reason := self._run(text, statement, names, record, is_inexact, compare):
+            self._mark_stale(names, reason)
+
+    def _prepare_comparison(self, names: set[Name]) -> Callable[[Catalog], None]:
+        """Read the source's definitions of these tables and their children; return a function that compares a catalog's."""
+        state, before = self._state, self._target.catalog
+        names = names | {(child.schema, child.name) for name in names for child, _ in before.references_to(*name)}
+        theirs = Translator(self._source, self._target, state).current(names)
+        position = self._source.position()
+
+        def compare(after: Catalog) -> None:
+            if not all(name in theirs and has_same_structure(after.relation(*name), theirs[name]) for name in names):
+                self._mark_stale(names, "a definition differs from the source's after a DDL statement")
+            else:
+                state.compared |= names | {parent for each in theirs.values() for parent in _parents(each)}
+                state.compared_at = position
+
+        return compare
 
     def _parsed(self, query: Query, text: str) -> ast.Statement | None:
         """Take on the statement's settings and parse it; return None if either fails."""
@@ -166,10 +189,7 @@ class StatementApplier:
         if not self._source.is_mariadb and (has_index_name or "DEFAULT X'" in words):
             return True
         if isinstance(statement, ast.AlterTable):
-            renames = any(isinstance(each, ast.RenameTableTo) for each in nodes)  # children may keep the old name
-            if "IF NOT EXISTS" in words and _CONSTRAINT.search(words):  # MariaDB adds the key of a column that it skips
-                return True
-            return has_interacting_actions(statement) or renames and any(self._target.catalog.references_to(*name))
+            return has_interacting_actions(statement)
         # The session's default engine and enforce_storage_engine are not logged.
         if any(isinstance(each, ast.ReferenceClause) for each in nodes):
             return self._source.engine(name).lower() != "innodb"
@@ -183,7 +203,13 @@ class StatementApplier:
         return "a DDL statement follows row changes in one transaction" if self._target.in_transaction else ""
 
     def _run(
-        self, text: str, statement: ast.Statement, names: set[Name], record: Callable[[Statements], None], is_inexact: bool
+        self,
+        text: str,
+        statement: ast.Statement,
+        names: set[Name],
+        record: Callable[[Statements], None],
+        is_inexact: bool,
+        compare: Callable[[Catalog], None] | None,
     ) -> str:
         """Run DDL; return why it failed, or ''."""
         target, before = self._target, self._target.catalog
@@ -192,10 +218,12 @@ class StatementApplier:
 
         def before_commit(writer: Statements, after: Catalog) -> None:
             made = [table for table in difference.made_tables(before, after) if (table.schema, table.name) in names]
-            if is_inexact or names & self._state.stale or any(self._may_differ(statement, table) for table in made):
+            if is_inexact or any(self._may_differ(statement, table) for table in made):
                 self._mark_stale(names, "a definition must be compared with the source's")
             elif isinstance(statement, ast.AlterTable) and filled and not keeps_rows(statement, filled[0], (made or filled)[0]):
                 self._mark_stale(names, "ALTER TABLE computed values, which the source does not log")
+            if compare is not None:
+                compare(after)
             self._state.mark_stale(self._state.stale, after)
             record(writer)
 
@@ -216,6 +244,10 @@ class StatementApplier:
         )
         has_parents = all(self._state.follows((key.ref_schema, key.ref_table)) for key in table.foreign_keys)
         return has_inline_key or not has_parents or not engines <= ({"innodb"} if table.foreign_keys else ENGINES)
+
+
+def _parents(relation: Relation | None) -> list[Name]:
+    return [(key.ref_schema, key.ref_table) for key in relation.foreign_keys] if isinstance(relation, Table) else []
 
 
 def _depends(query: Query, words: str) -> bool:

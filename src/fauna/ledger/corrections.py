@@ -1,0 +1,65 @@
+"""The ALTER TABLE statements that give a table the source's keys, display widths and engine, and so keep its history."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+
+from fauna.catalog.foreign_keys import definition_text
+from fauna.catalog.literals import quote_name
+from fauna.catalog.schema import Table
+from fauna.ledger.definitions import Definition, display_width, foreign_keys_of, has_same_layout, indexes_of, is_same, qualified
+from fauna.ledger.state import Name, listed
+from fauna.ledger.target import Target
+from fauna.link.exceptions import Error
+from fauna.sql.show.create import show_create_table
+
+log = logging.getLogger(__name__)
+
+
+def correctable(target: Target, definitions: dict[Name, Definition]) -> dict[Name, Table]:
+    """Return the source's definitions of the tables that differ only in what `correct` can change."""
+    return {
+        name: theirs
+        for name, (_, theirs, _) in definitions.items()
+        if isinstance(theirs, Table) and isinstance(ours := target.catalog.relation(*name), Table)
+        if has_same_layout(ours, theirs) and not is_same(ours, theirs)
+    }
+
+
+def correct(target: Target, wanted: dict[Name, Table]) -> None:
+    """Alter the tables. One that refuses a change, such as a unique key over stale rows, still differs afterwards."""
+    # A foreign key's name may move to another table, and a new key replaces the index that was generated for an earlier one.
+    for step in (_drop_foreign_keys, _change_columns_and_indexes, _add_foreign_keys, _change_columns_and_indexes):
+        for name, theirs in wanted.items():
+            ours = target.catalog.relation(*name)
+            assert isinstance(ours, Table)
+            if actions := ", ".join(step(ours, theirs)):
+                target.use(name[0])
+                try:
+                    target.run(f"ALTER TABLE {qualified(name)} {actions}")
+                except Error as problem:
+                    log.info("correcting the definition of %s failed with error %d", listed([name]), problem.errno)
+
+
+def _drop_foreign_keys(ours: Table, theirs: Table) -> Iterator[str]:
+    wanted = foreign_keys_of(theirs)
+    return (f"DROP FOREIGN KEY {quote_name(key.name)}" for each, key in foreign_keys_of(ours).items() if each not in wanted)
+
+
+def _add_foreign_keys(ours: Table, theirs: Table) -> Iterator[str]:
+    present = foreign_keys_of(ours)
+    return (f"ADD {definition_text(theirs, key)}" for each, key in foreign_keys_of(theirs).items() if each not in present)
+
+
+def _change_columns_and_indexes(ours: Table, theirs: Table) -> Iterator[str]:
+    # SHOW CREATE TABLE has a line for each column, and then for each index.
+    lines = (line.removesuffix(",") for line in show_create_table(theirs).split("\n")[1:])
+    for old, new, line in zip(ours.declared_columns, theirs.declared_columns, lines, strict=False):
+        if display_width(old.sql_type) != display_width(new.sql_type):
+            yield f"MODIFY {line}"
+    present, wanted = indexes_of(ours), indexes_of(theirs)
+    yield from (f"DROP INDEX {quote_name(index.name)}" for each, index in present.items() if each not in wanted)
+    yield from (f"ADD {line}" for each, line in zip(wanted, lines, strict=False) if each not in present)
+    if ours.engine != theirs.engine:
+        yield f"ENGINE = {theirs.engine}"
