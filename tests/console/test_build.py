@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from fauna import database
 from tests.harness.faunadb import ROOT
 
 SOURCES = ROOT / "clients" / "console"
@@ -52,3 +53,20 @@ def test_every_text_has_a_chinese_translation_with_the_same_placeholders() -> No
     assert set(chinese) == set(map(json.loads, literals))
     for english, text in chinese.items():
         assert set(re.findall(r"\{\w+\}", english)) == set(re.findall(r"\{\w+\}", text)), english
+
+
+def test_the_checker_names_the_values_of_a_row_with_dropped_columns(sources: Path, tmp_path: Path) -> None:
+    with database.connect(path=tmp_path / "data", database="d") as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, x INT, n INT)")
+        for sql in ("ALTER TABLE t ADD y INT, ADD z INT", "ALTER TABLE t DROP y, DROP x", "INSERT INTO t VALUES (1, 2, 3)"):
+            db.execute(sql)
+        position = db.query("SELECT position FROM fauna.changes WHERE op = 'c'").scalar()
+        [documents] = db.query("CALL fauna.change_proof(%s)", (position,))
+    bundle = tmp_path / "check.cjs"
+    build = ["node_modules/.bin/esbuild", "src/proof/check.ts", "--bundle", "--platform=node", f"--outfile={bundle}"]
+    subprocess.run(build, cwd=sources, check=True)
+    script = (
+        "const [, file, ...given] = process.argv; console.log(JSON.stringify(require(file).check(...given, '').proved.names))"
+    )
+    columns = json.loads(subprocess.check_output(["node", "-e", script, bundle, *documents]))["columns"]
+    assert [each["name"] if each["type"] != "dropped" else None for each in columns] == ["id", None, "n", None, "z"]

@@ -22,11 +22,11 @@ def test_both_paths_agree(tmp_path, seed, tables, shards):
 @pytest.mark.parametrize(
     ("actions", "meanwhile", "cutovers"),
     [
-        ("DROP a", "UPDATE t SET b = REPEAT('x', 1500000) WHERE id < 3", 1),  # readers limit the size of a block's parts
+        ("DROP a, FORCE", "UPDATE t SET b = REPEAT('x', 1500000) WHERE id < 3", 1),  # readers limit the size of a block's parts
         ("FORCE, ADD KEY (a)", "INSERT INTO t (id) VALUES (9223372036854775807), (-9223372036854775808), (0)", 1),
         ("ADD KEY (a)", "DELETE FROM t", 1),
-        ("DROP a", "TRUNCATE t", 1),
-        ("DROP a", "DROP TABLE t", 0),
+        ("DROP a, FORCE", "TRUNCATE t", 1),
+        ("DROP a, FORCE", "DROP TABLE t", 0),
         ("MODIFY a INT NOT NULL", "UPDATE t SET a = NULL WHERE id = 2", 0),
     ],
 )
@@ -52,5 +52,5 @@ def test_a_table_that_takes_the_name_is_not_altered(tmp_path):
             both.same(sql)
         both.same("USE d", writes=True)
         both.same("INSERT INTO t SELECT seq, seq FROM seq_1_to_20")
-        assert outcome(both.online, "ALTER TABLE t DROP a")[1] == 1412
+        assert outcome(both.online, "ALTER TABLE t DROP a, FORCE")[1] == 1412
         assert outcome(both.online, "SELECT COUNT(t.a), COUNT(former.a) FROM former LEFT JOIN t USING (id)") == [(0, 20)]

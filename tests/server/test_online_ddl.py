@@ -113,12 +113,12 @@ def test_overlapping_transactions_do_not_starve_the_cutover(server):
 
 def test_kill_and_a_crash_leave_the_old_table(server):
     definition = server.query("SHOW CREATE TABLE d.t")
-    with before_cutover(server, "DROP x, ADD FULLTEXT (s)") as (alter, number, _):
+    with before_cutover(server, "DROP x, ADD FULLTEXT (s), FORCE") as (alter, number, _):
         server.query("INSERT INTO d.other VALUES (1), (2), (3), (4), (5), (6)")
         server.query(f"KILL QUERY {number}")
         assert alter.exception(60).args[0] == 1317
         assert not shadows(server.directory)
-    with before_cutover(server, "DROP x, ADD FULLTEXT (s)"):
+    with before_cutover(server, "DROP x, ADD FULLTEXT (s), FORCE"):
         server.query("DELETE FROM d.t WHERE id = 2")
         server.kill()
     server.restart()
@@ -139,7 +139,7 @@ def test_a_backup_taken_during_the_copy_is_restored_past_it(server, tmp_path):
         server.query(f"CALL fauna.backup('{tmp_path}/backup')")
         until(lambda: "done" in server.query("CALL fauna.backup_status()")[0])
 
-    with before_cutover(server, "DROP x") as (alter, _, holder):
+    with before_cutover(server, "DROP x, FORCE") as (alter, _, holder):
         back_up()
         run(holder, "DELETE FROM d.t WHERE id = 2", "COMMIT")
         alter.result(60)

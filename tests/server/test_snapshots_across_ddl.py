@@ -11,9 +11,9 @@ from tests.router.shards.support import run
 
 pytestmark = pytest.mark.configurations("server")
 
-REBUILDS = ["ALTER TABLE t FORCE", "ALTER TABLE t DROP x"]
+REBUILDS = ["ALTER TABLE t FORCE", "ALTER TABLE t DROP x, FORCE"]
 REPLACEMENTS = [*REBUILDS, "TRUNCATE t"]
-IN_PLACE = ["ALTER TABLE t ADD KEY (v)", "ALTER TABLE t ADD w INT"]
+IN_PLACE = ["ALTER TABLE t ADD KEY (v)", "ALTER TABLE t ADD w INT", "ALTER TABLE t DROP x"]
 
 
 @pytest.fixture(scope="module", params=["1-online", "4-online", "1-blocking", "4-blocking"])
@@ -40,7 +40,7 @@ def must_ask_for_a_retry(client, *statements):
     assert raised.value.args[0] in (1213, 1412)
 
 
-@pytest.mark.parametrize("ddl", REPLACEMENTS)
+@pytest.mark.parametrize("ddl", [*REPLACEMENTS, "ALTER TABLE t DROP x"])
 @pytest.mark.parametrize(
     "write",
     [

@@ -70,6 +70,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             assert process.wait() != 0 and errno(client, "USE moved") == 1049
         many = f"accounts a, accounts b, accounts c, accounts d LIMIT {os.environ.get('FAUNA_IMPORT_ROWS', '3000')}"
         run(old, *_OBJECTS, f"INSERT INTO large (text) SELECT UUID() FROM {many}")
+        run(old, "ALTER TABLE large ADD gone INT NOT NULL DEFAULT 1", "ALTER TABLE large DROP gone")
         with _PacedBank(partial(source.connect, database="moved"), writers=1) as clients:
             process = _importing(cluster, source)
             run(
