@@ -58,7 +58,7 @@ MODULES = [
     router/dispatch router/offload router/prepared router/route_cache router/session
     serving/awaited_calls serving/blocking_calls serving/driver serving/inline_syncs
     serving/loop_driver serving/wakeups session/audit/rules session/binding session/diagnostics session/digest_plans
-    session/embedded_shards session/fastpath/autocommit_insert session/fastpath/embedded_select session/fastpath/guard
+    session/embedded_shards session/fastpath/embedded_select session/fastpath/guard
     session/fastpath/point_write session/fastpath/select session/instance/table_locks session/lifecycle session/locking_reads
     session/next_transaction session/plan_cache session/plan_scope session/prepared_statement session/prepared_statements
     session/privileges/security_context session/reading session/run_plans session/sequences session/session

@@ -1,4 +1,4 @@
-"""The fast path for repeated INSERTs stores and refuses the same values as Python's conversions."""
+"""Repeated autocommit INSERTs store and refuse the same values with and without C."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def story(path: Path, *, in_c: bool, mode: str) -> list[object]:
             for number, value in enumerate(VALUES):
                 found.append((column.type, value, outcome(db, sql, (number, value, None if number % 2 else value))))
             found += [tuple(row) for row in db.query(f"SELECT * FROM {column.name} ORDER BY id")]
-        assert bool(db._link._statements._inserts) == in_c
+        assert (native.compiled() is not None) == in_c
     return found
 
 
@@ -150,7 +150,7 @@ def numbered(path: Path, *, in_c: bool) -> list[object]:
             ask(db, sql, params)
         look(db)
         assert [row.state for row in db.verify()] == ["ok"]
-        assert bool(db._link._statements._inserts) == in_c
+        assert (native.compiled() is not None) == in_c
     return found
 
 

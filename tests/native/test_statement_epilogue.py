@@ -87,12 +87,12 @@ def wire(server):
         yield client, log
 
 
-@pytest.mark.parametrize("text", [SELECT, INSERT])
-def test_embedded_general_path_then_fast_path(embedded, text):
+@pytest.mark.parametrize(("text", "converted"), [(SELECT, 0), (INSERT, 1)])
+def test_embedded_general_path_then_fast_path(embedded, text, converted):
     db, log = embedded
     for key in (1, 2):
         db.execute(text.replace("?", "%s"), (key,))
-    assert log.take() == [Seen(text, 1), Seen(text, 0)]
+    assert log.take() == [Seen(text, 1), Seen(text, converted)]
 
 
 def test_a_fast_path_that_falls_back_reports_once(embedded):

@@ -18,14 +18,12 @@ from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
 from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
-from fauna.session.fastpath.autocommit_insert import cached_insert, insert_again
 from fauna.session.fastpath.embedded_select import CachedSelect, cached_select, select_again
-from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
+from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.session import Session
 from fauna.sqltypes import MustWait, ResultColumn, Row
 
 SHAPES_MAX: Final = 1024
-INSERTS_MAX: Final = 64
 SELECTS_MAX: Final = 256
 INFILE_BATCH_BYTES: Final = 1 << 16
 
@@ -60,7 +58,6 @@ class EmbeddedStatements:
         self._session = session
         self._guard = Guard()
         self._decodings: BoundedCache[int, _Decoding] = BoundedCache(SHAPES_MAX)
-        self._inserts: BoundedCache[str, KeyedWrite] = BoundedCache(INSERTS_MAX)  # fast-path INSERTs, by statement text
         self._selects: BoundedCache[str, _Select] = BoundedCache(SELECTS_MAX)  # fast-path SELECTs, by statement text
         self._local_infile = local_infile
         self._multi_statements = multi_statements
@@ -81,16 +78,15 @@ class EmbeddedStatements:
                 result = self.execute(sql)
             else:
                 kept = self._selects.get(sql) if not stream and not as_text else None
-                again = self._inserted_again(sql, params) if kept is None else self._selected_again(kept, params)
+                again = self._selected_again(kept, params) if kept is not None else None
                 if again is not None:
                     return again
                 text, values = arrange(statement_of(sql, escapes=not session.lexer_flags() & NO_BACKSLASH_ESCAPES), params)
                 statement = self._prepare(text)
                 bound = bind_all(values, str(session.variables.values["collation_connection"]))
                 result = self._run_prepared(statement, bound)
-                if result.columns is None:
-                    self._keep_insert(sql, statement)
-                elif values is params and (kept is None or kept.cached.plan is not statement.last_plan):
+                is_new = kept is None or kept.cached.plan is not statement.last_plan
+                if result.columns is not None and values is params and is_new:
                     self._keep_select(sql, cached_select(session, statement, values, bound))
             if result.then is None and not texts:
                 return self._text_answer(result, stream, None) if as_text else self._answer(result, stream, None)
@@ -102,22 +98,6 @@ class EmbeddedStatements:
             raise from_sql_error(problem) from None
         finally:
             guard.leave()
-
-    def _keep_insert(self, sql: str, statement: PreparedStatement) -> None:
-        """Cache the fast path of a statement that returned no rows, if it has one."""
-        kept = cached_insert(self._session, statement)
-        if kept is not None:
-            self._inserts.put(sql, kept)
-
-    def _inserted_again(self, sql: str, params: Any) -> Answer | None:
-        """Run a cached INSERT on the fast path; return None if the fast path does not apply."""
-        kept = self._inserts.get(sql)
-        done = insert_again(self._session, kept, params) if kept is not None else None
-        if done is None:
-            return None
-        insert_id, durable = done
-        durable.wait()
-        return Answer(None, [], 1, insert_id, 0)
 
     def _keep_select(self, sql: str, kept: CachedSelect | None) -> None:
         if kept is not None:

@@ -14,9 +14,7 @@ from fauna.plan.steps import OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
 from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.keyed_change import KeyedChange
-from fauna.shard.shard import Counted, MatchCheck, Rows, TableAccess, Transaction
-from fauna.sqltypes import Ticket
+from fauna.shard.shard import MatchCheck, Rows, TableAccess, Transaction
 
 
 class RowsMoved(NoSuchObject):
@@ -102,9 +100,6 @@ class Executor(Protocol):
         self, context: StatementContext, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args
     ) -> Counts | None:
         """Run and commit an `insert` that `autocommit_writes.is_few_rows` accepts.  None is as for `write_row`."""
-
-    def insert_stored(self, change: KeyedChange, rowid: int, values: Args, counter: Counted | None) -> Ticket | None:
-        """Insert and commit stored values; they are durable when the ticket is done.  `counter` is committed with them."""
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         """Insert the rows of plans that differ in the shape of their rows alone; `tail` are the arguments of the rest of the

@@ -209,7 +209,6 @@ class RelayThread:
 
 class Stores:
     def __init__(self, fields: tuple[Any, ...], places: tuple[int, ...]) -> None: ...
-    def take(self, values: Sequence[Any], constants: tuple[Any, ...], /) -> tuple[Any, ...] | None: ...
 
 class StoredArguments:
     """A decoder of COM_STMT_EXECUTE arguments into stored values. Each has two bytes in `types` and a letter in `codes`."""

@@ -250,59 +250,6 @@ static int Stores_init(PyObject *object, PyObject *arguments, PyObject *named) {
   return 0;
 }
 
-/* Return the stored form of a Python value as a new reference, or NULL without an exception if it is not plain. */
-static PyObject *store_object(const Store *store, PyObject *value) {
-  Argument argument = {.kind = IS_NULL};
-  if (PyUnicode_CheckExact(value)) {
-    Py_ssize_t size;
-    argument.kind = IS_TEXT;
-    argument.text = PyUnicode_AsUTF8AndSize(value, &size);
-    if (argument.text == NULL) return NULL;
-    argument.size = (size_t)size;
-    if (store->kind != STORES_CHARACTERS && store->kind != STORES_TEXT) return store_argument(store, &argument);
-    PyObject *kept = store_string(store, argument.text, argument.size, 0);
-    if (kept == NULL) return NULL;
-    Py_DECREF(kept);
-    return Py_NewRef(value); /* it is stored as it is */
-  }
-  if (PyLong_CheckExact(value)) {
-    int overflow;
-    argument.kind = IS_INTEGER;
-    argument.integer = PyLong_AsLongLongAndOverflow(value, &overflow);
-    if (overflow) return NULL;
-  } else if (PyFloat_CheckExact(value)) {
-    argument.kind = IS_REAL;
-    argument.real = PyFloat_AsDouble(value);
-  } else if (value != Py_None) return NULL;
-  return store_argument(store, &argument);
-}
-
-enum { TAKEN_MAX = 64 };
-
-/* take(values, constants): return the stored row, or None if a value is not plain or the number of values is wrong. */
-static PyObject *Stores_take(PyObject *object, PyObject *const *given, Py_ssize_t number) {
-  const Stores *self = stores_of(object);
-  if (number != 2 || !PyTuple_Check(given[1]) || PyTuple_Size(given[1]) != self->width) {
-    PyErr_SetString(PyExc_TypeError, "take(values, constants): constants must be a tuple as wide as the row");
-    return NULL;
-  }
-  PyObject *values = given[0], *fields[TAKEN_MAX], *row = NULL;
-  int taken = 0, plain = PyTuple_CheckExact(values) || PyList_CheckExact(values);
-  plain = plain && self->fields <= TAKEN_MAX && PySequence_Size(values) == self->fields;
-  while (plain && taken < self->fields) {
-    PyObject *value = PySequence_GetItem(values, taken);
-    fields[taken] = value == NULL ? NULL : store_object(&self->stores[taken], value);
-    Py_XDECREF(value);
-    plain = fields[taken] != NULL;
-    taken += plain;
-  }
-  if (plain) row = stored_row(self, fields, given[1]);
-  while (taken) Py_DECREF(fields[--taken]);
-  if (plain) return row;
-  PyErr_Clear(); /* the Python fallback reports the error */
-  Py_RETURN_NONE;
-}
-
 static void Stores_dealloc(PyObject *object) {
   Stores *self = &((StoresObject *)object)->stores;
   PyTypeObject *type = Py_TYPE(object);
@@ -313,13 +260,8 @@ static void Stores_dealloc(PyObject *object) {
   Py_DECREF(type);
 }
 
-static PyMethodDef Stores_methods[] = {
-    {"take", (PyCFunction)(void (*)(void))Stores_take, METH_FASTCALL, "Return the stored form of Python values, or None if Python must convert them."},
-    {NULL, NULL, 0, NULL},
-};
 static PyType_Slot Stores_slots[] = {
     {Py_tp_init, Stores_init},
-    {Py_tp_methods, Stores_methods},
     {Py_tp_dealloc, Stores_dealloc},
     {Py_tp_new, PyType_GenericNew},
     {0, NULL},

@@ -21,9 +21,8 @@ from fauna.rowstore.table_names import TABLE_NAME, calls_routines, names_tables
 from fauna.session import system_time
 from fauna.session.read_ahead import read_packets_ahead
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.keyed_change import KeyedChange
-from fauna.shard.shard import Counted, FixedColumns, Isolation, Params, Rows, Statements, TableAccess, Transaction
-from fauna.sqltypes import MustMove, Stored, Ticket
+from fauna.shard.shard import FixedColumns, Isolation, Params, Rows, Statements, TableAccess, Transaction
+from fauna.sqltypes import MustMove, Stored
 from fauna.txn.statement_snapshot import reading_shards
 
 if TYPE_CHECKING:
@@ -210,19 +209,6 @@ class EmbeddedShards:
         writer.steps_by_one = values["auto_increment_increment"] == 1
         writer.zero_is_value = "NO_AUTO_VALUE_ON_ZERO" in values["sql_mode"]
         return writer.insert(session.storage.shards[0].autocommit, plans, tail)
-
-    def insert_stored(self, change: KeyedChange, rowid: int, values: Args, counter: Counted | None) -> Ticket | None:
-        session = self._session
-        if session.storage.gate is not None:
-            return None  # its shard has to be found
-        shard = session.storage.shards[0].autocommit
-        if not shard.begin(change.table):
-            return None
-        try:
-            session.must_be_current()
-            return shard.commit_row(rowid, change.write, values, self._user, counter)
-        finally:
-            shard.end()
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         if plans[0][0].triggered:

@@ -23,40 +23,30 @@ PAST_PLANS_MAX: Final = 16  # per combination of types, for the catalogs of the 
 
 
 class KeyedWrite:
-    """A cached single-row write by key with plain arguments; see `fastpath.point_write` and `fastpath.autocommit_insert`.
+    """A cached single-row write by key with plain arguments; see `fastpath.point_write`.
 
     text          the statement
     requirements  the privileges that its plan requires
     scope_key     the key of the session scope that the plan depends on
-    stores        how the arguments are stored, in the order of the plan's parameters
-    constants     the values for the positions that arguments do not fill
-    arguments     decodes the arguments from a client's packet, if they come in one
+    arguments     decodes the arguments from a client's packet, in the order of the plan's parameters
     key_at        the index of the row id among them
     change        the change to apply
     updates       the statement is an UPDATE
     counted       the table, for an INSERT whose row id may raise its AUTO_INCREMENT counter
-    takes_all     all stored values are arguments
     """
 
-    __slots__ = (
-        "arguments", "change", "constants", "counted", "key_at", "requirements", "scope_key", "stores", "takes_all", "text",
-        "updates",
-    )  # fmt: skip
+    __slots__ = ("arguments", "change", "counted", "key_at", "requirements", "scope_key", "text", "updates")
 
     def __init__(
-        self, text: str, plan: InsertPlan | UpdatePlan | DeletePlan, scope_key: int, stores: Any,
-        constants: tuple[Stored, ...], key_at: int, *, takes_all: bool,
-    ) -> None:  # fmt: skip
+        self, text: str, plan: InsertPlan | UpdatePlan | DeletePlan, scope_key: int, arguments: Any, key_at: int
+    ) -> None:
         """Create the write from a plan that writes one row by its key."""
         point = plan.point
         assert point is not None
         self.text = text
         self.requirements: RequiredPrivileges = plan.requirements
         self.scope_key = scope_key
-        self.stores = stores
-        self.constants = constants
-        self.takes_all = takes_all
-        self.arguments: Any = None
+        self.arguments = arguments
         self.key_at = key_at
         self.updates = isinstance(plan, UpdatePlan)
         op = "INSERT" if isinstance(plan, InsertPlan) else "UPDATE" if self.updates else "DELETE"

@@ -35,7 +35,7 @@ from fauna.session.audit import hooks
 from fauna.session.ddl import lost_temporary_tables
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.failures import without_hidden_tables
-from fauna.session.fastpath.autocommit_insert import is_alone
+from fauna.session.fastpath.guard import is_alone
 from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.missed_conflicts import check_written_rows

@@ -159,10 +159,6 @@ class AutocommitWrites(Protocol):
         """Commit what `write` or `insert` has done, together with `counter`."""
         ...
 
-    def commit_row(self, rowid: int, sql: str, params: Params, user: str, counter: Counted | None) -> Ticket | None:
-        """Insert a row and commit, in place of `write` and `commit`.  `sql` is as for `Statements.write_row`."""
-        ...
-
     def end(self) -> None:
         """Undo what is not committed, and release the write lock."""
         ...

@@ -11,7 +11,7 @@ import threading
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from itertools import pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.lineage import Fate, continues, dropped, lineage, present_table
@@ -28,6 +28,14 @@ _LOG = logging.getLogger(__name__)
 _CATALOGS_MAX: Final = 64
 _REST_S: Final = 1.0
 _FULL_REST_S: Final = 10.0
+
+
+class ReshardingStep(NamedTuple):
+    """A period in which a cluster moved rows, with the ids of the tables that were in a gap of their own on some shard."""
+
+    start_us: int
+    end_us: int
+    incomplete: frozenset[int]
 
 
 class Past:
@@ -71,6 +79,16 @@ class Past:
 
     def must_be_complete(self, shard: int, time_us: int) -> None:
         """Raise error 1525 if the block of that time lacks changes of its transaction, which only a cluster's can."""
+
+    def warn_of_gaps(self, table_ids: Sequence[int]) -> None:
+        """Add warning 1525 to the running statement if the history of one of these tables has a gap."""
+
+    def warn_of_incomplete_blocks(self, from_us: int, until_us: int) -> None:
+        """Add warning 1525 to the running statement if the blocks of a period may lack changes."""
+
+    def step_ending_at(self, time_us: int) -> ReshardingStep | None:
+        """Return the step of resharding whose last block has this time, if it has incomplete tables."""
+        return None
 
     def must_have_history(self, table_id: int) -> None:
         """Raise error 1235 for a table that the chains lack. Only a cluster has such tables."""

@@ -168,6 +168,7 @@ def history(session: State, args: Args) -> Result:
     versions = _seen(session, found)
     if not versions:
         raise error("NO_SUCH_ROW", f"{schema}.{name}", key_text(args[1:]))
+    chain.past.warn_of_gaps(found.table_ids)
     columns = (*_VERSION_COLUMNS, *[ResultColumn(name, sql_type) for name, sql_type in found.columns])
     rows: list[Row] = []
     for each in versions:

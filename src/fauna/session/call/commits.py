@@ -75,6 +75,8 @@ def commits(
         rows += _rows(session, chain.changes, limit, (database, table, user), since_us, until_us)
     except Malformed as damaged:
         raise error("UNKNOWN_ERROR", f"the chain cannot be read: {damaged}; run faunadb verify for details") from None
+    examined_us = position.parse_time(str(rows[-1][1])) + 1 if rows[-1][0] == "more" else since_us
+    chain.past.warn_of_incomplete_blocks(examined_us, until_us)
     return Result(_COLUMNS, iter(rows), status=session.status, ready=True)
 
 

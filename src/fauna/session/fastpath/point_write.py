@@ -17,7 +17,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError
 from fauna.execute.run import Counts
-from fauna.ir.expressions import Const, ParamSource, Slot
+from fauna.ir.expressions import ParamSource, Slot
 from fauna.plan.plan import Plan
 from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UpdatePlan
 from fauna.session.failures import failed
@@ -40,18 +40,14 @@ _LOCK_WAIT_TIMEOUT: Final = 1205
 
 def fastpath_write(session: State, statement: PreparedStatement, types: bytes, codes: bytes) -> KeyedWrite | None:
     """Return the cached form of the plan that has just run.  `types` and `codes` describe the arguments, as in `PacketQuery`."""
-    plan, arguments, library = statement.last_plan, types + codes, native.compiled()
+    plan, arguments = statement.last_plan, types + codes
     if statement.written_by is not plan or statement.written_with != arguments:
-        found = keyed_write(session, statement)
-        if found is not None and library is not None and found.takes_all:
-            found.arguments = library.StoredArguments(found.stores, types, codes)
-        else:
-            found = None
-        statement.written, statement.written_by, statement.written_with = found, plan, arguments
+        statement.written = _keyed_write(session, statement, types, codes)
+        statement.written_by, statement.written_with = plan, arguments
     return statement.written
 
 
-def keyed_write(session: State, statement: PreparedStatement) -> KeyedWrite | None:
+def _keyed_write(session: State, statement: PreparedStatement, types: bytes, codes: bytes) -> KeyedWrite | None:
     """Return the keyed write for the plan that has just run, if it only changes one row with plain arguments."""
     plan, library = statement.last_plan, native.compiled()
     point = _point_of(plan)
@@ -63,16 +59,13 @@ def keyed_write(session: State, statement: PreparedStatement) -> KeyedWrite | No
         return None
     sources = _sources(plan, point)
     key_at = _key_at(plan, point, sources)
-    slots = [source for source in sources if isinstance(source, Slot)]
-    if key_at < 0 or len(slots) < len(sources) and not isinstance(plan, InsertPlan):
+    if key_at < 0:
         return None
-    stores = _stores(session, plan.table, point, slots, statement.last_types)
+    stores = _stores(session, plan.table, point, sources, statement.last_types)
     if stores is None:
         return None
-    arguments = library.Stores(tuple(stores), tuple([source.index if isinstance(source, Slot) else -1 for source in sources]))
-    constants = tuple([source.value if isinstance(source, Const) else None for source in sources])
-    takes_all = len(slots) == len(sources)
-    return KeyedWrite(statement.text, plan, statement.last_scope, arguments, constants, key_at, takes_all=takes_all)
+    arguments = library.StoredArguments(library.Stores(tuple(stores), tuple([source.index for source in sources])), types, codes)
+    return KeyedWrite(statement.text, plan, statement.last_scope, arguments, key_at)
 
 
 def _point_of(plan: Plan | None) -> PointWrite | None:
@@ -86,16 +79,17 @@ def _point_of(plan: Plan | None) -> PointWrite | None:
     return plan.point if plan.point is not None and plan.point.shard_of is None else None
 
 
-def _sources(plan: Plan | None, point: PointWrite) -> Sequence[ParamSource]:
-    """Return the sources of the engine's parameters; empty unless all are arguments or constants."""
+def _sources(plan: Plan | None, point: PointWrite) -> Sequence[Slot]:
+    """Return the sources of the engine's parameters; empty unless all are arguments."""
     sources: Sequence[ParamSource] = point.select.params.sources
     if isinstance(plan, InsertPlan):
         values = plan.rows[0].values
         sources = values.sources if values is not None else ()
-    return sources if all(isinstance(source, (Slot, Const)) for source in sources) else ()
+    slots = [source for source in sources if isinstance(source, Slot)]
+    return slots if len(slots) == len(sources) else ()
 
 
-def _key_at(plan: InsertPlan | UpdatePlan | DeletePlan, point: PointWrite, sources: Sequence[ParamSource]) -> int:
+def _key_at(plan: InsertPlan | UpdatePlan | DeletePlan, point: PointWrite, sources: Sequence[Slot]) -> int:
     """Return the index of the source that is the unconverted row id, or -1."""
     key = point.key
     if key.type.kind not in INTEGERS or not sources:
@@ -105,7 +99,7 @@ def _key_at(plan: InsertPlan | UpdatePlan | DeletePlan, point: PointWrite, sourc
         return plan.columns.index(column) if column in plan.columns else -1
     if not isinstance(key, Slot) or key.convert:
         return -1
-    places = [source.index if isinstance(source, Slot) else -1 for source in sources]
+    places = [source.index for source in sources]
     return places.index(key.index) if key.index in places else -1
 
 

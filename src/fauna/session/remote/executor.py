@@ -260,7 +260,7 @@ class RemoteRows:
     def _no_fast_path(self, *arguments: object) -> None:
         return None
 
-    packets = packet_source = write_row = change_alone = insert_alone = insert_stored = _no_fast_path
+    packets = packet_source = write_row = change_alone = insert_alone = _no_fast_path
 
 
 def _checked_by_store() -> None:

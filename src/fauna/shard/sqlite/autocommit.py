@@ -86,12 +86,6 @@ class SqliteAutocommit:
             return None
         return self._writer.commit(Stamp(0, user))
 
-    def commit_row(self, rowid: int, sql: str, params: Params, user: str, counter: Counted | None) -> Ticket | None:
-        changes: list[Change] = [(self._table, "INSERT", rowid, rowid, sql, params)]
-        if counter is not None:
-            changes.append(_change_of(counter))
-        return self._writer.commit_rows(changes, Stamp(0, user))
-
     def end(self) -> None:
         try:
             self._writer.rollback()
