@@ -8,6 +8,7 @@ consumer keeps its own position.
     transaction_events.py  the events of one transaction, from its blocks
     netting.py             combines the removal and insertion of the same primary key
     added_columns.py       the row events of ADD COLUMN and DROP COLUMN
+    copied_in_moves.py     the rows that entered a cluster's history during a step of resharding
     table_definitions.py   the tables that exist at a block, and the stored order of their columns
     event.py               an event as JSON; json_values.py: stored values as JSON; position.py: stream positions
     chain_rows.py          the chains as the tables fauna.blocks, fauna.changes and fauna.transactions

@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator
 from typing import NamedTuple
 
 from fauna.chain import table_names
-from fauna.chain.encoding import SCHEMA, Change, decode_change, decode_header
+from fauna.chain.encoding import RESHARDING, SCHEMA, Change, decode_change, decode_header
 from fauna.chain.source import ChainSource
 from fauna.changes import event, position
 from fauna.changes.reader import ChangeSource
@@ -32,6 +32,8 @@ def of_event(source: ChangeSource, text: str) -> list[Place]:
     pending = _event(source, text)
     if pending.op in (event.DDL, event.TRUNCATE):
         return [Place(pending.header.shard, pending.header.height, None)]
+    if pending.header.user == RESHARDING:
+        raise error("WRONG_POSITION", text, "this row was copied into the history during resharding, so the event has no proof")
     of_new: list[Place] = []
     of_old: list[Place] = []
     with contextlib.closing(_changes_of(source, pending)) as changes:

@@ -21,10 +21,11 @@ from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.table_arguments import name_parts
-from fauna.chain.encoding import Header, Malformed, decode_header
+from fauna.chain.encoding import RESHARDING, Header, Malformed, decode_header
 from fauna.changes import position as position_of
 from fauna.changes import table_definitions, transaction_events
 from fauna.changes.added_columns import with_rows
+from fauna.changes.copied_in_moves import net_events
 from fauna.changes.event import ChangeEvent
 from fauna.changes.position import BlockName, Position
 from fauna.changes.recopied_rows import without_recopied
@@ -37,7 +38,7 @@ from fauna.shard.row_versions import Past as RowVersions
 from fauna.sql import fauna_schema
 from fauna.ticket import TimedWait
 from fauna.txn.commit_notifier import CommitNotifier
-from fauna.txn.history import Past
+from fauna.txn.history import Past, ReshardingStep
 
 _DEFINITIONS_MAX: Final = 8
 _SCANNED_MAX: Final = 10_000
@@ -326,6 +327,10 @@ class ChangeReader:
         if earliest is None:
             self._at = max(self._at, Position(self._settled_us + 1))
             return False
+        step = self._step_ending_at(earliest)
+        if step is not None and len(self._source.shards()) > len(self._chains):  # the step has added a shard
+            self._settle()
+            return self._next_transaction()
         parts, resets = [], frozenset[str]()
         before = after = self._definitions
         for chain in self._chains:
@@ -341,8 +346,17 @@ class ChangeReader:
                     resets = transaction_events.resets_of(changes)
         self._definitions = after
         self._pending_us = earliest
-        self._pending_events = TransactionEvents(parts, before, after, resets).in_order(self._source.has_one_clock)
+        copied = net_events([chain.blocks for chain in self._chains], step, after, parts[0].header) if step is not None else ()
+        self._pending_events = TransactionEvents(parts, before, after, resets).in_order(self._source.has_one_clock, copied)
         return True
+
+    def _step_ending_at(self, time_us: int) -> ReshardingStep | None:
+        """Return the step of resharding that ends with the next transaction. On each shard it ends with a new slot map."""
+        for chain in self._chains:
+            header = chain.next()
+            if header is not None and header.user == RESHARDING and (header.time_us, header.schema) == (time_us, header.height):
+                return self._source.past.step_ending_at(time_us)
+        return None
 
     def _earliest(self) -> int | None:
         """Return the time of the next transaction, if it is settled."""

@@ -12,6 +12,7 @@ The same blocks always give the same events, so a stream can resume at an event'
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
@@ -109,13 +110,13 @@ class TransactionEvents:
         self._shapes: dict[tuple[int, str], RowShape | None] = {}
         self._rebuilt: set[str] = set()  # tables whose rows this transaction rewrote
 
-    def in_order(self, has_one_clock: bool) -> Iterator[PendingEvent]:
-        """Yield the transaction's events in order."""
+    def in_order(self, has_one_clock: bool, appended: Iterable[PendingEvent] = ()) -> Iterator[PendingEvent]:
+        """Yield the transaction's events in order, and then the `appended` ones."""
         of_table: dict[str, int] = {}
         groups = by_transaction([part.header for part in self._parts], has_one_clock)
         names = {header.shard: group[0].transaction for group in groups for header in group}
         number = 0
-        for each in self._unnumbered():
+        for each in itertools.chain(self._unnumbered(), appended):
             number += 1
             place = of_table[each.table.physical] = of_table.get(each.table.physical, 0) + 1
             yield replace(each, number=number, of_table=place, transaction=names[each.header.shard])

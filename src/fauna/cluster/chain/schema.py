@@ -31,6 +31,8 @@ DEFINING: Final = "defining"
 """The phase from the start of a DDL statement until its catalog is published."""
 MOVING: Final = "moving"
 """The phase in which resharding moves rows, while clients cannot write."""
+MOVING_GAP: Final = "rows were moving between shards"
+"""The reason of the gap that lasts as long as that phase. Ledgers store it, and query nodes recognize the gap by it."""
 SKEW_US_MAX: Final = 1_000_000
 """How far a query node's time may be ahead of a primary's. A chain's time never goes back, so one wrong clock must not set it."""
 _NOW_US: Final = "CAST(@@timestamp * 1000000 AS SIGNED)"

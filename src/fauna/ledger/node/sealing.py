@@ -10,7 +10,7 @@ from fauna.binlog.query import Query
 from fauna.catalog.schema import Sequence, Table, is_reserved
 from fauna.chain.encoding import RESHARDING
 from fauna.cluster.chain.commit_times import in_time_order
-from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS, MOVING, message_in
+from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS, MOVING, MOVING_GAP, message_in
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.chain.windows import Window
 from fauna.ledger.node import commit_tags
@@ -19,7 +19,7 @@ from fauna.ledger.node.logged_ddl import ALTERED, combined, effects_of
 from fauna.ledger.node.row_changes import RowChanges
 from fauna.ledger.node.store import ALL_TABLES, Store
 
-_INCOMPLETE: Final = "the transaction also changed a table that has no history"
+_INCOMPLETE: Final = "the transaction also changed a table that has no history or was being copied to it"
 _NO_COMMON_TIME: Final = "a transaction has no common commit time on its shards; check the clocks and releases of the nodes"
 
 
@@ -90,6 +90,6 @@ class WindowSealer:
             CatalogChange(self._store, self._rows, message).install()
         self._state.phase = message["phase"]
         if self._state.phase == MOVING:
-            self._store.add_gap(ALL_TABLES, self._rows.time_us, "rows were moving between shards")
+            self._store.add_gap(ALL_TABLES, self._rows.time_us, MOVING_GAP)
         else:
             self._store.end_gap(ALL_TABLES, self._rows.time_us)

@@ -198,6 +198,11 @@ class _Connection:
         )
         return self._store.query(query, table_id, ALL_TABLES, max(from_us, begins_us), until_us)
 
+    def call_gaps(self, from_us: int, until_us: int) -> Sequence[Any]:
+        """Return the gaps that touch a period, without those that only mark a block."""
+        query = "SELECT table_id, start_us, end_us, reason FROM fauna_gaps WHERE table_id >= ? AND end_us >= ? AND start_us <= ?"
+        return self._store.query(query, ALL_TABLES, from_us, until_us)
+
     def call_definition(self, table: str) -> list[str]:
         return self._versions().definitions(table)
 

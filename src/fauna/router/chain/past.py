@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Callable, Sequence
 from typing import Any, Final, cast
 
@@ -11,13 +12,14 @@ from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import Layout
 from fauna.clock import HybridClock, shown
-from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS
+from fauna.cluster.chain.schema import INCOMPLETE_BLOCKS, MOVING_GAP
 from fauna.errors import error, unsupported
-from fauna.router.chain.ledgers import Stop, never
+from fauna.router.chain.ledgers import WAIT_S, Stop, never
 from fauna.router.chain.remote_shard import RemoteLayout, RemoteShard
-from fauna.txn.history import Past, not_kept
+from fauna.txn.history import Past, ReshardingStep, not_kept
 
 _TIMES_CACHED: Final = 256
+_POLL_S: Final = 0.05
 _NO_HISTORY: Final = (
     "a table's history, on a cluster, for a period in which only MariaDB understood the table or it had no key or an "
     "unsupported collation"
@@ -93,7 +95,41 @@ class ClusterPast(Past):
             self.layouts(table_id)
 
     def must_be_complete(self, shard: int, time_us: int) -> None:
+        self.catch_up(time_us)  # refuses a time at which a removed shard existed
         self.shards()[shard].past.versions.coverage(INCOMPLETE_BLOCKS, time_us)
+
+    def warn_of_gaps(self, table_ids: Sequence[int]) -> None:
+        for shard in self.shards():
+            for table_id in table_ids:
+                shard.past.versions.warn_of_gap(table_id, 0, self.until_us)
+
+    def warn_of_incomplete_blocks(self, from_us: int, until_us: int) -> None:
+        for shard in self.shards():
+            shard.past.versions.warn_of_gap(INCOMPLETE_BLOCKS, max(from_us, self.begins_us), until_us)
+
+    def step_ending_at(self, time_us: int) -> ReshardingStep | None:
+        if time_us <= self.begins_us:  # the step may have removed a shard, and with it a part of its blocks
+            return None
+        self._await_shards(time_us)
+        start_us = time_us
+        while True:  # each shard has its own period, and the step is their union
+            gaps = [gap for shard in self.shards() for gap in shard.ledgers.call("gaps", start_us, time_us)]
+            periods = [(start, end) for _, start, end, reason in gaps if reason == MOVING_GAP]
+            if max([end for _, end in periods], default=0) != time_us:
+                return None
+            if min(periods)[0] >= start_us:
+                incomplete = frozenset([table_id for table_id, *_ in gaps if table_id])
+                return ReshardingStep(start_us, time_us, incomplete) if incomplete else None
+            start_us = min(periods)[0]
+
+    def _await_shards(self, time_us: int) -> None:
+        """Wait until this query node knows a shard that was added at that time: the ledgers get a catalog first."""
+        count, deadline_s = self.catalog_at(time_us).slots.shards, time.monotonic() + WAIT_S
+        while len(self.shards()) < count:
+            if time.monotonic() > deadline_s:
+                raise error("NO_LEDGER", count - 1, shown(time_us), "this query node does not know the shard yet")
+            time.sleep(_POLL_S)
+        self.settle(time_us)
 
     def kept_from_on_shards(self, table_id: int) -> list[int]:
         return [int(shard.ledgers.call("coverage", table_id, 0)[1]) for shard in self.shards()]
