@@ -79,10 +79,11 @@ class Version:
 
 @dataclass(frozen=True, slots=True)
 class RowHistory:
-    """A row's history: the names and types of its `columns`, and its `versions`, newest first."""
+    """A row's history: the names and types of its `columns`, its `versions`, newest first, and its table's ids."""
 
     columns: tuple[tuple[str, SqlType], ...]
     versions: Sequence[Version]
+    table_ids: Sequence[int]
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +95,10 @@ class _Definition:
 
 @dataclass(frozen=True, slots=True)
 class _Found:
-    """A stored version. `values` is keyed by column number; for `table` and `stored`, see `Version`."""
+    """A stored version. `values` is keyed by column number; for `table` and `stored`, see `Version`.
+
+    is_redefined  the version begins with a definition of its own table; DDL on another table can only update it
+    """
 
     row_start: int
     row_end: int
@@ -102,6 +106,7 @@ class _Found:
     values: Mapping[int, tuple[SqlType, Stored]]
     table: Table
     stored: Mapping[str, Stored]
+    is_redefined: bool
 
 
 def row_history(
@@ -119,12 +124,13 @@ def row_history(
     past.must_have_history(latest.id)
     secret = {column.number for column in (*latest.columns, *today.columns) if column.secret} | {*today.dropped_secrets}
     names = _key_columns(latest, key)
+    defined_at = {each.row_start for each in definitions}
     found: list[_Found] = []
     for shard in shards if placement_of(latest).kind == "HASH" else shards[:1]:
         for each in {each.table.id: each.table for each in definitions}:
             for layout in shard.past.versions.layouts(f"t{each}"):
                 table = _table_at(definitions, each, layout.row_start)
-                found += _versions(shard, layout, table, latest, names, key, secrets, secret, zone)
+                found += _versions(shard, layout, table, latest, names, key, secrets, secret, zone, defined_at)
     begins_us = past.begins_us  # a removed shard had some of the earlier versions
     found = _since_unique([each for each in found if each.row_end > begins_us], names)
     if not found:
@@ -137,7 +143,8 @@ def row_history(
         replace(each, transaction="", user="") if each.row_start_us in pruned and each.table is not None else each
         for each in _merged(shards, found, columns, names, zone)
     ]
-    return RowHistory(tuple([(column.name, sql_type) for column, sql_type in columns]), versions)
+    table_ids = sorted({each.table.id for each in definitions})
+    return RowHistory(tuple([(column.name, sql_type) for column, sql_type in columns]), versions, table_ids)
 
 
 def _since_unique(found: Sequence[_Found], names: Sequence[Column]) -> list[_Found]:
@@ -200,7 +207,7 @@ def _key_columns(table: Table, key: Key) -> list[Column]:
 
 def _versions(
     shard: ChainedShard, layout: Layout, table: Table, latest: Table, names: Sequence[Column], key: Key, secrets: Secrets,
-    secret_now: set[int], zone: str,
+    secret_now: set[int], zone: str, defined_at: set[int],
 ) -> Iterator[_Found]:  # fmt: skip
     """Yield the versions in one layout. `secret_now` has the numbers of the columns that are secret today."""
     by_number = {column.physical: column for column in table.columns}
@@ -232,7 +239,8 @@ def _versions(
             column.number: (column.sql_type, secrets.reveal(table, column, stored) if column.number in secret else stored[name])
             for name, column in by_number.items() if name in stored
         }  # fmt: skip
-        yield _Found(int(row_start), int(row_end), shard.number, values, table, stored)
+        is_redefined = row_start == layout.row_start or row_start in defined_at
+        yield _Found(int(row_start), int(row_end), shard.number, values, table, stored, is_redefined)
 
 
 def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Column, SqlType]]:
@@ -281,7 +289,7 @@ def _merged(
         if before is not None and before.row_end_us is not None and not follows:
             merged.append(deleted(before, each.row_start))
         header = headers[each.shard][each.row_start]
-        op = _INSERT if not follows else _ALTER if header.schema == header.height else _UPDATE
+        op = _INSERT if not follows else _ALTER if header.schema == header.height and each.is_redefined else _UPDATE
         merged.append(Version(op, each.row_start, end, header.transaction, header.user, values, each.table, each.stored))
     if merged[-1].row_end_us is not None:
         merged.append(deleted(merged[-1], None))

@@ -201,6 +201,12 @@ def test_history_goes_through_definitions(db: Database) -> None:
     assert brief(db, "u", 1) == [("INSERT", 1, datetime.date(2026, 1, 2))]  # it is another table
 
 
+def test_an_update_inside_the_ddl_of_another_table_is_an_update(db: Database) -> None:
+    db.execute("CREATE FUNCTION bump() RETURNS INT BEGIN UPDATE t SET v = v + 1; RETURN 1; END")
+    db.execute("CREATE TABLE made AS SELECT bump() AS n")
+    assert brief(db, "t", 2) == [("UPDATE", 2, 21), ("INSERT", 2, 20)]
+
+
 def test_keys_of_several_columns_and_of_none(db: Database) -> None:
     db.execute("CREATE TABLE line (orders INT, sku VARCHAR(10), at TIMESTAMP NULL, n DECIMAL(8,2), PRIMARY KEY (orders, sku))")
     db.execute("SET time_zone = '+02:00'")
