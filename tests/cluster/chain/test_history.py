@@ -363,3 +363,14 @@ def test_a_delete_in_another_time_zone_raises_no_alarm(client):
     run(client, "CREATE TABLE zoned (id INT PRIMARY KEY, at TIMESTAMP, g DATETIME AS (at) STORED, KEY (g))")
     run(client, "SET time_zone = '+05:45'", "INSERT INTO zoned (id, at) VALUES (1, '2024-01-01')", "SET time_zone = '+00:00'")
     assert "zoned" not in str(run(client, "DELETE FROM zoned WHERE id = 1", "CALL fauna.verify()"))
+
+
+def test_flashback_finds_a_key_that_was_reused_under_another_shard_key(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, k INT NOT NULL) PARTITION BY KEY (k)", "INSERT INTO t VALUES (1, 0)")
+    [(name,)] = run(client, "DELETE FROM t", "SELECT @@last_commit")
+    for other in range(1, 7):
+        run(client, f"INSERT INTO t VALUES (1, {other})", f"FLASHBACK TRANSACTION '{name}' DRY RUN")
+        with pytest.raises(pymysql.MySQLError, match=r"1020.*shop\.t\(id=1\)"):
+            run(client, f"FLASHBACK TRANSACTION '{name}'")
+        run(client, "DELETE FROM t")
+    assert run(client, f"FLASHBACK TRANSACTION '{name}'", "SELECT * FROM t") == [(1, 0)]

@@ -33,7 +33,7 @@ COPYING: Final = "the table was being copied to the chain"
 class RowChanges:
     """The writer of rows. `time_us` is the time of the open block.
 
-    has_applied, has_omitted  since they were cleared, a change has been written, or could not be
+    has_applied, has_omitted  since they were cleared, a change has been written, or may not have been written exactly
     """
 
     def __init__(self, store: Store, node: str) -> None:
@@ -67,6 +67,7 @@ class RowChanges:
         try:
             if form is not None and self._state.effects.get(name, ALTERED) == ALTERED:
                 self.has_applied = True
+                self.has_omitted |= table.physical in self._state.copying  # the earlier rows may be missing or outdated
                 self._apply(form, event)
                 return
         except BinlogError as problem:

@@ -165,7 +165,8 @@ def _undone(session: State, name: str) -> list[Undo]:
     past = history_of(session)
     past.catch_up(past.now_us())  # learn the current layouts
     undone: list[Undo] = []
-    for header in _blocks(chained_shards(session), name, has_one_clock=session.remote is None):
+    headers = _blocks(chained_shards(session), name, has_one_clock=session.remote is None)
+    for header in headers:
         if session.remote is not None and header.user == RESHARDING:
             raise unsupported(f"FLASHBACK TRANSACTION '{name}', which moved rows between shards")
         layouts: dict[int, Sequence[Layout]] = {}
@@ -176,6 +177,8 @@ def _undone(session: State, name: str) -> list[Undo]:
             if len(undone) > CHANGES_MAX:
                 raise unsupported(f"FLASHBACK TRANSACTION of more than {CHANGES_MAX} changes")
         past.must_be_complete(header.shard, header.time_us)
+    for shard in sorted({*headers[0].shards} - {header.shard for header in headers}):  # its part has no block
+        past.must_be_complete(shard, headers[0].time_us)
     return undone[::-1]
 
 
@@ -315,4 +318,21 @@ def _by_key(session: State, transaction: Transaction, undone: Sequence[Undo]) ->
                     key = *place, rows.key(row)
                     known = found.get(key) or Undo(undo.table, shard, undo.key, columns, None, None, rows)
                     found[key] = replace(known, wanted=row) if is_wanted else replace(known, expected=row)
-    return list(found.values())
+    kept = {(undo.table.id, key) for (_, _, key), undo in found.items() if undo.expected is not None}
+    return [
+        undo if (undo.table.id, key) in kept else _at_successor(session, transaction, undo) for (_, _, key), undo in found.items()
+    ]
+
+
+def _at_successor(session: State, transaction: Transaction, undo: Undo) -> Undo:
+    """Move the undo of a deletion to the shard on which a later row has the same primary key, so that it is a conflict."""
+    from fauna.session.flashback.shard_rows import ShardRows
+
+    table, placement = undo.table, placement_of(undo.table)
+    in_key = {column.number for column in key_columns(table)}
+    if placement.kind != "HASH" or undo.wanted is None or not in_key or in_key >= {each.number for each in placement.columns}:
+        return undo
+    for shard in distinct_shards(session, table):
+        if shard != undo.shard and (rows := ShardRows(transaction, shard, table, undo.columns)).current(undo.wanted) is not None:
+            return replace(undo, shard=shard, remote=rows)
+    return undo
