@@ -87,15 +87,19 @@ def test_a_stream_has_the_rows_that_were_copied_or_moved_during_resharding():
         run(client, "CREATE TABLE everywhere (id INT PRIMARY KEY, v INT) BROADCAST", "CREATE TABLE untouched LIKE numbered")
         run(client, *[f"INSERT INTO {name} VALUES {_values(300)}" for name in tables])
         _await_copies(client)
-        begin = now(client)
+        begin, followed = now(client), events(client, "'start'", "shop.numbered")
         for resharding, change in (
             (lambda: cluster.run("add-shard"), "MODIFY v VARCHAR(9)"),
             (lambda: cluster.run("move", "0-3999", "--to", "1"), "ADD z INT DEFAULT (1 + RAND() * 9)"),
         ):
+            # The session keeps this stream open, so the stream has to notice the new shard.
+            position = client.escape(run(client, "CALL fauna.changes('now', 1, 0, 'shop.numbered')")[0][0])
             with without_copies(cluster):
                 run(client, *[f"ALTER TABLE {name} {change}" for name in tables[:-1]])
                 resharding()
             _await_copies(client)
+            followed += events(client, position, "shop.numbered")
+            assert _replayed(followed) == rows(client, "SELECT * FROM numbered")
             for name in tables:
                 assert _replayed(events(client, "'start'", f"shop.{name}")) == rows(client, f"SELECT * FROM {name}"), name
         assert events(client, begin, "shop.untouched") == []
