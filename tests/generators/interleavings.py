@@ -38,6 +38,8 @@ LEVELS = ("READ UNCOMMITTED", "READ COMMITTED", "READ COMMITTED", *["REPEATABLE 
 STALLED_S = 10
 # Small limits, so that views spill, import rows and are outgrown.
 LIMITS = {"view_rows_min": 1, "import_rows_min": 1, "images_max": 250, "reader_cache_kib": 16, "write_set_rows_max": 8}
+# With these, most transactions that write are too large for row locks, and spill.
+SPILLING = {"images_max": 4, "tracked_rows_max": 6, "sealer_rows_max": 12}
 SCHEMA = (
     "CREATE TABLE counter (id INT PRIMARY KEY, n INT NOT NULL)",
     "CREATE TABLE account (id VARCHAR(9) PRIMARY KEY, n INT NOT NULL)",
@@ -300,7 +302,7 @@ def _check_invariants(session: Session, outcome: Outcome) -> None:
 def run(seed: int, shards: int, steps: int, *, serial: bool, **limits: Any) -> Outcome:
     """Run one schedule and check the invariants."""
     rng, outcome = random.Random(seed), Outcome()
-    with database(shards, CLIENTS, **LIMITS, **limits) as sessions:
+    with database(shards, CLIENTS, **LIMITS | limits) as sessions:
         for sql in SCHEMA:
             run_on(sessions[0], sql)
         clients = [Client(session) for session in sessions]
@@ -344,12 +346,16 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--runs", type=int, default=10)
     parser.add_argument("--steps", type=int, default=1500)
+    parser.add_argument("--spilling", action="store_true", help="make most write sets spill, and check the invariants")
     parser.add_argument("--shards", type=int, nargs="+", default=[1, 4])
     args = parser.parse_args()
     for seed in range(args.seed, args.seed + args.runs):
         for shards in args.shards:
             print(f"seed {seed}, {shards} shards: ", end="", flush=True)
-            outcome = check(seed, shards, args.steps, serial=seed % 3 == 0)
+            if args.spilling:
+                outcome = run(seed, shards, args.steps, serial=False, **SPILLING)
+            else:
+                outcome = check(seed, shards, args.steps, serial=seed % 3 == 0)
             print(f"{outcome.increments.total()} increments, {outcome.rebases} rebases, {outcome.imports} imports")
     return 0
 

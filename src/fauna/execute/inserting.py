@@ -38,7 +38,7 @@ from fauna.shard.engine_errors import (
 )
 from fauna.shard.shard import Into, MatchCheck, Rows, Statements, TableAccess, Written
 from fauna.sql.runtime.narrow import NarrowOverflow
-from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored, from_unsigned
+from fauna.sqltypes import UINT64_MAX, MustMove, MustWait, Row, Stored, from_unsigned
 
 BATCH_ROWS: Final = 256
 _NEW_ROWS_MIN: Final = 8  # consecutive rows without a duplicate, after which the next ones are expected to have none
@@ -784,6 +784,10 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         kept = True
     except (MustMove, ConstantRefused, NarrowOverflow):  # the statement starts again
         inserter.numbering.take_back()
+        raise
+    except MustWait as waiting:
+        if waiting.ticket.done():  # it starts again at once, as when it has outgrown a private view
+            inserter.numbering.take_back()
         raise
     finally:
         for source in opened:  # an unfinished result would make the transaction keep the write lock

@@ -184,6 +184,8 @@ class Session(State):
         held = self.storage.starts.ticket
         if held is not None and self.transactions.is_about_to_begin:
             raise MustWait(held)
+        if not self.transactions.resumes_quickly() and inline:
+            raise MustMove
         if self.security.restricted:
             again, self.called_again = self.called_again, False
             check_restrictions(self, text, again=again)

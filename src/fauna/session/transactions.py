@@ -204,6 +204,10 @@ class Transactions:
         """Return whether ending the transaction is too slow for the event loop."""
         return self.heavy or self.current is not None and self.current.is_large
 
+    def resumes_quickly(self) -> bool:
+        """Prepare the open transaction for a statement. Return False if that statement may have to replay a large write set."""
+        return self.current is None or self.remote is not None or self.current.reclaim_write_lock()
+
     def set_next(self, isolation: str | None, read_only: bool | None) -> None:
         """Apply SET TRANSACTION without a scope."""
         if self.explicit:

@@ -178,6 +178,10 @@ class RowLocks:
         """Return whether another owner has the table's lock. While the caller holds the write lock, none can take it."""
         return self._tables.get(table, owner) != owner
 
+    def has_table(self, owner: Owner, table: str) -> bool:
+        """Return whether `owner` has the table's lock."""
+        return self._tables.get(table) == owner
+
     def take_one(self, owner: Owner, key: Key) -> bool:
         """Lock a free key: the fast path of `take`. Return False, having done nothing, if the key may be held."""
         mutex, locks = self._mutex, self._locks

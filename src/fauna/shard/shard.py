@@ -293,7 +293,13 @@ class Transaction(Protocol):
         ...
 
     def pause(self) -> None:
-        """Let others write unlocked rows until this transaction's next call. Optional between statements, and never fails."""
+        """Let others write unlocked rows until this transaction's next call. Optional between statements.
+
+        It fails only if the engine does, and has then rolled the transaction back."""
+        ...
+
+    def reclaim_write_lock(self) -> bool:
+        """Undo the `pause` of a large transaction before a statement. Return False if its changes must be replayed first."""
         ...
 
     def stop_waiting(self) -> None:

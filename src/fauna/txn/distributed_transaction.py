@@ -225,6 +225,9 @@ class DistributedTransaction:
         for shard in range(len(self._shards())):
             self._branch(shard).lock()
 
+    def reclaim_write_lock(self) -> bool:
+        return True  # a large branch keeps its lock
+
     def pause(self) -> None:
         if any(branch.waiting.for_lock for branch in self._branches.values()):
             return  # the statement is waiting for one more lock, and would never get all of them if it released the others

@@ -134,6 +134,8 @@ class SqliteBranch:
     @property
     def changes_count(self) -> int:
         work = self.work
+        if work.spilled is not None:
+            return work.base
         return len(work.writer.change_capture.changes if work.locked or work.offered else work.changes)
 
     @property
@@ -218,7 +220,7 @@ class SqliteBranch:
             work.drop_view()
             self._shard.writer.rollback()
             self._shard.queue.release()
-            if isinstance(failed, SqlError) and work.changes:
+            if isinstance(failed, SqlError) and work.changes or work.spills:
                 self.rollback()
             raise
         work.locked = True
@@ -264,11 +266,13 @@ class SqliteBranch:
             self.release_retired_views()
         if not work.locked or not self.pausable:
             return
-        if results.streams and (work.has_room_for_many or work.views is not None) and not rows.keeps_lock:
+        if results.streams and (work.has_room_for_many or work.views is not None) and (work.spills or not rows.keeps_lock):
             results.read_ahead(work.writer.handle, work.images_max)
         is_read = bool(results.streams) and results.reads_from(work.writer.handle)
         if rows.keeps_lock or is_read or not work.can_be_repeated() or not self._lock_used_tables():
             rows.keeps_lock = True
+            if not is_read:
+                self._pause_spilling()
             return
         if self.reads_lock:
             self.snapshot.open()  # the next lock settles it together with those of its siblings
@@ -277,6 +281,31 @@ class SqliteBranch:
         if rows.relies_on_write_lock:
             rows.unbar()  # a bulk insert has locked its rows by now
         work.offer()
+
+    def _pause_spilling(self) -> None:
+        """Do `pause` for a transaction whose row locks do not cover its work, if table locks can."""
+        work = self.work
+        if work.savepoints.statements or work.before_unlock is not None:
+            return
+        work.begin_statement()
+        if not self._escalate(work.writer.change_capture.whole):
+            return
+        self.leave_view()
+        if self.snapshot.found_rows:
+            self.pin_snapshot()
+        self.rows.unbar()
+        work.offer_spilling()
+
+    def _escalate(self, more: Set[str]) -> bool:
+        """Take table locks for the work before the running statement, and on `more`, if the write set can spill."""
+        if self.work.views is None or self.reads_lock or self.siblings is not None or self._shard.homes is not None:
+            return False
+        written = self.work.tables_to_spill()
+        return written is not None and self.rows.escalate(written | more)
+
+    def reclaim_write_lock(self) -> bool:
+        work = self.work
+        return not work.spills or work.locked or work.take_back()
 
     def pin_snapshot(self) -> None:
         """Keep the snapshot from moving past rows that a statement has looked for at the latest state."""
@@ -391,7 +420,7 @@ class SqliteBranch:
         if not self.is_open:  # the write lock may already belong to another transaction
             raise has_ended()
         work, rows, snapshot = self.work, self.rows, self.snapshot
-        undone = self.terms.alone or self.pausable and not rows.keeps_lock
+        undone = self.terms.alone or self.pausable and not rows.keeps_lock or work.spills and self._escalate(frozenset())
         if not undone and not (work.base == 0 and self.may_wait_for_rows):
             self.deadlock()
         if self.siblings is not None:
@@ -608,7 +637,7 @@ class SqliteBranch:
             ticket = self._commit_rows(at_us)
             if ticket is not None:
                 return ticket
-        if not work.locked and not work.take_back() and work.changes:
+        if not work.locked and not work.take_back() and (work.changes or work.spills):
             self.lock()
         homes = self._shard.homes
         if work.locked and homes is not None and not rows_belong_here(self._shard, homes, self.placed, self.results):
@@ -680,6 +709,8 @@ def _release_resources(branch: SqliteBranch) -> None:
     if work.retired:
         branch.release_retired_views()
     work.changes = []
+    if work.spills:
+        work.drop_spilled()
     work.savepoints.give_up(0)
     if branch.waiting.ticket is not None:
         branch.waiting.give_up()

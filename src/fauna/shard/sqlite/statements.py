@@ -150,7 +150,7 @@ class SqliteStatements:
         work = branch.work
         if work.locked or branch.reads_lock or branch.snapshot.mixed is not None:
             return False
-        if not (work.offered or work.changes or work.unseen):
+        if not (work.offered or work.changes or work.unseen or work.spills):
             return True
         return reads is not None and not work.is_needed_by(reads)
 

@@ -52,6 +52,7 @@ class Captured:
     def __init__(self, tables: SealedTables, to_read: RowsToRead, settings: EngineSettings) -> None:
         self._tables = tables
         self._to_read = to_read
+        self._settings = settings
         self._rows_max = settings.sealer_rows_max
         self._bytes_max = settings.sealer_bytes_max
         self.images: list[Image] = []
@@ -171,8 +172,16 @@ class Captured:
         if self.spool is None:
             del self.images[mark:]
         else:
-            spilled = len(self._offsets)
-            self.spool.cut_back(self._offsets[mark] if mark < spilled else mark - spilled)
+            self.spool.cut_back(self.offset_of(mark))
+
+    def offset_of(self, mark: int) -> int:
+        """Return a mark's position in the spool."""
+        spilled = len(self._offsets)
+        return self._offsets[mark] if mark < spilled else mark - spilled
+
+    def mark_of(self, savepoint: str) -> int:
+        """Return a savepoint's mark; the current position for one that was set after `detach`."""
+        return self._marks.get(savepoint, self.mark)
 
     def savepoint(self, name: str) -> None:
         self._marks[name] = self.mark
@@ -181,6 +190,23 @@ class Captured:
         self.cut_back(self._marks[name])
 
     # -- many changes
+
+    def detach(self) -> Captured:
+        """Move the changes and savepoints to a new object, which the caller must `close`."""
+        taken = Captured(self._tables, self._to_read, self._settings)
+        taken.images, taken.spool, taken._offsets, taken._marks = self.images, self.spool, self._offsets, self._marks
+        self.images, self.spool, self._offsets, self._marks = [], None, array("q"), {}
+        return taken
+
+    def spilled(self) -> Spool:
+        """Return the spool, after moving the changes there if they were few."""
+        if self.spool is None:
+            self._spill()
+        assert self.spool is not None
+        return self.spool
+
+    def close(self) -> None:
+        self._drop_spool()
 
     def _spill(self) -> None:
         """Move the changes to a file, where later ones go too."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import apsw
 
@@ -23,6 +23,15 @@ from fauna.shard.sqlite.settings import EngineSettings
 
 Statement = tuple[str, Params]
 _UNMEASURED_ROWS: Final = 16
+
+
+class TrackedRows(NamedTuple):
+    """What `CapturedChanges` knows about the changed rows of a transaction; `many_left` is its room for more in `many`."""
+
+    changes: list[Change]
+    whole: set[str]
+    many: dict[str, array[int]]
+    many_left: int
 
 
 class CapturedChanges:
@@ -214,6 +223,16 @@ class CapturedChanges:
         for index in range(start, len(changes)):
             changes[index] = self._shapes.freeze(changes[index])
         return changes
+
+    def detach(self) -> TrackedRows:
+        """Hand over the tracked rows, for `restore` after the changes have been replayed from elsewhere."""
+        rows = TrackedRows(self.changes, self.whole, self.many, self._many_left)
+        self.changes, self.whole, self.many = [], set(), {}
+        return rows
+
+    def restore(self, rows: TrackedRows) -> None:
+        self.changes, self.whole, self.many, self._many_left = rows.changes, rows.whole, rows.many, rows.many_left
+        self.complete = False
 
     def statements(self) -> tuple[list[Statement], list[Statement]]:
         """Return the statements that ran on tables without row locks, and those that ran on counters."""

@@ -6,6 +6,8 @@ replay them (`write_set.py`). They are replayed with the next statement or the c
 
 A transaction that was displaced in this way continues in a private view (`private_views.py`), if it can have one. Its changes
 stay there while others write, and are replayed on the writer only for the commit.
+
+A transaction that is too large for either *spills*: see `spilled_writes.py`. It always continues on the writer.
 """
 
 from __future__ import annotations
@@ -18,7 +20,8 @@ from fauna.shard.row_locks import Key
 from fauna.shard.shard import TableAccess
 from fauna.shard.sqlite.mvcc.private_views import PrivateView, PrivateViews
 from fauna.shard.sqlite.mvcc.savepoints import Savepoints
-from fauna.shard.sqlite.mvcc.write_set import Change, Searched, size_of, size_of_values
+from fauna.shard.sqlite.mvcc.spilled_writes import SpilledWrites, is_spillable
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, Searched, size_of, size_of_values
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.writer import Writer
 from fauna.shard.write_lock import WriteQueue
@@ -29,6 +32,11 @@ _BATCH_BYTES_TIMES: Final = 16  # queue jobs are copied with their payloads
 _GRACE_TIMES: Final = 6
 _GRACE_FROM_ROWS: Final = 16
 _GRACE_MAX_S: Final = 0.1
+# A spilling transaction yields when its client is idle, or else after this multiple of the time that a replay would take.
+_TURN_TIMES: Final = 4
+_REPLAY_S_PER_BYTE: Final = 1e-7
+_IDLE_S: Final = 0.1  # at least; a client that commits promptly never has to replay
+_IDLE_SHARE: Final = 0.1  # of the estimated replay time
 _SEARCHED_ROWS_MAX: Final = 256  # a read is compared with a larger write set by tables, not by rows
 _INLINE_ROWS_MAX: Final = 500  # of a write set that is committed on the event loop
 _NO_TABLES: Final[frozenset[str]] = frozenset()
@@ -47,6 +55,8 @@ class PendingWrites:
     views       the shard's pool, if the transaction may use private views
     bodies      the number of running functions and triggers, whose calling statement may be reading from the view
     retired     views that were dropped inside such a body; they go back to the pool after the statement
+    spills      it is too large to be replayed from memory, and has table locks instead of row locks
+    spilled     the write set of such a transaction, while the changes are not in the engine
     unseen      temporary tables that it created after its snapshot opened; they are read as if it had written them
 
     `before_unlock` frees what the running statement holds on the writer's connection.
@@ -55,7 +65,8 @@ class PendingWrites:
     __slots__ = (
         "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
         "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted", "view", "views", "_displaced",
-        "_needs_writer", "_shard_writer", "bodies", "retired", "_tables", "_tables_to", "unseen",
+        "_needs_writer", "_shard_writer", "bodies", "retired", "_tables", "_tables_to", "unseen", "spills", "spilled",
+        "_sealed_base", "_uncaptured", "_turn_began_s", "_replay_s", "_written",
     )  # fmt: skip
 
     def __init__(
@@ -88,10 +99,19 @@ class PendingWrites:
         self._grace_ends_s = 0.0
         self._counted = 0  # the changes of the client's earlier statements
         self._bytes = 0  # of the values that its statements have written
+        self.spills = False
+        self.spilled: SpilledWrites | None = None
+        self._sealed_base = 0  # `base` in the block's changes, if it spills
+        self._written = _NO_TABLES  # if it spills, all changed tables at the time when it last released the write lock
+        self._uncaptured = 0  # the writer's count when the engine transaction began
+        self._turn_began_s = self._replay_s = 0.0
 
     def begin(self) -> None:
         """Begin the engine transaction and replay the write set. Requires the write lock."""
-        views = self.views
+        views, self._uncaptured = self.views, self._shard_writer.uncaptured
+        if self.spilled is not None:
+            self._replay_spilled(self.spilled)
+            return
         if views is not None and self._displaced:
             if self.view is not None and self._resume(views, self.view):
                 return
@@ -160,6 +180,66 @@ class PendingWrites:
     def has_outgrown_view(self) -> bool:
         return self.view is not None and not self.writer.change_capture.is_replayable
 
+    # -- the spilled write set
+
+    def tables_to_spill(self) -> frozenset[str] | None:
+        """Return the tables of the tracked changes before the running statement, or None if the write set cannot spill.
+
+        Requires the write lock."""
+        writer = self.writer
+        if self.bodies or self._shard_writer.uncaptured != self._uncaptured:
+            return None
+        earlier = writer.change_capture.changes[min(self._tables_to, self.base) : self.base]
+        self._tables = self._tables.union([change[0] for change in earlier]) - {STATEMENT}
+        self._tables_to = self.base
+        tables = self._tables | writer.change_capture.whole
+        return self._tables if all(is_spillable(self._shard_writer, table) for table in tables) else None
+
+    def offer_spilling(self) -> None:
+        """Do `offer` for a transaction that has table locks on all that it has changed."""
+        sealer, now_s = self.writer.sealer, time.monotonic()
+        assert sealer is not None and self.view is None
+        if not self.spills:
+            self.spills, self._turn_began_s = True, now_s
+        self._written = self._tables | self.writer.change_capture.whole
+        self.begin_statement()
+        self.unlock()
+        self.offered = True
+        estimate_s = sealer.captured.size * _REPLAY_S_PER_BYTE
+        turn_left_s = self._turn_began_s + max(_TURN_TIMES * max(estimate_s, self._replay_s), _IDLE_S) - now_s
+        if turn_left_s > 0:
+            self._queue.offer_later(self._give_up, min(turn_left_s, max(_IDLE_S, _IDLE_SHARE * estimate_s, self._replay_s)))
+        else:
+            self._queue.offer(self._give_up)
+
+    def _spill(self) -> None:
+        """Do `undo_statement` for a transaction that spills."""
+        writer = self.writer
+        assert writer.sealer is not None
+        self._written = self._tables | writer.change_capture.whole
+        writer.sealer.captured.cut_back(self._sealed_base)
+        self.spilled = SpilledWrites(writer)
+        writer.rollback()
+        self.savepoints.give_up(self.base)
+
+    def _replay_spilled(self, spilled: SpilledWrites) -> None:
+        """Begin the engine transaction from the spilled write set. After an exception the transaction must be rolled back."""
+        began_s = time.monotonic()
+        self.savepoints.begin_spilled(spilled)
+        self.drop_spilled()
+        self.begin_statement()
+        self._turn_began_s = time.monotonic()
+        self._replay_s = self._turn_began_s - began_s
+
+    def drop_spilled(self) -> None:
+        spilled, self.spilled = self.spilled, None
+        if spilled is not None:
+            spilled.close()
+
+    def _sealed_mark(self) -> int:
+        assert self.writer.sealer is not None
+        return self.writer.sealer.captured.mark
+
     # -- statements
 
     def unlock(self) -> None:
@@ -189,6 +269,8 @@ class PendingWrites:
         """Mark the start of a statement, unless it is nested in another."""
         if not self.savepoints.statements:
             self.base = len(self.writer.change_capture.changes)
+            if self.spills:
+                self._sealed_base = self._sealed_mark()
 
     def rollback_to(self, name: str) -> None:
         """Roll back to a savepoint. One of a trigger or a function follows the start of its statement, which stays."""
@@ -199,7 +281,11 @@ class PendingWrites:
         kept = self.savepoints.rollback_to(name)
         self.base = min(self.base, kept) if self.savepoints.statements else kept
         self._tables_to = min(self._tables_to, kept)
-        if replays or not self.locked:
+        if self.spilled is not None:
+            self.spilled.rollback_to(self.savepoints.physical_name(name), kept)
+        elif self.spills:
+            self._sealed_base = min(self._sealed_base, self._sealed_mark()) if self.savepoints.statements else self._sealed_mark()
+        elif replays or not self.locked:
             del self.changes[kept:]
             if view is not None and kept < view.applied:
                 self.drop_view()
@@ -280,6 +366,9 @@ class PendingWrites:
             self.before_unlock()
         writer = self.writer
         del writer.change_capture.changes[self.base :]
+        if self.spills:
+            self._spill()
+            return
         self.changes = writer.change_capture.freeze() if self._pausable else []
         writer.rollback()
         self.drop_view()
@@ -339,6 +428,8 @@ class PendingWrites:
     @property
     def is_empty(self) -> bool:
         writer = self.writer
+        if self.spills:
+            return False
         if self.offered:
             written = self._queue.while_offered(
                 self._give_up, lambda: bool(writer.change_capture.changes or writer.change_capture.whole)
@@ -350,12 +441,14 @@ class PendingWrites:
     @property
     def is_large(self) -> bool:
         """Return whether the commit takes long."""
-        if (self.locked or self.offered) and self.writer.is_large:
+        if self.spills or (self.locked or self.offered) and self.writer.is_large:
             return True
         return self.views is not None and (self.base > _INLINE_ROWS_MAX or self._bytes > self._settings.write_set_bytes_max)
 
     def has_written(self, reads: Sequence[TableAccess]) -> bool:
         """Return whether the transaction may have written what `reads` covers. Valid only while the write lock is not held."""
+        if self.spills:
+            return any(access.table in self._written for access in reads)
         if self.offered:
             found = self._queue.while_offered(self._give_up, lambda: self._overlaps(self.writer.change_capture.changes, reads))
             if found is not None:

@@ -36,7 +36,7 @@ class TransactionRowLocks:
     """The row locks of one branch.
 
     owner        the owner of the locks
-    keeps_lock   row locks do not cover its work, so it keeps the write lock until it ends
+    keeps_lock   row locks do not cover its work, so it keeps the write lock until it ends, unless it can `escalate`
     """
 
     __slots__ = ("_alone", "_barred", "_undo_and_wait", "_pausable", "_sole", "_work", "keeps_lock", "locks", "owner")
@@ -123,6 +123,16 @@ class TransactionRowLocks:
         blocked = self.locks.take_tables(self.owner, sorted(tables))
         if blocked is not None:
             self._undo_and_wait(blocked)
+
+    def escalate(self, written: Set[str]) -> bool:
+        """Take table locks on the `written` tables and on those that only the write lock protects, if others hold no row there.
+
+        Any other table that counts as wholly changed belongs to the running statement, which the caller must then undo."""
+        if self.locks.take_tables(self.owner, sorted(self._sole | written)) is not None:
+            return False
+        whole = self._work.writer.change_capture.whole
+        whole.difference_update([table for table in whole if not self.locks.has_table(self.owner, table)])
+        return True
 
     def await_table(self, table: str) -> None:
         """Wait for another transaction's lock on a table before searching it, because its new rows may match."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.errors import error
+from fauna.shard.sqlite.mvcc.spilled_writes import SpilledWrites
 from fauna.shard.sqlite.mvcc.write_set import Change
 from fauna.shard.sqlite.writer import Writer
 
@@ -61,12 +62,25 @@ class Savepoints:
         self._dirty = len(changes) > (self._points[-1].mark if self._points else 0)
         self.wrote = bool(changes)
 
+    def begin_spilled(self, spilled: SpilledWrites) -> None:
+        """Do `begin` for a spilled write set. The savepoints keep their marks, because its tracked rows are restored."""
+        self.writer.begin(images=self._images, every_row=self._every_row)
+        for point in self._points:
+            spilled.replay(point.physical)
+            self.writer.savepoint(point.physical)
+            point.in_engine = True
+        spilled.replay(None)
+        self.resume()
+
+    def physical_name(self, name: str) -> str:
+        return self._points[self._index(name)].physical
+
     def suspend(self) -> None:
         """Remove the savepoints from a private view: rolling back to one would also undo the rows that it imports later."""
         self._release_from(0)
 
     def resume(self) -> None:
-        """Continue in a suspended view, which has all changes and no savepoint."""
+        """Continue in an engine transaction that has all changes, such as that of a suspended view."""
         self._begun = self._dirty = self.wrote = True
 
     def must_exist(self, name: str) -> None:
