@@ -2,7 +2,10 @@
 
    Commits are numbered from 1. A caller passes a number only when that commit and all earlier ones are in the log, so any
    later sync makes them durable. A waiting thread syncs the log itself unless a sync is running. An event loop instead
-   watches a notifier, which is signalled when a sync ends. */
+   watches a notifier, which is signalled when a sync ends.
+
+   A fast disk would sync nearly every commit of a busy loop by itself, which costs more CPU time than the commit. The thread
+   therefore pauses briefly after a sync, until as many commits are waiting as the loop's notifier asks for. */
 #define _GNU_SOURCE /* sync_file_range */
 #include "syncs.h"
 #include "threads.h"
@@ -16,13 +19,14 @@
 #include <unistd.h>
 
 enum { NOTIFIERS_MAX = 4 };
-static const double LOOKED_AT_SIGNALS_S = 0.1;
+static const double LOOKED_AT_SIGNALS_S = 0.1, PAUSE_S = 0.0003;
 
 /* --- Notifier ------------------------------------------------------------------------------------------------------ */
 
 typedef struct {
   PyObject_HEAD
   int descriptor;
+  uint64_t group; /* the number of commits that are worth waiting for; used only under the GIL */
 } Notifier;
 
 static PyTypeObject *NotifierType = NULL;
@@ -57,7 +61,15 @@ static PyObject *Notifier_acknowledge(PyObject *object, PyObject *nothing) {
   return PyBool_FromLong(eventfd_read(((Notifier *)object)->descriptor, &times) == 0);
 }
 
+static PyObject *Notifier_group_by(PyObject *object, PyObject *given) {
+  uint64_t group = PyLong_AsUnsignedLongLong(given);
+  if (PyErr_Occurred()) return NULL;
+  ((Notifier *)object)->group = group;
+  Py_RETURN_NONE;
+}
+
 static PyMethodDef Notifier_methods[] = {
+    {"group_by", Notifier_group_by, METH_O, "Let a sync that closely follows another wait for this many commits."},
     {"fileno", Notifier_fileno, METH_NOARGS, "Return the descriptor that becomes readable when it is signalled."},
     {"acknowledge", Notifier_acknowledge, METH_NOARGS, "Reset the notifier, and return whether it was signalled."},
     {NULL, NULL, 0, NULL},
@@ -80,7 +92,8 @@ typedef struct {
   pthread_cond_t ended; /* signalled when a sync ends */
   Thread thread;
   int forks; /* `forks` at creation: a forked child has no thread, and may lack the lock's holder */
-  int busy, waiting, closed;
+  int busy, waiting, closed, pausing;
+  uint64_t group; /* of the notifier that asked last */
   uint64_t named, asked; /* the latest commit known to be in the log; the one that the thread must sync */
   _Atomic uint64_t synced, times;
   _Atomic int problem; /* errno of a failed sync, after which the state on disk is unknown and syncs stop */
@@ -146,12 +159,43 @@ static void sync_log(Syncs *self) {
   pthread_mutex_lock(&self->lock);
 }
 
+static struct timespec after(double seconds) {
+  struct timespec ends;
+  clock_gettime(CLOCK_MONOTONIC, &ends);
+  ends.tv_sec += (time_t)seconds;
+  ends.tv_nsec += (long)((seconds - (double)(time_t)seconds) * 1e9);
+  if (ends.tv_nsec >= 1000000000) ends.tv_sec++, ends.tv_nsec -= 1000000000;
+  return ends;
+}
+
+static int has_group(Syncs *self) {
+  return self->asked >= atomic_load(&self->synced) + self->group;
+}
+
+/* Wait until a group of commits is ready, but not beyond `ends`. Requires the lock, which is released meanwhile. */
+static void await_group(Syncs *self, const struct timespec *ends) {
+  self->pausing = 1;
+  while (!has_group(self) && !self->closed && pthread_cond_timedwait(&self->ended, &self->lock, ends) != ETIMEDOUT) continue;
+  self->pausing = 0;
+}
+
+static int has_passed(const struct timespec *time) {
+  struct timespec now = after(0);
+  return now.tv_sec > time->tv_sec || (now.tv_sec == time->tv_sec && now.tv_nsec >= time->tv_nsec);
+}
+
 static void *run(void *given) {
   Syncs *self = given;
+  struct timespec pause_ends = {0, 0};
   pthread_mutex_lock(&self->lock);
   while (!self->closed) {
     if (!self->busy && !is_over(self, self->asked)) {
+      if (!has_group(self) && !has_passed(&pause_ends)) {
+        await_group(self, &pause_ends);
+        continue;
+      }
       sync_log(self);
+      pause_ends = after(PAUSE_S);
       continue;
     }
     int ringing[NOTIFIERS_MAX], count = due(self, ringing); /* some are due if a checkpoint has failed meanwhile */
@@ -165,15 +209,6 @@ static void *run(void *given) {
   }
   pthread_mutex_unlock(&self->lock);
   return NULL;
-}
-
-static struct timespec after(double seconds) {
-  struct timespec ends;
-  clock_gettime(CLOCK_MONOTONIC, &ends);
-  ends.tv_sec += (time_t)seconds;
-  ends.tv_nsec += (long)((seconds - (double)(time_t)seconds) * 1e9);
-  if (ends.tv_nsec >= 1000000000) ends.tv_sec++, ends.tv_nsec -= 1000000000;
-  return ends;
 }
 
 /* Wait for a commit, and return whether it was over in time. Called without the GIL. */
@@ -320,6 +355,8 @@ static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t 
     if (listener->asked < number) listener->asked = number;
     if (self->named < latest) self->named = latest;
     if (self->asked < number) self->asked = number;
+    self->group = listener->notifier->group;
+    if (self->pausing && has_group(self)) pthread_cond_broadcast(&self->ended);
     thread_keep_apart(&self->thread);
     asked = 1;
   }

@@ -8,12 +8,13 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from fauna import native
 from fauna.sqltypes import Ticket
 
 log = logging.getLogger("fauna")
+_COMMITS_COUNTED: Final = 32
 
 
 class Wakeups:
@@ -29,6 +30,8 @@ class Wakeups:
         self._posted: deque[Callable[[], None]] = deque()
         self._scheduled = False
         self._syncing: list[tuple[Ticket, Callable[[], None]]] = []
+        self._committers: set[int] = set()
+        self._commits = 0
         library = native.compiled()
         self._notifier: Any = library.Notifier() if library is not None else None
         if self._notifier is not None:
@@ -46,6 +49,15 @@ class Wakeups:
                 self._loop.call_soon_threadsafe(self._run)
             except RuntimeError:  # the loop is closed: the server has shut down
                 self._posted.clear()
+
+    def note_commit(self, client: int) -> None:
+        """Count the clients that commit. While there are many, a sync may wait briefly for half of them."""
+        self._committers.add(client)
+        self._commits += 1
+        if self._commits == _COMMITS_COUNTED:
+            if self._notifier is not None:
+                self._notifier.group_by(len(self._committers) // 2)
+            self._committers, self._commits = set(), 0
 
     def when_done(self, ticket: Ticket, callback: Callable[[], None]) -> None:
         """Schedule `callback` for when the ticket is done. Call this from the loop."""

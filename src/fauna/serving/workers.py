@@ -20,6 +20,8 @@ class Workers:
         self.post = self._wakeups.post
         """The function that schedules a callback on the loop, from any thread."""
         self.when_done = self._wakeups.when_done
+        self.note_commit = self._wakeups.note_commit
+        """The function that counts a client's commit for group commit; call it from the loop."""
         """The function that schedules a callback for when a ticket is done; call it from the loop."""
         self._threads = ThreadPoolExecutor(threads, name)
 

@@ -94,6 +94,7 @@ class Connection(asyncio.Protocol):
         self.on_writable: Callable[[], None] | None = None
         self.since = server.loop.time()
         self._inline_syncs = server.inline_syncs
+        self._note_commit = server.workers.note_commit
 
     # --- the socket ------------------------------------------------------------------------------------------------
 
@@ -125,6 +126,7 @@ class Connection(asyncio.Protocol):
 
     def sync_if_alone(self, commit: Ticket) -> None:
         """Sync a commit on the loop if no other client, and no further command of this one, would wait for that."""
+        self._note_commit(self.connection_id)
         if not self.incoming.reader.buffered():
             self._inline_syncs.sync_if_alone(self.connection_id, commit)
 

@@ -205,6 +205,24 @@ def test_what_a_commit_rests_on_is_synced_before_it(log: Path) -> None:
     group.close()
 
 
+def test_a_sync_does_not_wait_for_clients_that_have_left(log: Path) -> None:
+    group, done = GroupCommit(log), []
+
+    def commit_in_turn(wakeups: Wakeups) -> None:
+        done.append(1)
+        if len(done) < 20:
+            wakeups.when_done(group.ticket(), lambda: commit_in_turn(wakeups))
+
+    def after_a_crowd(wakeups: Wakeups) -> None:
+        for client in range(64):
+            wakeups.note_commit(client)
+        commit_in_turn(wakeups)
+
+    on_a_loop(after_a_crowd, lambda: len(done) == 20)
+    assert group.syncs.synced == 19
+    group.close()
+
+
 def test_a_fork_uses_nothing_of_it(log: Path) -> None:
     group = GroupCommit(log)
     done: list[int] = []
