@@ -1,4 +1,4 @@
-"""The ALTER TABLE statements that give a table the source's keys, display widths and engine, and so keep its history."""
+"""The ALTER TABLE statements that give a table the source's constraints, column attributes and engine, and keep its history."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from fauna.catalog.foreign_keys import definition_text
 from fauna.catalog.literals import quote_name
-from fauna.catalog.schema import Table
-from fauna.ledger.definitions import Definition, display_width, foreign_keys_of, has_same_layout, indexes_of, is_same, qualified
+from fauna.catalog.schema import Check, Table
+from fauna.ledger.definitions import Definition, attributes_of, foreign_keys_of, has_same_layout, indexes_of, is_same, qualified
 from fauna.ledger.state import Name, listed
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
@@ -30,7 +30,14 @@ def correctable(target: Target, definitions: dict[Name, Definition]) -> dict[Nam
 def correct(target: Target, wanted: dict[Name, Table]) -> None:
     """Alter the tables. One that refuses a change, such as a unique key over stale rows, still differs afterwards."""
     # A foreign key's name may move to another table, and a new key replaces the index that was generated for an earlier one.
-    for step in (_drop_foreign_keys, _change_columns_and_indexes, _add_foreign_keys, _change_columns_and_indexes):
+    for step in (
+        _drop_foreign_keys,
+        _drop_checks,
+        _change_columns_and_indexes,
+        _add_foreign_keys,
+        _add_checks,
+        _change_columns_and_indexes,
+    ):
         for name, theirs in wanted.items():
             ours = target.catalog.relation(*name)
             assert isinstance(ours, Table)
@@ -52,11 +59,26 @@ def _add_foreign_keys(ours: Table, theirs: Table) -> Iterator[str]:
     return (f"ADD {definition_text(theirs, key)}" for each, key in foreign_keys_of(theirs).items() if each not in present)
 
 
+def _checks(table: Table, column: str = "") -> dict[str, Check]:
+    """Return the CHECK constraints of a column, or the table's own, by their clauses."""
+    return {each.clause: each for each in table.checks if each.column.lower() == column.lower()}
+
+
+def _drop_checks(ours: Table, theirs: Table) -> Iterator[str]:
+    wanted = _checks(theirs)
+    return (f"DROP CONSTRAINT {quote_name(check.name)}" for each, check in _checks(ours).items() if each not in wanted)
+
+
+def _add_checks(ours: Table, theirs: Table) -> Iterator[str]:
+    present = _checks(ours)
+    return (f"ADD CONSTRAINT {quote_name(check.name)} {each}" for each, check in _checks(theirs).items() if each not in present)
+
+
 def _change_columns_and_indexes(ours: Table, theirs: Table) -> Iterator[str]:
     # SHOW CREATE TABLE has a line for each column, and then for each index.
     lines = (line.removesuffix(",") for line in show_create_table(theirs).split("\n")[1:])
     for old, new, line in zip(ours.declared_columns, theirs.declared_columns, lines, strict=False):
-        if display_width(old.sql_type) != display_width(new.sql_type):
+        if attributes_of(old) != attributes_of(new) or _checks(ours, old.name).keys() != _checks(theirs, new.name).keys():
             yield f"MODIFY {line}"
     present, wanted = indexes_of(ours), indexes_of(theirs)
     yield from (f"DROP INDEX {quote_name(index.name)}" for each, index in present.items() if each not in wanted)

@@ -6,9 +6,10 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
-from fauna.catalog.schema import Catalog, Database, ForeignKey, Index, Relation, Sequence, Table
+from fauna.catalog.schema import Catalog, Column, Database, ForeignKey, Index, Relation, Sequence, Table
 from fauna.importing.definitions import from_mysql, make
 from fauna.ledger.errors import CannotFollow
+from fauna.ledger.lost_members import with_known_members
 from fauna.ledger.source import Listing, Source, is_transient
 from fauna.ledger.state import Name, State, listed
 from fauna.ledger.target import Target
@@ -60,6 +61,8 @@ class Translator:
             raise _refusal(name, f"the binlog does not describe the rows of the engine {listing.engine}")
         if "/* mariadb-5.3 */" in text:
             raise _refusal(name, "it stores times in an old format, which ALTER TABLE … FORCE converts")
+        if isinstance(ours := self._target.catalog.relation(*name), Table):
+            text = with_known_members(text, ours, notes)
         if not self._source.is_mariadb:
             text, lost = from_mysql(text)
             notes += lost
@@ -144,7 +147,7 @@ def _without_expressions(relation: Relation | None) -> Relation | None:
 
 
 def has_same_layout(ours: Table, theirs: Table) -> bool:
-    """Return whether two tables differ at most in their indexes, foreign keys, display widths and engines."""
+    """Return whether two tables differ at most in what can be corrected without replacing a column or its type."""
     return _layout(ours) == _layout(theirs)
 
 
@@ -171,15 +174,27 @@ def foreign_keys_of(table: Table) -> dict[object, ForeignKey]:
 def _essentials(relation: Relation | None) -> object:
     if not isinstance(relation, Table):
         return replace(relation, id=0) if isinstance(relation, Sequence) else relation
-    widths = [display_width(each.sql_type) for each in relation.columns]
-    return _layout(relation), widths, set(indexes_of(relation)), set(foreign_keys_of(relation)), enforces_keys(relation)
+    columns, checks = [attributes_of(each) for each in relation.columns], {each.clause for each in relation.checks}
+    keys = set(indexes_of(relation)), set(foreign_keys_of(relation)), enforces_keys(relation)
+    return _layout(relation), columns, checks, keys
+
+
+def attributes_of(column: Column) -> object:
+    """Return the compared attributes of a column that are not part of the table's layout."""
+    held = column.sql_type
+    return display_width(held), held.members, column.default, column.default_expr, column.on_update_now, column.generated
+
+
+def _storage(held: SqlType) -> object:
+    if held.members:
+        return held.kind, held.collation, len(held.members)
+    return held.with_(length=0) if held.kind in INTEGERS else held
 
 
 def _layout(table: Table) -> object:
     columns = [
-        (each.name, each.sql_type.with_(length=0) if each.sql_type.kind in INTEGERS else each.sql_type, each.declared,
-         each.nullable, each.default, each.default_expr, each.on_update_now, each.auto_increment, each.generated, each.stored,
+        (each.name, _storage(each.sql_type), each.declared, each.nullable, each.auto_increment, bool(each.generated), each.stored,
          each.invisible)
         for each in table.columns
     ]  # fmt: skip
-    return columns, {each.clause for each in table.checks}, table.collation, table.partitioning
+    return columns, table.collation, table.partitioning
