@@ -19,7 +19,7 @@ from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
 from fauna.ledger.applier import Applier, fingerprint
 from fauna.ledger.errors import CannotFollow, Closing, RowsRefused
-from fauna.ledger.preflight import server_problems
+from fauna.ledger.preflight import reserved_databases, server_problems
 from fauna.ledger.programs import disable_finished_events
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
@@ -157,6 +157,8 @@ class Ledger:
         state = self._state
         if problems := list(server_problems(source)):
             raise CannotFollow("; ".join(problems))
+        if not state.is_incomplete:  # the first start has logged the preflight check's notes
+            self._warn_of_reserved(source)
         if state.copies_all:
             self._phase = COPYING
             state.position, state.resume, state.previous, state.last = self._begin_snapshot(source), None, None, ""
@@ -171,6 +173,10 @@ class Ledger:
                     self._copy_stale(source, lambda: self._apply_group(source, applier, events))
                 elif not self._apply_group(source, applier, events) and self._options.promote:
                     self._promote_if_finished(source)
+
+    def _warn_of_reserved(self, source: Source) -> None:
+        for note in reserved_databases(source, self._state):
+            log.warning("%s", note)
 
     # ── applying and copying ──
 
@@ -257,6 +263,7 @@ class Ledger:
         self._copy_unlogged(source)
         if state.position.lacks(source.position()):
             return
+        self._warn_of_reserved(source)
         self._target.enforce_checks(True)
         self._target.instance.promote_ledger()
         self._is_promoted = True

@@ -11,7 +11,7 @@ from fauna.exporting.visibility import hidden_objects
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Translator, sequences_first
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.source import Source
-from fauna.ledger.state import State, listed
+from fauna.ledger.state import State, listed, reserved_note
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 
@@ -20,6 +20,11 @@ _REQUIRED: Final = {
     "log_bin": "ON", "binlog_format": "ROW", "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "gtid_mode": "ON",
     "enforce_gtid_consistency": "ON", "binlog_row_value_options": "",
 }  # fmt: skip
+_RESERVED_IN_USE: Final = (
+    "SELECT schema_name, '' FROM information_schema.schemata WHERE schema_name = 'fauna' UNION ALL "
+    "SELECT table_schema, table_name FROM information_schema.tables "
+    "WHERE table_schema = 'sys' AND table_type <> 'VIEW' AND table_name <> 'sys_config'"
+)
 _GLOBAL_GRANT: Final = re.compile(r"GRANT (.+?) ON \*\.\* TO ")
 
 
@@ -59,9 +64,15 @@ def _missing_privileges(source: Source) -> list[str]:
     return [each for each in ("SELECT", "RELOAD", "REPLICATION SLAVE", *monitors) if held.isdisjoint((each, "ALL PRIVILEGES"))]
 
 
+def reserved_databases(source: Source, state: State) -> list[str]:
+    """Return a note for each database that has a reserved name and holds more than the source's own tables."""
+    found = source.rows(_RESERVED_IN_USE)
+    return [reserved_note(name) for name in sorted({row[0] for row in found if state.is_lost((row[0], row[1]))})]
+
+
 def preflight(source: Source, target: Target, state: State) -> Findings:
     """Check the server and every followed table, without changing either side."""
-    problems, notes = list(server_problems(source)), list[str]()
+    problems, notes = list(server_problems(source)), reserved_databases(source, state)
     tables, translator = source.tables(state), Translator(source, target, state)
     for name in sequences_first(tables):
         try:

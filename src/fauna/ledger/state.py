@@ -56,7 +56,14 @@ class State:
         return not self.needs_copy and self.horizon is None
 
     def follows(self, name: Name) -> bool:
-        return not is_reserved(name[0]) and not any(fnmatchcase(".".join(name), pattern) for pattern in self.ignored)
+        return not is_reserved(name[0]) and not self._is_ignored(name)
+
+    def is_lost(self, name: Name) -> bool:
+        """Return whether an object is left out only because FaunaDB reserves the name of its database."""
+        return is_reserved(name[0]) and not self._is_ignored(name)
+
+    def _is_ignored(self, name: Name) -> bool:
+        return any(fnmatchcase(".".join(name), pattern) for pattern in self.ignored)
 
     def mark_stale(self, names: Iterable[Name], catalog: Catalog) -> None:
         """Mark these objects, and all tables that foreign keys connect with them, since actions on those keys are not logged."""
@@ -98,6 +105,10 @@ def load_state(shard: Shard) -> State:
     stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared")}
     stored["ignored"] = tuple(stored.get("ignored", ()))
     return State(**stored)
+
+
+def reserved_note(database: str) -> str:
+    return f"{database}: left out: FaunaDB reserves the name of this database; move its tables to another one"
 
 
 def listed(names: Iterable[Name], most: int = 10) -> str:
