@@ -34,8 +34,6 @@ EXACT = {
     "savepoint names": TABLE + """CREATE TABLE m (n INT) ENGINE MyISAM; BEGIN; DELETE FROM t WHERE id = 1; SAVEPOINT e;
         DELETE FROM t WHERE id = 2; SAVEPOINT `É`; DELETE FROM t; /*M! INSERT INTO m */ SELECT 1; ROLLBACK TO e; SAVEPOINT `x"y`;
         DELETE FROM t; SET sql_mode = 'ANSI_QUOTES'; ROLLBACK TO `x"y`; COMMIT""",
-    "introducer": TABLE + """SET character_set_client = latin1; ALTER TABLE t ADD w VARCHAR(9) CHARSET utf8mb4 DEFAULT _utf8mb4'é';
-        UPDATE t SET v = 'x'""",
     "xa": TABLE + """XA START 'a'; DELETE FROM t; XA END 'a'; XA PREPARE 'a'; XA ROLLBACK 'a';
         XA START 'a', 'b', 3; UPDATE t SET v = 'x'; XA END 'a', 'b', 3; XA PREPARE 'a', 'b', 3; XA COMMIT 'a', 'b', 3;
         XA START 'c'; DELETE FROM t WHERE id = 1; XA END 'c'; XA COMMIT 'c' ONE PHASE""",
@@ -45,7 +43,7 @@ EXACT = {
         CREATE DATABASE e CHARSET utf8mb4; CREATE TABLE e.t (v TEXT); INSERT INTO e.t VALUES ('x');
         CREATE TEMPORARY TABLE t (n INT); INSERT INTO t VALUES (1); DROP TABLE t""",
     "settings": """SET sql_mode = 'ANSI_QUOTES'; CREATE TABLE "q" (n INT); INSERT INTO q VALUES (1); SET NAMES latin1;
-        ALTER TABLE q ADD v VARCHAR(9) DEFAULT 'é'; UPDATE q SET n = 2""",
+        ALTER TABLE q ADD `é` VARCHAR(9) DEFAULT 'e'; UPDATE q SET n = 2""",
     "generated columns": """CREATE TABLE t (a INT, s INT AS (a + 1) STORED, v INT AS (a * 2), i INT INVISIBLE, KEY (v));
         INSERT INTO t (a, i) VALUES (1, 2), (3, 4); UPDATE t SET a = a + 1; DELETE FROM t WHERE a = 2""",
     "checks off": "CREATE TABLE k (n INT /*M! CHECK (n > 0) */); SET @x = 0 /*M! , check_constraint_checks = 0 */; INSERT INTO k VALUES (-1)",
@@ -54,6 +52,8 @@ EXACT = {
     "long unique key": "CREATE TABLE t (v TEXT /*M! UNIQUE */); INSERT INTO t VALUES ('a'); UPDATE t SET v = 'b'",
 }  # fmt: skip
 COPIED = {
+    "introducer": TABLE + """SET character_set_client = latin1; ALTER TABLE t ADD w VARCHAR(9) CHARSET utf8mb4 DEFAULT _utf8mb4'é';
+        UPDATE t SET v = 'x'""",
     "default": TABLE + "ALTER TABLE t ADD at DATETIME(6) DEFAULT NOW(6); UPDATE t SET v = 'x' WHERE id = 1",
     "conversion": TABLE + "SET sql_mode = ''; ALTER TABLE t MODIFY v INT NOT NULL; RENAME TABLE t TO u",
     "hidden change": FAMILY + "SET sql_log_bin = 0; UPDATE t SET v = 'A'; SET sql_log_bin = 1; DELETE FROM t WHERE id = 1",

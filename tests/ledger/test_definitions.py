@@ -30,7 +30,7 @@ EQUAL = {
     "index name": ("ALTER TABLE c DROP FOREIGN KEY fa, ADD FOREIGN KEY (A) REFERENCES p (ID) ON DELETE CASCADE", "c", SECOND),
     "rename": ("ALTER TABLE c RENAME u", "u", SECOND),
     "move": ("CREATE DATABASE e; RENAME TABLE c TO e.c", "e.c", SECOND),
-    "conditions": ("ALTER TABLE c ADD IF NOT EXISTS n VARCHAR(5) DEFAULT 'é', DROP IF EXISTS x", "c", SECOND),
+    "conditions": ("ALTER TABLE c ADD IF NOT EXISTS n VARCHAR(5) DEFAULT 'e', DROP IF EXISTS x", "c", SECOND),
     "constraints": ("ALTER TABLE c ADD UNIQUE (a, id), ADD CHECK (id > 0), ADD b BOOL, ADD j JSON", "c", SECOND),
     "parent": ("ALTER TABLE p ADD n INT(3) ZEROFILL, ADD UNIQUE (n)", "c", SECOND),
     "settings": ('SET sql_mode = \'ANSI_QUOTES\'; ALTER TABLE "c" ADD IF NOT EXISTS r INT CHECK ("r" > 0)', "c", SECOND),

@@ -6,9 +6,9 @@
     unlogged_effects.py  when foreign key actions cannot be repeated exactly
     inner_statements.py  whether a trigger or a function may switch foreign key checks or set a savepoint
     statements.py    logged statements; alterations.py: which ALTER TABLE statements compute values
-    trusted_ddl.py   which DDL needs no comparison with the source's definitions
+    trusted_ddl.py   which DDL needs no comparison with the source's definitions; trusted_values.py: with its rows
     state.py         the position and the stale tables, which are stored with every commit
-    refresh.py       the copy of stale objects: definitions.py, corrections.py, row_copy.py and programs.py
+    refresh.py       the copy of stale objects: definitions.py, lost_members.py, corrections.py, row_copy.py and programs.py
     target.py        the local database
 
 Invariants

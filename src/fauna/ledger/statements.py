@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import re
 from collections.abc import Callable
 from dataclasses import replace
@@ -13,15 +14,16 @@ from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, find_charset, s
 from fauna.catalog.schema import Catalog, Relation, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
-from fauna.ledger.alterations import has_interacting_actions, keeps_rows
+from fauna.ledger.alterations import has_interacting_actions
 from fauna.ledger.definitions import ENGINES, Translator, has_same_structure
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.inner_statements import InnerStatements
 from fauna.ledger.row_copy import is_empty
 from fauna.ledger.source import Source
-from fauna.ledger.state import Name, State
+from fauna.ledger.state import Name, State, reserved_note
 from fauna.ledger.target import Target
 from fauna.ledger.trusted_ddl import is_trusted
+from fauna.ledger.trusted_values import keeps_all_values, survives_copy
 from fauna.link.exceptions import Error
 from fauna.link.sql_text import masked
 from fauna.parser import ast
@@ -31,12 +33,13 @@ from fauna.parser.raw_text import of_statement
 from fauna.parser.trees import rebuilt, walk
 from fauna.shard.shard import Statements
 
+log = logging.getLogger(__name__)
 _NOISE: Final = re.compile(r"/\*M?!\d*|\*/")
 _COMMENT_VERSION: Final = re.compile(rb"/\*M?!(\d{5,6})")
 _LEADING_COMMENTS: Final = re.compile(r"\A(?:\s*(?:#[^\n]*|--\s[^\n]*|/\*(?!M?!).*?\*/))+", re.DOTALL)
 _WITH_SETTINGS: Final = re.compile(r"\ASET STATEMENT .*? FOR ")
 _SKIPPED: Final = re.compile(
-    r"(?:GRANT|REVOKE|FLUSH|OPTIMIZE|ANALYZE TABLES?|SET PASSWORD|SET DEFAULT ROLE|(?:CREATE|CREATE OR REPLACE|ALTER|DROP|RENAME)"
+    r"(?:GRANT|REVOKE|FLUSH|ANALYZE TABLES?|SET PASSWORD|SET DEFAULT ROLE|(?:CREATE|CREATE OR REPLACE|ALTER|DROP|RENAME)"
     r" (?:USER|ROLE|SERVER|INSTANCE|TEMPORARY|(?:UNDO )?TABLESPACE))\b"
 )
 _TEMPORARY_WITH_ROWS: Final = re.compile(r"CREATE (?:OR REPLACE )?TEMPORARY TABLE\b.*\b(?:SELECT|VALUES)\b")
@@ -48,6 +51,7 @@ _OF_TABLES: Final = (
     ast.CreateTable, ast.AlterTable, ast.DropTable, ast.TruncateTable, ast.RenameTable, ast.CreateSequence, ast.DropSequence,
 )  # fmt: skip
 _MAY_USE_TEMPORARY: Final = (ast.CreateTable, ast.AlterTable, ast.TruncateTable, ast.RenameTable)  # DROP is logged with TEMPORARY
+_MAY_CREATE: Final = (ast.CreateDatabase, ast.CreateTable, ast.RenameTable)
 _WITH_CHARSET: Final = (ast.TypeName, ast.TableOptions, ast.ConvertCharset, ast.CreateDatabase, ast.AlterDatabase)
 
 
@@ -69,6 +73,9 @@ class StatementApplier:
             raise _logged_as_statement("CREATE TEMPORARY TABLE … SELECT")
         if _SKIPPED.match(words):
             return
+        if words.startswith("OPTIMIZE"):
+            self._note_optimize(query, text, has_settings=bool(has_settings))
+            return
         self.programs.note_ddl(words, text)
         if not _DDL.match(words):
             raise _logged_as_statement(re.split(r"\W", words, maxsplit=1)[0])
@@ -80,6 +87,9 @@ class StatementApplier:
         if isinstance(statement, ast.CreateTable) and statement.query is not None:
             raise _logged_as_statement("CREATE TABLE … SELECT")
         names = self._named(statement, query.database)
+        if isinstance(statement, _MAY_CREATE):
+            for database in sorted({name[0] for name in names if self._state.is_lost(name)}):
+                log.warning("%s", reserved_note(database))
         if not any(map(self._state.follows, names)):
             return
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
@@ -93,8 +103,15 @@ class StatementApplier:
         if not is_inexact and not is_trusted(statement, names, self._target.catalog):
             compare = self._prepare_comparison(names)
             self._parsed(query, text)  # restores the statement's settings
-        if reason := self._run(text, statement, names, record, is_inexact, compare):
+        if reason := self._run(query, text, statement, names, record, is_inexact, compare):
             self._mark_stale(names, reason)
+
+    def _note_optimize(self, query: Query, text: str, *, has_settings: bool) -> None:
+        """Mark the tables whose values the source may have changed by copying them."""
+        for name in self._mentioned(query, text):
+            table = self._target.catalog.relation(*name)
+            if isinstance(table, Table) and (has_settings or not survives_copy(query, table)):
+                self._mark_stale({name}, "OPTIMIZE TABLE may have changed values, which the source does not log")
 
     def _prepare_comparison(self, names: set[Name]) -> Callable[[Catalog], None]:
         """Read the source's definitions of these tables and their children; return a function that compares a catalog's."""
@@ -204,6 +221,7 @@ class StatementApplier:
 
     def _run(
         self,
+        query: Query,
         text: str,
         statement: ast.Statement,
         names: set[Name],
@@ -220,8 +238,9 @@ class StatementApplier:
             made = [table for table in difference.made_tables(before, after) if (table.schema, table.name) in names]
             if is_inexact or any(self._may_differ(statement, table) for table in made):
                 self._mark_stale(names, "a definition must be compared with the source's")
-            elif isinstance(statement, ast.AlterTable) and filled and not keeps_rows(statement, filled[0], (made or filled)[0]):
-                self._mark_stale(names, "ALTER TABLE computed values, which the source does not log")
+            elif isinstance(statement, ast.AlterTable) and filled:
+                if not keeps_all_values(query, statement, filled[0], (made or filled)[0]):
+                    self._mark_stale(names, "ALTER TABLE may have written values, which the source does not log")
             if compare is not None:
                 compare(after)
             self._state.mark_stale(self._state.stale, after)
