@@ -8,9 +8,10 @@ from contextlib import closing, contextmanager
 
 import pytest
 
+from fauna.cluster.chain import schema
 from fauna.cluster.chain.requests import LedgerConnection
 from tests.cluster.chain.conftest import started
-from tests.cluster.chain.support import events, now, problems, rows
+from tests.cluster.chain.support import behind_the_back, events, now, problems, rows
 from tests.harness.local_cluster import until
 from tests.router.shards.support import errno, run
 
@@ -64,6 +65,15 @@ def test_a_transaction_on_a_row_that_was_not_copied_is_not_undone_in_part(cluste
     assert errno(client, f"FLASHBACK TABLE t TO TIMESTAMP {begin}") == 1525
     assert _warnings(client, "CALL fauna.history('t', 1)") == _warnings(client, "CALL fauna.commits(50)") == {1525}
     assert not _warnings(client, "CALL fauna.history('archive', 1)") | _warnings(client, "CALL fauna.commits(1)")
+
+
+def test_a_client_that_writes_before_the_end_of_a_resharding_step_is_logged_stays_in_the_stream(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY) SINGLE")
+    begin = now(client)
+    with behind_the_back(cluster, cluster.primary()) as server:
+        run(server, "SET sql_log_bin = 1", "BEGIN", *schema.sending({"phase": schema.MOVING}), "COMMIT")
+    run(client, "INSERT INTO t VALUES (1)", "CREATE TABLE later (id INT)")
+    assert [each["after"] for each in events(client, begin, "shop.t")] == [{"id": 1}]
 
 
 def _replayed(found: list[dict]) -> list[tuple]:

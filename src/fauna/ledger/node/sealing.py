@@ -34,11 +34,13 @@ class WindowSealer:
         for place, time_us in ordered[state.done :]:
             group, self._rows.time_us = groups[place], time_us
             stamp = group.stamp._replace(time_us=time_us)
-            if state.phase == MOVING:
-                stamp = stamp._replace(user=RESHARDING)
+            is_moving = state.phase == MOVING
             if (gap := group.gap(time_us)) is not None:
                 store.add_gap(ALL_TABLES, gap[0], _NO_COMMON_TIME, gap[1])
-            self._apply(window.items(group), stamp)
+            has_message = self._apply(window.items(group), stamp)
+            # Moves have no author. Clients write before the step has ended here if its last message was delayed.
+            if is_moving and (has_message or not stamp.user):
+                stamp = stamp._replace(user=RESHARDING)
             state.done += 1
             store.commit(stamp if store.shard.height else CommitStamp(time_us))
         state.position, state.done, state.closed_us = str(window.position), 0, max(state.closed_us, window.closed_us)
@@ -46,7 +48,8 @@ class WindowSealer:
         store.commit(CommitStamp())
         store.publish()
 
-    def _apply(self, items: Iterable[Rows | Query | bytes], stamp: CommitStamp) -> None:
+    def _apply(self, items: Iterable[Rows | Query | bytes], stamp: CommitStamp) -> bool:
+        """Apply a transaction, and return whether it has a message of a query node."""
         parts, has_rows = [], False
         self._rows.has_applied = self._rows.has_omitted = False
         for item in items:
@@ -63,6 +66,7 @@ class WindowSealer:
             has_rows = has_rows or bool(self._state.effects)  # DDL such as TRUNCATE PARTITION has no block of its own
             self._take_message(message_in(parts))
         commit_tags.record(self._store, stamp.time_us, stamp.tag if has_rows or parts else "", has_rows=has_rows)
+        return bool(parts)
 
     def _is_of_user_table(self, event: Rows) -> bool:
         """Tell whether an event changes neither the audit trail nor a sequence."""
