@@ -51,6 +51,8 @@ def test_alterations(pair: Pair, seed: int) -> None:
 def test_golden_script(pair: Pair, name: str) -> None:
     """Compare before each statement that removes rows wholesale, and at the end."""
     story, compared = script.load(name), None
+    if any("WITH SYSTEM VERSIONING" in each.sql for each in story.statements):
+        pytest.skip("a ledger refuses system-versioned tables")
     with closing(golden.execute(pair.source, story)) as steps:
         for _, following in zip(steps, [*story.statements[1:], None], strict=True):
             is_due = (
@@ -59,3 +61,12 @@ def test_golden_script(pair: Pair, name: str) -> None:
             if is_due and compared != (compared := position_of(pair.source)):
                 if not pair.source.query("SHOW OPEN TABLES WHERE In_use > 0"):  # under LOCK TABLES nobody else can read
                     pair.must_be_equal()
+
+
+def test_a_table_of_only_generated_columns(pair: Pair) -> None:
+    with closing(pair.source.connect(database="d")) as connection:
+        for sql in ("CREATE TABLE w (a INT AS (1))", "INSERT INTO w VALUES " + ",".join(["()"] * 20), "DELETE FROM w LIMIT 3"):
+            ask(connection, sql)
+        pair.must_be_equal()
+        ask(connection, "ALTER TABLE w ADD b INT AS (2), ALGORITHM=COPY")
+    pair.must_be_equal()

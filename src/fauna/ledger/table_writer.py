@@ -33,7 +33,8 @@ class Inserter:
         self._table_id = table.id
         self._into = Into(table.physical, tuple([column.physical for column in columns]))
         markers = ", ".join([f"?{number + 1}" for number in range(len(columns))])
-        self._sql = f"INSERT INTO {table.physical} ({', '.join(self._into.columns)}) VALUES ({markers})"
+        values = f"({', '.join(self._into.columns)}) VALUES ({markers})" if columns else "DEFAULT VALUES"
+        self._sql = f"INSERT INTO {table.physical} {values}"
         self.auto_place = next((place for place, column in enumerate(columns) if column.auto_increment), None)
 
     def insert(self, writer: Statements, rows: list[Row]) -> None:
@@ -109,6 +110,8 @@ class TableWriter:
                     raise Mismatch(f"the rows of the foreign key {key.name} have several parents")
 
     def _update(self, writer: Statements, before: Row, after: Row) -> None:
+        if not after:  # the table has only generated columns
+            return
         changed = [place for place, value in enumerate(after) if value != before[place]] or [0]
         assigned = ", ".join([f"{self._names[place]} = ?{number}" for number, place in enumerate(changed, len(before) + 1)])
         self._change(writer, f"UPDATE {self.relation.physical} SET {assigned}", (*before, *[after[place] for place in changed]))
@@ -123,6 +126,8 @@ class TableWriter:
 def _exact_row(table: Table) -> str:
     """Return the condition for one row with the values ?1, ?2 …. Only key columns are compared in a way that uses an index."""
     columns = written_columns(table)
+    if not columns:  # all rows are equal
+        return f"rowid = (SELECT rowid FROM {table.physical} LIMIT 1)"
     keys = [table.primary_key] if table.primary_key else table.indexes
     indexed = {part.column.lower() for key in keys for part in key.parts}
     terms = [f"{each.physical} IS ?{number}" for number, each in enumerate(columns, 1) if each.name.lower() in indexed]
