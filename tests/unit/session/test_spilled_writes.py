@@ -116,6 +116,20 @@ def test_a_large_transaction_waits_for_a_row(pair, rows):
     assert_intact(first)
 
 
+def test_rows_of_earlier_statements_keep_their_row_locks(pair):
+    first, second = pair
+    script(first, "ROLLBACK", "CREATE SEQUENCE s", "BEGIN", "UPDATE u SET n = 1, name = 'mine' WHERE id = 1")
+    script(second, "BEGIN", "UPDATE u SET n = 2 WHERE id = 2")
+    script(first, "UPDATE t SET n = NEXTVAL(s)")
+    script(second, "COMMIT", "UPDATE u SET n = 4 WHERE id = 3")
+    with pytest.raises(MustWait):
+        answer(second, "UPDATE u SET name = 'mine' WHERE id = 4")
+    script(first, "COMMIT")
+    assert answer(second, "UPDATE u SET name = 'mine' WHERE id = 4") == "ERROR 1062"
+    assert script(second, "SELECT SUM(n), (SELECT COUNT(DISTINCT n) FROM t), NEXTVAL(s) > 12000 FROM u") == [(7, 12_000, 1)]
+    assert_intact(first)
+
+
 def test_a_parent_of_spilled_rows_cannot_be_deleted(pair):
     first, second = pair
     script(first, "COMMIT", "CREATE TABLE child (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES t (id))")

@@ -66,7 +66,7 @@ class PendingWrites:
         "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
         "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted", "view", "views", "_displaced",
         "_needs_writer", "_shard_writer", "bodies", "retired", "_tables", "_tables_to", "unseen", "spills", "spilled",
-        "_sealed_base", "_uncaptured", "_turn_began_s", "_replay_s", "_written",
+        "_sealed_base", "_uncaptured", "_turn_began_s", "_replay_s", "_written", "_covered",
     )  # fmt: skip
 
     def __init__(
@@ -102,6 +102,7 @@ class PendingWrites:
         self.spills = False
         self.spilled: SpilledWrites | None = None
         self._sealed_base = 0  # `base` in the block's changes, if it spills
+        self._covered = 0  # the number of changes that are known to have row or table locks
         self._written = _NO_TABLES  # if it spills, all changed tables at the time when it last released the write lock
         self._uncaptured = 0  # the writer's count when the engine transaction began
         self._turn_began_s = self._replay_s = 0.0
@@ -183,9 +184,9 @@ class PendingWrites:
     # -- the spilled write set
 
     def tables_to_spill(self) -> frozenset[str] | None:
-        """Return the tables of the tracked changes before the running statement, or None if the write set cannot spill.
+        """Return the tables with tracked changes before the running statement that no locks cover yet.
 
-        Requires the write lock."""
+        Return None if the write set cannot spill. Requires the write lock."""
         writer = self.writer
         if self.bodies or self._shard_writer.uncaptured != self._uncaptured:
             return None
@@ -193,16 +194,19 @@ class PendingWrites:
         self._tables = self._tables.union([change[0] for change in earlier]) - {STATEMENT}
         self._tables_to = self.base
         tables = self._tables | writer.change_capture.whole
-        return self._tables if all(is_spillable(self._shard_writer, table) for table in tables) else None
+        if not all(is_spillable(self._shard_writer, table) for table in tables):
+            return None
+        return frozenset([change[0] for change in writer.change_capture.changes[self._covered : self.base]]) - {STATEMENT}
 
     def offer_spilling(self) -> None:
-        """Do `offer` for a transaction that has table locks on all that it has changed."""
+        """Do `offer` for a transaction that has escalated its locks."""
         sealer, now_s = self.writer.sealer, time.monotonic()
         assert sealer is not None and self.view is None
         if not self.spills:
             self.spills, self._turn_began_s = True, now_s
         self._written = self._tables | self.writer.change_capture.whole
         self.begin_statement()
+        self._covered = self.base
         self.unlock()
         self.offered = True
         estimate_s = sealer.captured.size * _REPLAY_S_PER_BYTE
@@ -280,7 +284,7 @@ class PendingWrites:
             self._suspend(view)
         kept = self.savepoints.rollback_to(name)
         self.base = min(self.base, kept) if self.savepoints.statements else kept
-        self._tables_to = min(self._tables_to, kept)
+        self._tables_to, self._covered = min(self._tables_to, kept), min(self._covered, kept)
         if self.spilled is not None:
             self.spilled.rollback_to(self.savepoints.physical_name(name), kept)
         elif self.spills:
@@ -316,7 +320,7 @@ class PendingWrites:
 
     def offer(self) -> None:
         """Offer the write lock to others at the end of a statement."""
-        self.base = len(self.writer.change_capture.changes)
+        self.base = self._covered = len(self.writer.change_capture.changes)
         self.unlock()
         if self.view is not None:
             self._suspend(self.view)
@@ -405,13 +409,13 @@ class PendingWrites:
         """Append a frozen change, which the engine applies with the next statement or the commit."""
         self.changes.append(change)
         self._bytes += size_of_values(change[5])
-        self.savepoints.kept = self._counted = self.base = len(self.changes)
+        self.savepoints.kept = self._counted = self._covered = self.base = len(self.changes)
 
     def take_back_latest(self) -> None:
         """Remove the change that was added last."""
         self.changes.pop()
         self._tables_to = 0
-        self.savepoints.kept = self.base = len(self.changes)
+        self.savepoints.kept = self._covered = self.base = len(self.changes)
 
     def done_to(self, key: Key) -> str:
         """Return the latest operation on a row, or "". Valid only while the write lock is not held."""

@@ -31,7 +31,7 @@ def is_spillable(writer: Writer, table: str) -> bool:
     if writer.sealer is None or not table or not writer.sealer.captured.is_sealed(table):
         return False
     shape = writer.shapes.of(table)
-    return shape.rowid >= 0 and not shape.computed and not shape.has_triggers
+    return not (shape.computed or shape.has_triggers or writer.sealer.tables.layout(table).without_rowid)
 
 
 class SpilledWrites:
