@@ -68,7 +68,7 @@ sqlite3_stmt *statement_of(RowWriter *self, PyObject *sql) {
   sqlite3_stmt *statement = NULL;
   if (sqlite3_prepare_v3(self->database, text, (int)size, SQLITE_PREPARE_PERSISTENT, &statement, NULL) != SQLITE_OK) return NULL;
   if (statement == NULL) return NULL;
-  place = PyLong_FromLong(self->count);
+  place = PyErr_Occurred() ? NULL : PyLong_FromLong(self->count); /* the progress handler may have raised */
   if (place == NULL || PyDict_SetItem(self->places, sql, place) < 0) {
     Py_XDECREF(place);
     sqlite3_finalize(statement);

@@ -54,7 +54,7 @@ static int Insert_init(PyObject *object, PyObject *arguments, PyObject *named) {
   }
   self->database = database_of(connection);
   if (self->database == NULL || sqlite3_prepare_v3(self->database, sql, (int)sql_size, 0, &self->statement, NULL) != SQLITE_OK ||
-      self->statement == NULL) {
+      self->statement == NULL || PyErr_Occurred()) {
     if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "there is no such statement");
     return -1;
   }

@@ -89,7 +89,8 @@ static int Query_init(PyObject *object, PyObject *arguments, PyObject *named) {
     return -1;
   }
   int code = sqlite3_prepare_v3(database, text, (int)size, SQLITE_PREPARE_PERSISTENT, &self->statement, NULL);
-  if (code != SQLITE_OK || self->statement == NULL) {
+  /* SQLite ignores an interrupt while it loads statistics, so the progress handler may have raised although this succeeded. */
+  if (code != SQLITE_OK || self->statement == NULL || PyErr_Occurred()) {
     if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, code == SQLITE_OK ? "no statement" : sqlite3_errmsg(database));
     return -1;
   }
