@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
+import pymysql
 import pytest
 
 from tests.router.cluster import sharded_cluster
@@ -35,7 +36,11 @@ def test_a_row_that_is_written_during_a_rebuild_stays_visible(cluster, rebuild):
         run(reader, "SET plan_all_statements = ON", query)
         rebuilding = threads.submit(run, client, rebuild)
         await_state("'altering table'", rebuilding)
-        run(writer, "BEGIN", "UPDATE t SET v = v + 1 WHERE id = 1")
+        try:
+            run(writer, "BEGIN", "UPDATE t SET v = v + 1 WHERE id = 1")
+        except pymysql.OperationalError as problem:  # it arrived with the rebuild's last step, and lost a metadata lock deadlock
+            if problem.args[0] != 1213:
+                raise
         await_state("'Waiting for table metadata lock'", rebuilding)
         reading = threads.submit(run, reader, query)
         until(lambda: reading.done() or len(cluster.server.query(IN_STATE.format("'Waiting for table metadata lock'"))) > 1)
