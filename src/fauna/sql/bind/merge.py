@@ -425,9 +425,8 @@ def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
         return b if b[1].startswith("utf8") and not a[1].startswith("utf8") else a
     if a[0] != EXPLICIT:
         if _charset(a[1]) == _charset(b[1]):
-            for one in (a, b):
-                if one[1].endswith("_bin"):
-                    return one
+            if a[1].endswith("_bin") != b[1].endswith("_bin"):
+                return a if a[1].endswith("_bin") else b
         elif _charset(a[1]).startswith("utf8mb4"):
             return a
         elif _charset(b[1]).startswith("utf8mb4"):
