@@ -77,6 +77,10 @@ class Position:
                 merged.append((low, high))
         return Position({**self.ranges, origin: tuple(merged)})
 
+    def latest(self, origin: str) -> Gtid | None:
+        """Return the last transaction of an origin, if it has any."""
+        return Gtid(origin, self.ranges[origin][-1][1], self.server_ids.get(origin)) if origin in self.ranges else None
+
     def without_latest(self) -> Position:
         """Return the position without the last transaction of the origin that has the most. It must not be empty."""
         origin = max(self.ranges, key=lambda each: self.ranges[each][-1][1])

@@ -163,6 +163,7 @@ class Ledger:
             self._phase = COPYING
             state.position, state.resume, state.previous, state.last = self._begin_snapshot(source), None, None, ""
             state.compared, state.compared_at = frozenset(), None
+            _must_be_resumable(source, state.position)
             _identify_source(source, state)
             self._refresh(source)
         _must_be_same_source(source, state)
@@ -279,6 +280,31 @@ def _group_after(source: Source, position: Position) -> Begin | None:
         if problem.errno != _CANNOT_SEND:
             raise
         return None
+
+
+def _must_be_resumable(source: Source, position: Position) -> None:
+    """Refuse the position of a new snapshot if the source would send transactions that precede it.
+
+    MariaDB resumes a domain at the first GTID in a binlog file that has at least the position's number. If that is an older
+    transaction, the position's own GTID follows it, before the domain's latest one or as that one.
+    """
+    if not source.is_mariadb:
+        return
+    latest: Gtid | None = None
+    with closing(source.events(position)) as events:
+        for event in events:
+            if isinstance(event, Heartbeat):
+                return
+            if not isinstance(event, Begin):
+                continue
+            if event.gtid in position:
+                raise CannotFollow(
+                    f"the GTID {event.gtid} is out of order, so the source would send old transactions again; "
+                    "on the source, set gtid_strict_mode = ON and run FLUSH BINARY LOGS"
+                )
+            latest = latest or source.position().latest(event.gtid.origin)
+            if event.gtid == latest:
+                return
 
 
 def _identify_source(source: Source, state: State) -> None:
