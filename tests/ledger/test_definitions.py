@@ -65,7 +65,8 @@ def test_only_a_difference_causes_a_copy_and_history_stays(pair: Pair, name: str
 
 def test_the_parent_of_a_moved_table_is_in_the_new_database(pair: Pair) -> None:
     pair.follow(
-        FAMILY + "ALTER TABLE c DROP FOREIGN KEY fa; CREATE DATABASE e; CREATE TABLE e.p (PRIMARY KEY (id)) SELECT * FROM p"
+        FAMILY + "ALTER TABLE c DROP FOREIGN KEY fa; CREATE DATABASE e; CREATE TABLE e.p (PRIMARY KEY (id)) SELECT * FROM p",
+        copies=True,
     )
     pair.follow("ALTER TABLE c ADD FOREIGN KEY (a) REFERENCES p (id) ON DELETE CASCADE, RENAME e.c", copies=True)
     pair.follow("DELETE FROM e.p WHERE id = 1; DELETE FROM d.p WHERE id = 2")

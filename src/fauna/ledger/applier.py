@@ -93,7 +93,7 @@ class Applier:
     def _begin(self, event: Begin) -> None:
         self._discard_group()  # a crash of the source leaves a group without an end
         if event.gtid in self.read:
-            raise CannotFollow(f"the GTID {event.gtid} is out of order; set gtid_strict_mode = ON")
+            raise CannotFollow(f"the GTID {event.gtid} is out of order; set gtid_strict_mode = ON and run FLUSH BINARY LOGS")
         self.group, self._is_applied = event, event.gtid in self._state.position
         self._xa, self._written = _Xa(self.read) if event.is_xa else None, set()
 
@@ -197,7 +197,7 @@ class Applier:
         elif found := _CONTROL.match(event.text):
             self._savepoint(self._savepoint_key(_unquoted(found[2].decode(errors="replace"))), sets=found[1] == b"SAVEPOINT")
         elif event.has_effect:
-            self._statements.apply(event, self._record_ddl)
+            self._statements.apply(event, self._record_ddl, in_group=self.group is not None and not self.group.standalone)
 
     def _savepoint(self, name: str, *, sets: bool) -> None:
         branch = self._target.writer.branch

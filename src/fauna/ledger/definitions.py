@@ -42,9 +42,13 @@ def sequences_first(tables: dict[Name, Listing]) -> list[Name]:
 
 
 class Translator:
-    """The reader of definitions. Its draft catalog holds only sequences, which the defaults of tables may use."""
+    """The reader of definitions. Its draft catalog holds only sequences, which the defaults of tables may use.
 
-    def __init__(self, source: Source, target: Target, state: State) -> None:
+    known  the catalog that supplies the members which the source shows as question marks; by default, the ledger's
+    """
+
+    def __init__(self, source: Source, target: Target, state: State, known: Catalog | None = None) -> None:
+        self._known = known or target.catalog
         self._source, self._target, self._state = source, target, state
         self._catalog = Catalog(next_id=target.catalog.next_id)
         for database in target.catalog.databases.values():
@@ -61,7 +65,7 @@ class Translator:
             raise _refusal(name, f"the binlog does not describe the rows of the engine {listing.engine}")
         if "/* mariadb-5.3 */" in text:
             raise _refusal(name, "it stores times in an old format, which ALTER TABLE … FORCE converts")
-        if isinstance(ours := self._target.catalog.relation(*name), Table):
+        if isinstance(ours := self._known.relation(*name), Table):
             text = with_known_members(text, ours, notes)
         if not self._source.is_mariadb:
             text, lost = from_mysql(text)

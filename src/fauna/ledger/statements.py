@@ -10,13 +10,14 @@ from typing import Final, cast
 
 from fauna.binlog.query import Query
 from fauna.catalog import difference
-from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, find_charset, string_codec
+from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, find_charset
 from fauna.catalog.schema import Catalog, Relation, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions
 from fauna.ledger.definitions import ENGINES, Translator, has_same_structure
 from fauna.ledger.errors import CannotFollow
+from fauna.ledger.generated_ddl import ROWS_FOLLOW, as_written, has_fragile_text, may_be_lossy, readings, text_of
 from fauna.ledger.inner_statements import InnerStatements
 from fauna.ledger.row_copy import is_empty
 from fauna.ledger.source import Source
@@ -29,7 +30,6 @@ from fauna.link.sql_text import masked
 from fauna.parser import ast
 from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.lexer import SERVER_VERSION
-from fauna.parser.raw_text import of_statement
 from fauna.parser.trees import rebuilt, walk
 from fauna.shard.shard import Statements
 
@@ -45,7 +45,7 @@ _SKIPPED: Final = re.compile(
 _TEMPORARY_WITH_ROWS: Final = re.compile(r"CREATE (?:OR REPLACE )?TEMPORARY TABLE\b.*\b(?:SELECT|VALUES)\b")
 _DEFAULT_COLLATION: Final = re.compile(r"\b(?:COLLATE|CHARSET|CHAR(?:ACTER)? SET) ?=? ?DEFAULT\b")
 _DDL: Final = re.compile(r"(?:CREATE|ALTER|DROP|RENAME|TRUNCATE|REPAIR)\b")
-_ROWS_FOLLOW: Final = " START TRANSACTION"  # ends MySQL's form of CREATE TABLE … SELECT
+_MAY_BE_GENERATED: Final = re.compile(r"(?:CREATE|CREATE OR REPLACE|DROP|TRUNCATE) (?:TABLE|SEQUENCE)\b")
 _OF_DATABASES: Final = (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)
 _OF_TABLES: Final = (
     ast.CreateTable, ast.AlterTable, ast.DropTable, ast.TruncateTable, ast.RenameTable, ast.CreateSequence, ast.DropSequence,
@@ -62,11 +62,10 @@ class StatementApplier:
         self._source, self._target, self._state, self._mark_stale = source, target, state, mark_stale
         self.programs = InnerStatements(source)
 
-    def apply(self, query: Query, record: Callable[[Statements], None]) -> None:
-        """Apply a statement. If it commits, `record` is called in its transaction."""
-        client = COLLATIONS_BY_ID.get(query.collation_ids[0])
-        text = of_statement(query.text, string_codec(client.name if client else "")).removesuffix(_ROWS_FOLLOW)
-        text = self._source.as_executed(text)
+    def apply(self, logged: Query, record: Callable[[Statements], None], *, in_group: bool) -> None:
+        """Apply a statement. If it commits, `record` is called in its transaction.  in_group: rows may follow it."""
+        query = as_written(logged, in_group=in_group)
+        text = self._source.as_executed(text_of(query).removesuffix(ROWS_FOLLOW))
         words = " ".join(_NOISE.sub(" ", masked(_LEADING_COMMENTS.sub("", text))).upper().split())
         words, has_settings = _WITH_SETTINGS.subn("", words)
         if _TEMPORARY_WITH_ROWS.match(words):  # its stored functions may have written other tables
@@ -79,6 +78,7 @@ class StatementApplier:
         self.programs.note_ddl(words, text)
         if not _DDL.match(words):
             raise _logged_as_statement(re.split(r"\W", words, maxsplit=1)[0])
+        self._note_readings(logged, words)
         text, lost = (text, []) if self._source.is_mariadb else from_mysql(text)
         statement = self._parsed(query, text)
         if statement is None:
@@ -96,15 +96,22 @@ class StatementApplier:
         is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
         is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
         is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared))
+        is_inexact = is_inexact or may_be_lossy(logged, statement, in_group=in_group)
         if reason := self._obstacle(query, statement, names):
             self._mark_stale(names, reason)
             return
         compare = None
-        if not is_inexact and not is_trusted(statement, names, self._target.catalog):
-            compare = self._prepare_comparison(names)
+        if not is_inexact and (has_fragile_text(query, statement) or not is_trusted(statement, names, self._target.catalog)):
+            compare = self._prepare_comparison(names, self._drafted(text) if isinstance(statement, ast.CreateTable) else None)
             self._parsed(query, text)  # restores the statement's settings
         if reason := self._run(query, text, statement, names, record, is_inexact, compare):
             self._mark_stale(names, reason)
+
+    def _note_readings(self, query: Query, words: str) -> None:
+        """Mark the tables of every reading of a statement that the server may have written in another character set."""
+        if _MAY_BE_GENERATED.match(words) and len(texts := readings(query)) > 1:
+            names = {name for text in texts for name in self._mentioned(query, text)}
+            self._mark_stale(names, "the binlog does not tell the character set of a DDL statement")
 
     def _note_optimize(self, query: Query, text: str, *, has_settings: bool) -> None:
         """Mark the tables whose values the source may have changed by copying them."""
@@ -113,11 +120,18 @@ class StatementApplier:
             if isinstance(table, Table) and (has_settings or not survives_copy(query, table)):
                 self._mark_stale({name}, "OPTIMIZE TABLE may have changed values, which the source does not log")
 
-    def _prepare_comparison(self, names: set[Name]) -> Callable[[Catalog], None]:
+    def _drafted(self, text: str) -> Catalog | None:
+        """Return the catalog that a statement would leave, or None if it would fail."""
+        try:
+            return self._target.draft(text, self._target.catalog)
+        except Error:
+            return None
+
+    def _prepare_comparison(self, names: set[Name], known: Catalog | None) -> Callable[[Catalog], None]:
         """Read the source's definitions of these tables and their children; return a function that compares a catalog's."""
         state, before = self._state, self._target.catalog
         names = names | {(child.schema, child.name) for name in names for child, _ in before.references_to(*name)}
-        theirs = Translator(self._source, self._target, state).current(names)
+        theirs = Translator(self._source, self._target, state, known).current(names)
         position = self._source.position()
 
         def compare(after: Catalog) -> None:

@@ -43,10 +43,14 @@ def keeps_all_values(query: Query, statement: ast.AlterTable, old: Table, new: T
     return keeps_rows(statement, old, new) and all(_is_plain(action, old, new) for action in statement.actions)
 
 
+def has_common_modes(query: Query) -> bool:
+    return set(query.sql_mode.split(",")) <= _MODES
+
+
 def survives_copy(query: Query, table: Table) -> bool:
     """Return whether the source keeps every value if it copies a table with a statement's settings."""
     modes, engine = set(query.sql_mode.split(",")), table.engine.lower()
-    if engine not in _ENGINES or not modes <= _MODES:
+    if engine not in _ENGINES or not has_common_modes(query):
         return False
     is_strict = engine == "innodb" and bool(modes & _STRICT_MODES)  # the statement then fails instead of zeroing a date
     if modes & _DATE_MODES and not is_strict and any(column.sql_type.kind in _DATES for column in table.columns):
