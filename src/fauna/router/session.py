@@ -212,7 +212,7 @@ class RouterSession:
             return False
         if values["plan_all_statements"] or values["insert_id"] or values["rand_seed1"] or values["rand_seed2"]:
             return False
-        if values["system_versioning_asof"] != "DEFAULT" and route.relations:
+        if values["system_versioning_asof"] != "DEFAULT" and (route.relations or route.functions or route.procedure):
             return False
         if self._refused and self._refused == self._link.settings.for_pass_through() or values["character_set_results"] in _WIDE:
             return False

@@ -248,6 +248,16 @@ def test_a_statement_prepared_in_the_present_reads_the_past(cluster, client):
             assert cursor.fetchall() == [(count,)]
 
 
+def test_a_routine_that_only_mariadb_understands_does_not_read_the_present_instead_of_the_past(cluster, client):
+    if any(node["shard"] for node in cluster.nodes().values()):
+        pytest.skip("only a cluster with one shard accepts such a routine")
+    query = "SELECT COLUMN_JSON(COLUMN_CREATE('a', v)) FROM q"
+    run(client, "CREATE TABLE q (id INT PRIMARY KEY, v INT)", f"CREATE PROCEDURE p() {query}")
+    run(client, f"CREATE FUNCTION f() RETURNS TEXT READS SQL DATA RETURN ({query})", "SET system_versioning_asof = NOW(6)")
+    assert [errno(client, sql) for sql in ("CALL p()", "SELECT f()", "SET @a = f()", "DO f()")] == [1235] * 4
+    assert run(client, "SET system_versioning_asof = DEFAULT", "SELECT f()") == [(None,)]
+
+
 def test_inet6_has_one_spelling(client):
     spelled = {"1:0:2:3:4:5:6:7": "1::2:3:4:5:6:7", "::102:304": "::1.2.3.4", "0::1": "::1"}
     run(client, "CREATE TABLE t (ip INET6 PRIMARY KEY, e INET6 ENCRYPTED, d INET6 ENCRYPTED DETERMINISTIC UNIQUE)")
