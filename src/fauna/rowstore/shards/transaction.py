@@ -269,7 +269,7 @@ class ShardedTransaction:
         try:
             yield
             self._check_unique_values(len(self._unchecked))
-            self._raise_counters()
+            self.raise_counters()
             self._count_moves()
             kept = True
         finally:
@@ -349,7 +349,8 @@ class ShardedTransaction:
         """Note a value that was written to an AUTO_INCREMENT column."""
         self._highest_ids[table.id] = table, max(value, self._highest_ids.get(table.id, (table, 0))[1])
 
-    def _raise_counters(self) -> None:
+    def raise_counters(self) -> None:
+        """Raise the shared AUTO_INCREMENT counters past the noted values."""
         while self._highest_ids:
             self.node.counters.raise_past(*self._highest_ids.popitem()[1])
 
@@ -358,7 +359,7 @@ class ShardedTransaction:
         if lacks_value(columns, row):
             return 0
         self.pinned.await_ddl(table)
-        self._raise_counters()
+        self.raise_counters()
         settings = self.store.settings
         step, offset = settings["auto_increment_increment"], settings["auto_increment_offset"]
         return self.node.counters.reserve(table, count, lowest, step, offset)

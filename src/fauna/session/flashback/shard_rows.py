@@ -104,6 +104,7 @@ class ShardRows:
         if layout.table.auto_column is not None and isinstance(self._transaction, ShardedTransaction):
             for value in [self._values(row)[layout.auto] for row in added]:
                 self._transaction.note_id(layout.table, from_unsigned(value) if isinstance(value, bytes) else int(value))
+            self._transaction.raise_counters()
         if self._branch.notes_keys:
             raise unsupported("FLASHBACK while rows are moving between shards; try again when the move has finished")
 
