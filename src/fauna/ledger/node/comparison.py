@@ -15,6 +15,7 @@ import apsw
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store as records
+from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.chain import encoding
 from fauna.chain.encoding import Change, Malformed, decode_change, encode_row
 from fauna.chain.merkle import Frontier, leaf_hash
@@ -110,6 +111,10 @@ class Comparison:
 
     def _is_changing(self, form: LedgerTable, since_us: int) -> bool:
         state, catalog = self._store.committed
+        # The copy of an empty table ends without a block, so its gap can be over although it ends after the latest block.
+        ended = "SELECT max(end_us) FROM fauna_gaps WHERE table_id = ?1 AND end_us <> ?2"
+        ((ended_us,),) = self._ledger.execute(ended, (form.table.id, CURRENT)).fetchall()
+        since_us = max(since_us, int(ended_us or 0))
         gaps = self._store.query("SELECT 1 FROM fauna_gaps WHERE table_id = ?1 AND end_us > ?2", form.table.id, since_us)
         return bool(gaps) or form.name in state.effects or catalog.table_by_id(form.table.id) != form.table
 
