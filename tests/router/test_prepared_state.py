@@ -109,6 +109,7 @@ def test_single_and_bulk_executions_share_their_types(group, client):
             raw.ask(protocol.COM_STMT_BULK_EXECUTE, number + typed + DOUBLE + b"\0" + double(2.5))
             raw.ask(protocol.COM_STMT_EXECUTE, single + b"\0" + double(3.5))
             fail_over(group)
+            raw.query("SELECT COUNT(*) FROM relay.t")  # a read is retried if the node has not noticed the lost connection yet
             raw.ask(protocol.COM_STMT_BULK_EXECUTE, number + b"\0\0" + b"\0" + double(4.5))
         assert run(client, "SELECT v FROM t ORDER BY id") == [(1,), (2.5,), (3.5,), (4.5,)]
     finally:
