@@ -13,15 +13,12 @@ from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Column, Table
 from fauna.errors import SqlError, error
-from fauna.shard.shard import Counted, Statements, Transaction
+from fauna.shard.shard import RAISE_AUTO_INCREMENT, Counted, Statements, Transaction
 from fauna.sqltypes import INT64_MAX, INTEGERS, UINT64_MAX, from_unsigned, integer_range
 
 DOUBLE_LIMIT: Final = 1 << 53
 INTERVAL_DOUBLINGS_MAX: Final = 15
 _TEMPORARY_COUNTERS_MAX: Final = 10_000
-_RAISE: Final = (
-    "INSERT INTO auto_increment(next, table_id) VALUES (?1, ?2) ON CONFLICT(table_id) DO UPDATE SET next = max(next, ?1)"
-)
 Mark = tuple[int, int, int, int, int, int]
 """A snapshot of a statement's AUTO_INCREMENT allocation state."""
 
@@ -239,7 +236,7 @@ class AutoIncrement:
 
     def kept_with(self, table: Table, number: int) -> Counted:
         """Return the write that saves the counter in the transaction of the row with this number."""
-        return Counted("auto_increment", table.id, _RAISE, (number + 1, table.id))
+        return Counted("auto_increment", table.id, RAISE_AUTO_INCREMENT, (number + 1, table.id))
 
     def _read(self, table: Table, transaction: Transaction, shards: int) -> Counter:
         column = table.auto_column

@@ -128,6 +128,12 @@ class RowChange:
     rowid: int | None
 
 
+RAISE_AUTO_INCREMENT: Final = (
+    "INSERT INTO auto_increment(next, table_id) VALUES (?1, ?2) ON CONFLICT(table_id) DO UPDATE SET next = max(next, ?1)"
+)
+"""Parameters: the next value and the table ID.  The counter never falls, because no lock keeps others from raising it first."""
+
+
 class Counted(NamedTuple):
     """A row of a counter table, and the statement that advances it."""
 

@@ -1,7 +1,7 @@
 """Spilled write sets, with which a transaction that is too large for row locks still lets others write.
 
 Such a transaction keeps no row values in memory, but its future block has every change, mostly in a temporary file. When another
-writer takes the write lock, the engine rolls back and that block becomes the write set. Replaying it seals the changes anew.
+writer takes the write lock, the engine rolls back and that block becomes the write set. Replaying it seals the changes again.
 Table locks keep the rows as they were meanwhile.
 """
 
@@ -13,6 +13,7 @@ from typing import Final
 from apsw import no_change
 
 from fauna.chain.encoding import DELETE, INSERT, decode_change, varint
+from fauna.shard.shard import RAISE_AUTO_INCREMENT
 from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change
 from fauna.shard.sqlite.writer import Writer
 from fauna.sqltypes import Stored
@@ -20,10 +21,6 @@ from fauna.sqltypes import Stored
 _BATCH_ROWS: Final = 256
 _BATCH_BYTES: Final = 1 << 20
 _COUNTERS: Final = "auto_increment"
-# Others may have raised a counter meanwhile, because no lock covers it.
-_RAISE_COUNTER: Final = (
-    f"INSERT INTO {_COUNTERS}(table_id, next) VALUES (?1, ?2) ON CONFLICT(table_id) DO UPDATE SET next = max(next, ?2)"
-)
 
 
 def is_spillable(writer: Writer, table: str) -> bool:
@@ -72,7 +69,9 @@ class SpilledWrites:
         change = decode_change(encoded)
         table, rowid, after = change.table, change.key, change.row_after
         if table == _COUNTERS:
-            return STATEMENT, table, 0, 0, _RAISE_COUNTER, after
+            assert after is not None
+            table_id, next_value = after
+            return STATEMENT, table, 0, 0, RAISE_AUTO_INCREMENT, (next_value, table_id)
         if change.kind in (INSERT, DELETE):
             return self._writer.shapes.freeze((table, "INSERT" if change.kind == INSERT else "DELETE", rowid, rowid, None, after))
         return self._writer.shapes.freeze((table, "UPDATE", rowid, rowid, None, _differences(change.row_before, after)))
