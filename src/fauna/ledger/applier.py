@@ -232,9 +232,8 @@ class Applier:
             raise Mismatch("the table does not exist in the ledger")
         try:
             if isinstance(relation, Table):
-                writer = TableWriter(
-                    catalog, relation, logged, partial(self._statements.programs.may_contain, SWITCHES_CHECKS, catalog)
-                )
+                switches_checks = partial(self._statements.programs.may_contain, SWITCHES_CHECKS, catalog)
+                writer = TableWriter(catalog, relation, logged, self._state.uncomputed.get(name, ()), switches_checks)
             else:
                 writer = SequenceWriter(relation, logged)
         except LayoutMismatch as problem:

@@ -21,8 +21,8 @@ def correctable(target: Target, definitions: dict[Name, Definition]) -> dict[Nam
     """Return the source's definitions of the tables that differ only in what `correct` can change."""
     return {
         name: theirs
-        for name, (_, theirs, _) in definitions.items()
-        if isinstance(theirs, Table) and isinstance(ours := target.catalog.relation(*name), Table)
+        for name, definition in definitions.items()
+        if isinstance(theirs := definition.relation, Table) and isinstance(ours := target.catalog.relation(*name), Table)
         if has_same_layout(ours, theirs) and not is_same(ours, theirs)
     }
 

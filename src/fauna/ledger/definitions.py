@@ -9,6 +9,7 @@ from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Column, Database, ForeignKey, Index, Relation, Sequence, Table
 from fauna.importing.definitions import from_mysql, make
 from fauna.ledger.errors import CannotFollow
+from fauna.ledger.generated_columns import stored_generated, with_ordinary_columns
 from fauna.ledger.lost_members import with_known_members
 from fauna.ledger.source import Listing, Source, is_transient
 from fauna.ledger.state import Name, State, listed
@@ -30,6 +31,7 @@ class Definition(NamedTuple):
     statements: list[str]
     relation: Relation
     notes: list[str]
+    uncomputed: tuple[str, ...] = ()  # see `State.uncomputed`
 
 
 def qualified(name: Name) -> str:
@@ -71,7 +73,10 @@ class Translator:
             text, lost = from_mysql(text)
             notes += lost
         try:
-            definition = self._drafted(name, text, notes)
+            definition = self._drafted(name, text, list(notes))
+            if name in self._state.uncomputed and isinstance(definition.relation, Table):
+                uncomputed = tuple([column.name for column in stored_generated(definition.relation)])
+                definition = self._drafted(name, with_ordinary_columns(text), notes)._replace(uncomputed=uncomputed)
         except Error as problem:
             raise _refusal(name, problem.message) from None
         if isinstance(definition.relation, Table):
@@ -197,8 +202,8 @@ def _storage(held: SqlType) -> object:
 
 def _layout(table: Table) -> object:
     columns = [
-        (each.name, _storage(each.sql_type), each.declared, each.nullable, each.auto_increment, bool(each.generated), each.stored,
-         each.invisible)
+        (each.name, _storage(each.sql_type), each.declared, each.nullable, each.auto_increment,
+         bool(each.generated) and not each.stored, each.invisible)
         for each in table.columns
     ]  # fmt: skip
     return columns, table.collation, table.partitioning

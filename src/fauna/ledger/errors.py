@@ -19,3 +19,11 @@ class Mismatch(FaunaError):
 
 class Closing(Exception):
     """The signal that the ledger is being closed."""
+
+
+class OtherGeneratedValue(Mismatch):
+    """A STORED generated column of the table `name` has another value here than on the source."""
+
+    def __init__(self, name: tuple[str, str]) -> None:
+        super().__init__("FaunaDB computes another value than the source for a STORED generated column")
+        self.name = name

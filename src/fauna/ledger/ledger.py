@@ -18,12 +18,13 @@ from fauna.errors import FaunaError, StartError
 from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
 from fauna.ledger.applier import Applier, fingerprint
-from fauna.ledger.errors import CannotFollow, Closing, RowsRefused
+from fauna.ledger.errors import CannotFollow, Closing, OtherGeneratedValue, RowsRefused
+from fauna.ledger.generated_columns import promotion_obstacle
 from fauna.ledger.preflight import reserved_databases, server_problems
 from fauna.ledger.programs import disable_finished_events
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
-from fauna.ledger.state import State, listed, load_state
+from fauna.ledger.state import Name, State, listed, load_state
 from fauna.ledger.target import Target
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
@@ -65,7 +66,7 @@ class Ledger:
         self._state = state = load_state(target.shard)
         ignored = state.ignored if options.ignored is None else options.ignored
         if options.recopy or ignored != state.ignored:
-            state.ignored = ignored
+            state.ignored, state.uncomputed = ignored, {} if options.recopy else state.uncomputed
             self._start_over()
         target.enforce_checks(False)
         self._source: Source | None = None
@@ -131,6 +132,9 @@ class Ledger:
         if errno == _CANNOT_SEND and _PURGED.search(str(problem)):
             log.warning("the source has purged binlogs that were not read yet; everything will be copied again")
             self._start_over()
+        elif isinstance(problem, OtherGeneratedValue) and problem.name not in self._state.uncomputed:
+            self._stop_computing(problem.name)
+            return
         elif isinstance(problem, RowsRefused) and self._refusals < _REFUSALS_MAX and self._readable.is_set():
             self._refusals += 1
             log.warning("a copy failed; retrying: %s", problem)
@@ -150,6 +154,13 @@ class Ledger:
 
     def _start_over(self) -> None:
         self._state.copies_all = True
+        self._state.save(self._target.writer)
+        self._target.commit()
+
+    def _stop_computing(self, name: Name) -> None:
+        log.warning("%s: its STORED generated columns become ordinary columns that hold the source's values", listed([name]))
+        self._state.uncomputed[name] = []  # the copy names the columns
+        self._state.mark_stale({name}, self._target.catalog)
         self._state.save(self._target.writer)
         self._target.commit()
 
@@ -205,7 +216,10 @@ class Ledger:
         """Update the status between two groups."""
         state = self._state
         self._phase = FOLLOWING if state.is_consistent else COPYING
-        self._position, self._error = state.position, (0, "")
+        obstacle = promotion_obstacle(state.uncomputed) if self._options.promote and state.uncomputed else ""
+        if obstacle and obstacle != self._error[1]:
+            log.error("%s", obstacle)
+        self._position, self._error = state.position, (_UNKNOWN_ERROR if obstacle else 0, obstacle)
         if not state.stale:
             self._retry_s = _RETRY_MIN_S
         if not state.is_incomplete and not self._readable.is_set():
@@ -257,7 +271,7 @@ class Ledger:
 
     def _promote_if_finished(self, source: Source) -> None:
         state = self._state
-        if not state.is_consistent or source.value("SELECT @@global.read_only") in ("0", "OFF"):
+        if not state.is_consistent or state.uncomputed or source.value("SELECT @@global.read_only") in ("0", "OFF"):
             return
         if source.rows("XA RECOVER") or source.is_replicating() or state.position.lacks(source.position()):
             return

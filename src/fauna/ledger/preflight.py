@@ -76,10 +76,11 @@ def preflight(source: Source, target: Target, state: State) -> Findings:
     tables, translator = source.tables(state), Translator(source, target, state)
     for name in sequences_first(tables):
         try:
-            _, relation, changes = translator.read(name, tables[name])
-            notes += changes
-            if isinstance(relation, Table) and any(column.generated for column in relation.declared_columns):
-                notes.append(f"{listed([name])}: FaunaDB computes its generated columns, and does not compare them")
+            definition = translator.read(name, tables[name])
+            notes += definition.notes
+            columns = definition.relation.declared_columns if isinstance(definition.relation, Table) else ()
+            if any(column.generated and not column.stored for column in columns):
+                notes.append(f"{listed([name])}: FaunaDB computes its VIRTUAL columns, and does not compare them")
         except CannotFollow as refusal:
             problems.append(str(refusal))
         except Error as problem:

@@ -54,6 +54,8 @@ class Refresh:
             self._commit()  # after a crash, the altered tables must be stale
             correct(target, differing)
         self._define(definitions)
+        state.uncomputed = {name: each for name, each in state.uncomputed.items() if name not in state.stale - self._postponed}
+        state.uncomputed |= {name: list(each.uncomputed) for name, each in definitions.items() if each.uncomputed}
         self._copy_programs()
         names = sorted(definitions, key=lambda name: not self._tables[name].needs_lock)
         for done, name in enumerate(names):

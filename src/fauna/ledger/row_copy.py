@@ -19,7 +19,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import set_text
 from fauna.ledger.definitions import qualified
 from fauna.ledger.source import Source
-from fauna.ledger.table_writer import Inserter, written_columns
+from fauna.ledger.table_writer import Inserter, source_columns
 from fauna.ledger.target import Target
 from fauna.rowstore.values import Codec
 from fauna.shard.spool import Spool
@@ -63,7 +63,7 @@ def _binary_member(column: Column, decode: Convert, raw: bytes) -> Stored:
 
 def source_batches(source: Source, table: Table) -> Iterator[list[Row]]:
     """Yield the source's rows as stored values, in bounded batches."""
-    selected, decoders = zip(*[_checked_selection(column) for column in written_columns(table)], strict=True)
+    selected, decoders = zip(*[_checked_selection(column) for column in source_columns(table)], strict=True)
     batch: list[Row] = []
     size = 0
     for raw in source.link.raw_rows(f"SELECT {', '.join(selected)} FROM {qualified((table.schema, table.name))}", stored=True):
@@ -81,7 +81,7 @@ def is_empty(target: Target, table: Table) -> bool:
 
 def copy_rows(target: Target, table: Table, batches: Iterable[list[Row]], inserted: Callable[[int], None]) -> None:
     """Make the table hold exactly these rows, in the target's transaction. `inserted` is told the size of each batch."""
-    inserter = Inserter(table)
+    inserter = Inserter(table, source_columns(table))
     target.context.foreign_key_checks = False
     for batch in batches if is_empty(target, table) else _after_deleting_others(target, table, batches):
         inserter.insert(target.writer, batch)
@@ -101,7 +101,7 @@ def _after_deleting_others(target: Target, table: Table, batches: Iterable[list[
         scratch.execute(_TAKE, (digest(row),))
         return bool(scratch.changes())
 
-    select = f"SELECT rowid, {', '.join([column.physical for column in written_columns(table)])} FROM {table.physical}"
+    select = f"SELECT rowid, {', '.join([column.physical for column in source_columns(table)])} FROM {table.physical}"
     with closing(apsw.Connection("")) as scratch, closing(Spool()) as missing:
         scratch.execute("BEGIN; CREATE TABLE ours (digest BLOB, id INTEGER, PRIMARY KEY (digest, id)) WITHOUT ROWID")
         with closing(target.shard.autocommit_query(select, (), inline=False)) as rows:

@@ -86,4 +86,8 @@ def promote(settings: Settings) -> None:
             raise StartError(
                 f"the copy of {listed(state.stale) or 'the source'} is not complete", "run faunadb follow to resume it"
             )
+        if state.uncomputed:
+            log.warning(
+                "the STORED generated columns of %s are ordinary columns here; writes do not set them", listed(state.uncomputed)
+            )
         instance.promote_ledger()

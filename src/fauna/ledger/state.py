@@ -31,6 +31,7 @@ class State:
     stale          the objects that must be copied again
     compared       the tables whose definitions matched the source's at `compared_at`, until that position is reached; DDL up to
                    there may have hidden a difference
+    uncomputed     by table, the STORED generated columns that are ordinary columns here; see `generated_columns`
     ignored        patterns for the `database.table` names that are not followed
     """
 
@@ -45,6 +46,7 @@ class State:
     ignored: tuple[str, ...] = ()
     compared: frozenset[Name] = frozenset()
     compared_at: Position | None = None
+    uncomputed: dict[Name, list[str]] = field(default_factory=dict)
 
     @property
     def needs_copy(self) -> bool:
@@ -85,7 +87,7 @@ class State:
         positions = {name: str(value) for name in _POSITIONS if (value := getattr(self, name)) is not None}
         others = {
             "last": self.last, "copies_all": self.copies_all, "is_incomplete": self.is_incomplete, "stale": sorted(self.stale),
-            "ignored": self.ignored, "compared": sorted(self.compared),
+            "ignored": self.ignored, "compared": sorted(self.compared), "uncomputed": sorted(self.uncomputed.items()),
         }  # fmt: skip
         return json.dumps(positions | {name: value for name, value in others.items() if value})
 
@@ -103,6 +105,7 @@ def load_state(shard: Shard) -> State:
     stored = json.loads(str(document))
     stored |= {name: Position.parse(stored[name]) for name in _POSITIONS if name in stored}
     stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared")}
+    stored["uncomputed"] = {tuple(name): columns for name, columns in stored.get("uncomputed", ())}
     stored["ignored"] = tuple(stored.get("ignored", ()))
     return State(**stored)
 

@@ -17,6 +17,7 @@ from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions
 from fauna.ledger.definitions import ENGINES, Translator, has_same_structure
 from fauna.ledger.errors import CannotFollow
+from fauna.ledger.generated_columns import renamed
 from fauna.ledger.generated_ddl import ROWS_FOLLOW, as_written, has_fragile_text, may_be_lossy, readings, text_of
 from fauna.ledger.inner_statements import InnerStatements
 from fauna.ledger.row_copy import is_empty
@@ -95,7 +96,7 @@ class StatementApplier:
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
         is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
         is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
-        is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared))
+        is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared | set(self._state.uncomputed)))
         is_inexact = is_inexact or may_be_lossy(logged, statement, in_group=in_group)
         if reason := self._obstacle(query, statement, names):
             self._mark_stale(names, reason)
@@ -117,7 +118,7 @@ class StatementApplier:
         """Mark the tables whose values the source may have changed by copying them."""
         for name in self._mentioned(query, text):
             table = self._target.catalog.relation(*name)
-            if isinstance(table, Table) and (has_settings or not survives_copy(query, table)):
+            if isinstance(table, Table) and (has_settings or name in self._state.uncomputed or not survives_copy(query, table)):
                 self._mark_stale({name}, "OPTIMIZE TABLE may have changed values, which the source does not log")
 
     def _drafted(self, text: str) -> Catalog | None:
@@ -258,6 +259,7 @@ class StatementApplier:
             if compare is not None:
                 compare(after)
             self._state.mark_stale(self._state.stale, after)
+            self._state.uncomputed = renamed(self._state.uncomputed, before, after)
             record(writer)
 
         try:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import replace
+from itertools import islice, repeat
 from typing import Final
 
 from fauna.binlog.events import Rows
@@ -10,39 +12,56 @@ from fauna.binlog.rows import RowDecoder
 from fauna.binlog.table_map import TableMap
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Sequence, Table
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
-from fauna.ledger.errors import Mismatch
+from fauna.ledger.errors import Mismatch, OtherGeneratedValue
+from fauna.ledger.generated_columns import stored_generated
 from fauna.ledger.unlogged_effects import acting_keys, lacks_parent_index, may_have_several_parents
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
-from fauna.shard.shard import Into, Statements
+from fauna.shard.shard import Into, Statements, Written
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
 
 _BULK_ROWS_MIN: Final = 16
 _VIOLATIONS: Final = {UniqueViolation: "a unique key", NotNullViolation: "NOT NULL", RaisedByTrigger: "a foreign key"}
 
 
-def written_columns(table: Table) -> list[Column]:
-    """Return the columns whose values come from the source. The ledger computes the generated ones."""
-    return [column for column in table.columns if not column.generated]
+def source_columns(table: Table) -> list[Column]:
+    """Return the columns that a copy reads. The ledger computes the generated ones among them too, and compares the values."""
+    return [column for column in table.columns if not column.generated or column.stored]
+
+
+def _are_equal(numbered: list[tuple[int, Column]]) -> str:
+    """Return the condition that columns hold exactly the parameters with their numbers. It uses no index."""
+    held = [f"+{each.physical}" + (" COLLATE BINARY" if each.sql_type.kind in CHARS else "") for _, each in numbered]
+    return f"+(({', '.join(held)}) IS ({', '.join([f'?{number}' for number, _ in numbered])}))"
+
+
+def _returning(columns: list[Column], first: int) -> str:
+    """Return the clause that compares the generated ones of these columns, whose parameters start at `first`; '' if none is."""
+    numbered = [(number, each) for number, each in enumerate(columns, first) if each.generated]
+    return f" RETURNING {_are_equal(numbered)}" if numbered else ""
+
+
+def _must_agree(table: Table, written: Written) -> None:
+    if not all(is_equal for (is_equal,) in written.rows):
+        raise OtherGeneratedValue((table.schema, table.name))
 
 
 class Inserter:
-    """The writer of new rows, which have the values of `written_columns`."""
+    """The writer of new rows, which have the values of `columns`. It compares those of generated columns."""
 
-    def __init__(self, table: Table) -> None:
-        columns = written_columns(table)
-        self._table_id = table.id
-        self._into = Into(table.physical, tuple([column.physical for column in columns]))
-        markers = ", ".join([f"?{number + 1}" for number in range(len(columns))])
-        values = f"({', '.join(self._into.columns)}) VALUES ({markers})" if columns else "DEFAULT VALUES"
-        self._sql = f"INSERT INTO {table.physical} {values}"
+    def __init__(self, table: Table, columns: list[Column]) -> None:
+        written = {column.physical: f"?{number}" for number, column in enumerate(columns, 1) if not column.generated}
+        self._table, self._compares = table, len(written) < len(columns)
+        self._into = Into(table.physical, tuple(written))
+        values = f"({', '.join(written)}) VALUES ({', '.join(written.values())})" if written else "DEFAULT VALUES"
+        self._sql = f"INSERT INTO {table.physical} {values}{_returning(columns, 1)}"
         self.auto_place = next((place for place, column in enumerate(columns) if column.auto_increment), None)
 
     def insert(self, writer: Statements, rows: list[Row]) -> None:
-        if len(rows) >= _BULK_ROWS_MIN:
+        if len(rows) >= _BULK_ROWS_MIN and not self._compares:
             writer.write_many(self._sql, rows, self._into)
         else:
             for row in rows:
-                writer.write(self._sql, row)
+                _must_agree(self._table, writer.write(self._sql, row))
         self.advance_counter(writer, rows)
 
     def advance_counter(self, writer: Statements, rows: Iterable[Row]) -> None:
@@ -50,7 +69,7 @@ class Inserter:
         if self.auto_place is not None:
             values = [row[self.auto_place] or 0 for row in rows]
             highest = max([INT64_MAX if isinstance(value, bytes) else int(value) for value in values], default=0)
-            raise_counter(writer, self._table_id, highest + 1)
+            raise_counter(writer, self._table.id, highest + 1)
 
 
 def raise_counter(writer: Statements, table_id: int, next_id: int) -> None:
@@ -60,17 +79,29 @@ def raise_counter(writer: Statements, table_id: int, next_id: int) -> None:
 class TableWriter:
     """The writer of one table's row events. Its statements match only a row that equals the before-image exactly.
 
+    The columns that the source generates are *derived*. A before-image does not identify a row by them, because MariaDB may
+    compute them again for it.
+
+    uncomputed       the names of the derived columns that are ordinary ones here
     switches_checks  tells whether a trigger or a function may change foreign_key_checks"""
 
-    def __init__(self, catalog: Catalog, table: Table, logged: TableMap, switches_checks: Callable[[], bool]) -> None:
+    def __init__(
+        self, catalog: Catalog, table: Table, logged: TableMap, uncomputed: Collection[str], switches_checks: Callable[[], bool]
+    ) -> None:
         self._switches_checks = switches_checks
         self.relation = table
         self.catalog = catalog
-        self._decoder = RowDecoder(logged, table.declared_columns)
-        self._inserter = Inserter(table)
-        self._names = [column.physical for column in written_columns(table)]
-        self._places = {column.name.lower(): place for place, column in enumerate(written_columns(table))}
-        self._where = _exact_row(table)
+        declared = table.declared_columns
+        self._derived = derived = stored_generated(table) or [each for each in declared if each.name in uncomputed]
+        self._derived_bits = sum([1 << place for place, each in enumerate(declared) if each in derived])
+        self._is_uncomputed = bool(uncomputed)
+        given = [each for each in declared if not each.generated and each not in derived]
+        self._decoder = RowDecoder(logged, [replace(each, generated="?") if each in derived else each for each in declared])
+        self._derived_decoder = RowDecoder(logged, None, [each if each in derived else None for each in declared])
+        self._inserter = Inserter(table, [*given, *derived])
+        self._names = [column.physical for column in given]
+        self._places = {column.name.lower(): place for place, column in enumerate(given)}
+        self._where = _exact_row(table, given, any_of_equal=not uncomputed)
 
     def apply(self, writer: Statements, event: Rows) -> None:
         """Apply an event, or raise Mismatch after applying a part of it."""
@@ -79,17 +110,27 @@ class TableWriter:
         shared = [key for key in keys if event.cascades and may_have_several_parents(self.relation, key)]
         try:
             if event.operation == "INSERT":
-                self._inserter.insert(writer, list(images))
+                derived = self._derived_values(event)
+                self._inserter.insert(writer, [(*row, *next(derived)) for row in images] if self._derived else list(images))
             elif event.operation == "DELETE":
                 for before in images:
                     self._change(writer, f"DELETE FROM {self.relation.physical}", before)
                     self._check_actions(writer, keys, shared, before, None)
             else:
+                derived = islice(self._derived_values(event), 1, None, 2)
                 for before, after in zip(images, images, strict=True):
-                    self._update(writer, before, after)
+                    self._update(writer, before, after, next(derived))
                     self._check_actions(writer, keys, shared, before, after)
         except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
             raise Mismatch(f"a logged {event.operation} violates {_VIOLATIONS[type(problem)]}") from None
+
+    def _derived_values(self, event: Rows) -> Iterator[Row]:
+        """Yield the derived values of each image, or () if the source has omitted them, as MariaDB 11.8 does in an UPDATE."""
+        if self._derived and all(present & self._derived_bits == self._derived_bits for present in event.present):
+            return self._derived_decoder.images(event)
+        if self._derived and (self._is_uncomputed or event.operation == "INSERT"):
+            raise Mismatch(f"a logged {event.operation} lacks the values of its STORED generated columns")
+        return repeat(())
 
     def _check_actions(
         self, writer: Statements, keys: list[ForeignKey], shared: list[ForeignKey], before: Row, after: Row | None
@@ -109,32 +150,40 @@ class TableWriter:
                 if list(writer.query(sql, tuple(values), (), inline=False)):
                     raise Mismatch(f"the rows of the foreign key {key.name} have several parents")
 
-    def _update(self, writer: Statements, before: Row, after: Row) -> None:
+    def _update(self, writer: Statements, before: Row, after: Row, derived: Row) -> None:
         if not after:  # the table has only generated columns
             return
         changed = [place for place, value in enumerate(after) if value != before[place]] or [0]
-        assigned = ", ".join([f"{self._names[place]} = ?{number}" for number, place in enumerate(changed, len(before) + 1)])
-        self._change(writer, f"UPDATE {self.relation.physical} SET {assigned}", (*before, *[after[place] for place in changed]))
+        names, returning = [self._names[place] for place in changed], ""
+        if self._is_uncomputed:
+            names += [column.physical for column in self._derived]
+        elif derived:
+            returning = _returning(self._derived, len(before) + len(changed) + 1)
+        assigned = ", ".join([f"{name} = ?{number}" for number, name in enumerate(names, len(before) + 1)])
+        params = (*before, *[after[place] for place in changed], *derived)
+        self._change(writer, f"UPDATE {self.relation.physical} SET {assigned}", params, returning)
         if self._inserter.auto_place in changed:
             self._inserter.advance_counter(writer, [after])
 
-    def _change(self, writer: Statements, head: str, params: Row) -> None:
-        if writer.write(f"{head} WHERE {self._where}", params).changes != 1:
+    def _change(self, writer: Statements, head: str, params: Row, returning: str = "") -> None:
+        written = writer.write(f"{head} WHERE {self._where}{returning}", params)
+        if written.changes != 1:
             raise Mismatch("a row that the source changed is missing or has other values")
+        _must_agree(self.relation, written)
 
 
-def _exact_row(table: Table) -> str:
-    """Return the condition for one row with the values ?1, ?2 …. Only key columns are compared in a way that uses an index."""
-    columns = written_columns(table)
+def _exact_row(table: Table, columns: list[Column], *, any_of_equal: bool) -> str:
+    """Return the condition for the row with the values ?1, ?2 …. Only key columns are compared in a way that uses an index.
+
+    If several rows have them, it matches one if `any_of_equal`, and otherwise none."""
+    chosen = "rowid" if any_of_equal else "iif(count(*) = 1, rowid, NULL)"
     if not columns:  # all rows are equal
-        return f"rowid = (SELECT rowid FROM {table.physical} LIMIT 1)"
+        return f"rowid = (SELECT {chosen} FROM {table.physical} LIMIT 1)"
     keys = [table.primary_key] if table.primary_key else table.indexes
     indexed = {part.column.lower() for key in keys for part in key.parts}
     terms = [f"{each.physical} IS ?{number}" for number, each in enumerate(columns, 1) if each.name.lower() in indexed]
-    held = ", ".join([f"+{each.physical}" + (" COLLATE BINARY" if each.sql_type.kind in CHARS else "") for each in columns])
-    terms.append(f"+(({held}) IS ({', '.join([f'?{number + 1}' for number in range(len(columns))])}))")
-    condition = " AND ".join(terms)
-    return condition if table.primary_key else f"rowid = (SELECT rowid FROM {table.physical} WHERE {condition} LIMIT 1)"
+    condition = " AND ".join([*terms, _are_equal(list(enumerate(columns, 1)))])
+    return condition if table.primary_key else f"rowid = (SELECT {chosen} FROM {table.physical} WHERE {condition} LIMIT 1)"
 
 
 class SequenceWriter:

@@ -13,6 +13,7 @@ from fauna.binlog.query import Query
 from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of
 from fauna.catalog.schema import Column, Table
 from fauna.ledger.alterations import keeps_rows
+from fauna.ledger.generated_columns import stored_generated
 from fauna.parser import ast
 from fauna.sqltypes import BYTES, CHARS, INTEGERS, Kind
 
@@ -50,7 +51,7 @@ def has_common_modes(query: Query) -> bool:
 def survives_copy(query: Query, table: Table) -> bool:
     """Return whether the source keeps every value if it copies a table with a statement's settings."""
     modes, engine = set(query.sql_mode.split(",")), table.engine.lower()
-    if engine not in _ENGINES or not has_common_modes(query):
+    if engine not in _ENGINES or not has_common_modes(query) or stored_generated(table):
         return False
     is_strict = engine == "innodb" and bool(modes & _STRICT_MODES)  # the statement then fails instead of zeroing a date
     if modes & _DATE_MODES and not is_strict and any(column.sql_type.kind in _DATES for column in table.columns):

@@ -1,0 +1,93 @@
+"""STORED generated columns: the ledger holds the source's values, also where FaunaDB would compute others."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.harness import faunadb
+from tests.harness.server import Server
+from tests.ledger.pair import Pair, followed, run
+
+TABLE = (
+    "CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED, n INT, v INT AS (n + 1), KEY (day));"
+)
+UTC, EAST = "SET time_zone = '+00:00';", "SET time_zone = '+09:00';"
+EARLY = "INSERT INTO t (id, at, n) VALUES ({}, '2020-01-02 03:00:00', 1);"
+
+
+def is_generated(pair: Pair, table: str = "t") -> bool:
+    return " STORED" in pair.ledger.query(f"SHOW CREATE TABLE d.{table}")[0][1]
+
+
+@pytest.mark.parametrize(
+    ("held", "expression"),
+    [("INT", "n * 2"), ("BIGINT UNSIGNED", "~n"), ("DECIMAL(30,10)", "n / 8"), ("DOUBLE", "n / 3e0"), ("FLOAT", "n / 3e0"),
+     ("CHAR(9) CHARSET latin1", "CONCAT(s, ' ')"), ("BINARY(20)", "UNHEX(HEX(s))"), ("DATETIME(3)", "d + INTERVAL n SECOND"),
+     ("TIME", "SEC_TO_TIME(n)"), ("ENUM('a', 'b')", "IF(n > 5, 'a', 'b')"), ("BIT(8)", "n & 255"), ("JSON", "JSON_ARRAY(n, s)")],
+)  # fmt: skip
+def test_equal_values_need_no_copy(pair: Pair, held: str, expression: str) -> None:
+    values = ", ".join([f"({n}, 'é{n}', '2020-01-01')" for n in range(20)])
+    pair.follow(
+        f"CREATE TABLE t (n INT, g {held} AS ({expression}) STORED, s VARCHAR(5), d DATETIME);"
+        f"INSERT INTO t (n, s, d) VALUES {values}, (NULL, NULL, NULL); UPDATE t SET n = n + 7; DELETE FROM t WHERE n < 9"
+    )
+    pair.follow("ALTER TABLE t ADD x INT", copies=True)
+    assert is_generated(pair)
+
+
+@pytest.mark.parametrize("write", [EARLY.format(2), "UPDATE t SET at = '2020-01-02 03:00:00'"], ids=["INSERT", "UPDATE"])
+def test_a_value_from_another_time_zone_is_kept_with_the_history(pair: Pair, write: str) -> None:
+    omits_updates = pair.source.name == "mariadb118"
+    if omits_updates and write.startswith("UPDATE"):
+        pytest.skip("MariaDB 11.8 does not log the generated values of an UPDATE")
+    pair.follow(UTC + TABLE + EARLY.format(1))
+    before = pair.ledger.query("SELECT NOW(6)")[0][0]
+    pair.follow(EAST + write, copies=True)
+    assert not is_generated(pair)
+    assert pair.ledger.query(f"SELECT id, v FROM d.t FOR SYSTEM_TIME AS OF '{before}'") == ((1, 2),)
+    pair.follow(EAST + EARLY.format(3) + UTC + EARLY.format(4) + "DELETE FROM t WHERE id = 2")
+    pair.follow(UTC + "UPDATE t SET at = at + INTERVAL 20 HOUR WHERE id = 3", copies=omits_updates)
+    pair.follow(UTC + "RENAME TABLE t TO u; ALTER TABLE u ADD hour INT AS (HOUR(at)) STORED", copies=True)
+    pair.follow(EAST + "UPDATE u SET at = at + INTERVAL 1 HOUR", copies=omits_updates)
+    assert pair.ledger.query(f"SELECT id FROM d.t FOR SYSTEM_TIME AS OF '{before}'") == ((1,),)
+    pair.follow("DROP TABLE u", copies=True)
+    pair.follow(UTC + TABLE.replace("TABLE t", "TABLE u"))
+    assert is_generated(pair, "u")
+
+
+def test_rows_that_differ_only_in_a_generated_value(pair: Pair) -> None:
+    insert = "INSERT INTO t (at) VALUES (FROM_UNIXTIME(1577901600));"
+    pair.follow("CREATE TABLE t (at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED);" + UTC + insert + EAST + insert, copies=True)
+    pair.follow("DELETE FROM t LIMIT 1", copies=True)
+
+
+def test_a_column_that_is_added_in_a_session_with_other_settings(pair: Pair) -> None:
+    pair.follow("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
+    pair.follow("SET div_precision_increment = 0; ALTER TABLE t ADD g DOUBLE AS (CONCAT(n / 3)) STORED", copies=True)
+
+
+def test_promotion_waits_until_the_source_has_no_such_column(source: Server) -> None:
+    run(source, TABLE + EAST + EARLY.format(1))
+    with followed(source, "--promote") as pair:
+        pair.must_be_equal()
+        source.query("SET GLOBAL read_only = ON")
+        try:
+            assert "STORED columns of d.t" in pair.wait(lambda status: status["last_error"])["last_error"]
+            pair.follow(EAST + EARLY.format(2))
+            run(source, "ALTER TABLE t MODIFY day DATE")
+            pair.wait(lambda status: not status)
+        finally:
+            source.query("SET GLOBAL read_only = OFF")
+        assert pair.ledger.query("SELECT COUNT(*) FROM d.t WHERE day = '2020-01-02'") == ((2,),)
+
+
+def test_a_new_copy_computes_the_columns_again(source: Server) -> None:
+    run(source, TABLE + EAST + EARLY.format(1))
+    with followed(source) as pair:
+        pair.follow("DELETE FROM t;" + UTC + EARLY.format(2))
+        pair.ledger.stop()
+        with faunadb.follow(source, "--recopy", data=pair.ledger.directory) as ledger:
+            again = Pair(source, ledger)
+            again.wait(lambda status: status["copies"] != "0")
+            again.must_be_equal()
+            assert is_generated(again)
