@@ -29,6 +29,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
+import platform
 import shlex
 import shutil
 import subprocess
@@ -125,6 +126,12 @@ def obstacle() -> str:
     return ""
 
 
+def local_link_flags() -> list[str]:
+    """Return the flag that saves a megabyte of relocations in memory. Only glibc 2.36 and later load such a library."""
+    name, version = platform.libc_ver()
+    return ["-Wl,-z,pack-relative-relocs"] if name == "glibc" and tuple(map(int, version.split(".")[:2])) >= (2, 36) else []
+
+
 def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
     """Compile `modules` (paths relative to `sources`) in this process, next to their sources or to the same paths under
     `into`.
@@ -147,6 +154,7 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
             header.write_text(header.read_text() + COLD_DECLARATIONS)
         for extension in extensions:
             extension.extra_compile_args = [*extension.extra_compile_args, *MODULE_FLAGS]
+            extension.extra_link_args = [*extension.extra_link_args, *(local_link_flags() if into is None else [])]
         command = ParallelBuild(Distribution({"name": "faunasql", "ext_modules": extensions, "package_dir": {"": "."}}))
         command.build_temp = scratch
         command.build_lib = target or scratch
