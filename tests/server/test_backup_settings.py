@@ -2,7 +2,6 @@
 
 import json
 import os
-import subprocess
 from datetime import datetime, timedelta
 
 import fauna
@@ -35,13 +34,6 @@ def test_the_key_file_of_the_environment_encrypts_a_backup(tmp_path, monkeypatch
     assert main(["backup", str(tmp_path / "backup"), "--data", str(tmp_path / "data")]) == 0
     assert json.loads((tmp_path / "backup" / "manifest.json").read_text())["encryption"]
     assert main(["backup", "verify", str(tmp_path / "backup")]) == 0
-
-
-def test_a_query_node_refuses_to_archive_its_own_empty_database(tmp_path, silent_port):
-    cluster = ["--cluster", f"etcd://127.0.0.1:{silent_port}/c", "--certificates", str(tmp_path)]
-    command = faunadb.command(tmp_path / "data", silent_port, *cluster, "--archive-target", str(tmp_path / "target"))
-    done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=120)
-    assert done.returncode and "cannot be used with a query node" in done.stderr
 
 
 def test_a_clean_shutdown_archives_the_last_commits(tmp_path):

@@ -82,7 +82,7 @@ def take(
     error, nothing has been added. Raise BackupError if the directory is unusable, belongs to another database or has another
     secret.
     """
-    _must_be_outside(target, source.directory)
+    must_be_outside(target, source.directory)
     with locked(target):
         if manifests.exists(target):
             manifest, key = _read(source, target, secret)
@@ -93,13 +93,13 @@ def take(
                 )
         else:
             _must_be_free(target)
-            manifest, key = manifests.begin(source.database, secret or _secret_of(source.directory))
+            manifest, key = manifests.begin(source.database, secret or directory_secret(source.directory))
             full = True
         return _BackupRun(source, target, manifest, key, watcher).run(full=full)
 
 
 def _read(source: OpenDatabase, target: Path, secret: Secret | None) -> tuple[Manifest, Key | None]:
-    own = _secret_of(source.directory) if secret is None else None
+    own = directory_secret(source.directory) if secret is None else None
     try:
         return manifests.read(target, secret or own)
     except BackupError as problem:
@@ -111,13 +111,13 @@ def _read(source: OpenDatabase, target: Path, secret: Secret | None) -> tuple[Ma
         ) from None
 
 
-def _secret_of(data: Path) -> Secret | None:
+def directory_secret(data: Path) -> Secret | None:
     """Return the data directory's key, if any. It encrypts the backups that have no key of their own."""
     key = keyring.key_of(data / LOCK)
     return Secret(key.given) if key is not None else None
 
 
-def _must_be_outside(target: Path, data: Path) -> None:
+def must_be_outside(target: Path, data: Path) -> None:
     if target.resolve().is_relative_to(data.resolve()):
         raise BackupError(f"'{target}' is in the data directory: put the backup elsewhere, preferably on another disk")
 

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from fauna.backup.errors import BackupError
+from fauna.backup.errors import BackupError, Busy
 
 LOCK: Final = "LOCK"
 
@@ -28,7 +28,7 @@ def locked(target: Path) -> Iterator[None]:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
-            raise BackupError(f"another process is writing to '{target}'; wait until it has finished") from None
+            raise Busy(f"another process is writing to '{target}'; wait until it has finished") from None
         yield
     finally:
         os.close(descriptor)

@@ -13,5 +13,9 @@ class Damaged(BackupError):
     """A backup file that differs from what was written. The message names the file."""
 
 
+class Busy(BackupError):
+    """A refusal because another process is writing to the backup directory."""
+
+
 class Stopped(BackupError):
     """A cancellation requested by the user."""

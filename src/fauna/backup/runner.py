@@ -11,12 +11,12 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple, Protocol
 
 from fauna.backup.create import OpenDatabase, take
 from fauna.backup.errors import BackupError, Stopped
-from fauna.backup.manifest import BLOCKS, Taken, shown_utc
-from fauna.backup.progress import Step, stopping
+from fauna.backup.manifest import BLOCKS, shown_utc
+from fauna.backup.progress import Step, Watcher, stopping
 from fauna.backup.secrets import Secret
 from fauna.errors import FaunaError
 
@@ -35,7 +35,7 @@ class Progress:
 
     what, done, total, unit            the current step
     number, at, files, blocks, bytes   what the backup added, once it is done
-    problem                            the reason for a failure
+    problem                            the reason for a failure, or what a completed backup lacks
     """
 
     state: str = NONE
@@ -53,6 +53,49 @@ class Progress:
     problem: str = ""
 
 
+class Added(NamedTuple):
+    """The addition that a completed run has made to a backup."""
+
+    number: int
+    at_us: int
+    files: int
+    blocks: int
+    bytes: int
+    warning: str = ""
+
+
+class Subject(Protocol):
+    """The database or cluster that is backed up. One thread at a time calls it."""
+
+    def take(self, target: Path, secret: Secret | None, watcher: Watcher, *, full: bool, scheduled: bool) -> Added:
+        """Add a run; raise FaunaError, leaving the directory unchanged, if that fails."""
+
+    def archived(self, target: Path, secret: Secret | None) -> Added | None:
+        """Return the latest run of the scheduled backup if it is known to have every commit, and otherwise None."""
+
+
+class _Database:
+    """The `Subject` of a standalone server."""
+
+    def __init__(self, source: OpenDatabase) -> None:
+        self._source = source
+        self._archived: dict[tuple[int, ...], Added] = {}  # the latest scheduled run, by the heights before it
+
+    def take(self, target: Path, secret: Secret | None, watcher: Watcher, *, full: bool, scheduled: bool) -> Added:
+        heights, taken = self._heights(), take(self._source, target, secret, full=full, watcher=watcher)
+        blocks = sum(each.last - each.first + 1 for each in taken.elements if each.kind == BLOCKS)
+        added = Added(taken.number, taken.at_us, len(taken.elements), blocks, sum(each.size for each in taken.elements))
+        if scheduled:
+            self._archived = {heights: added}
+        return added
+
+    def archived(self, target: Path, secret: Secret | None) -> Added | None:
+        return self._archived.get(self._heights())
+
+    def _heights(self) -> tuple[int, ...]:
+        return tuple([shard.height for shard in self._source.shards()])
+
+
 class _SharedProgress:
     """The thread-safe progress of one kind of backup."""
 
@@ -67,15 +110,14 @@ class _SharedProgress:
     def on_step(self, step: Step) -> None:
         self._progress = replace(self._progress, what=step.what, done=step.done, total=step.total, unit=step.unit)
 
-    def end(self, state: str, problem: str = "", taken: Taken | None = None) -> None:
-        ended = replace(self.now(), state=state, problem=problem)
-        if taken is not None:
-            blocks = sum(each.last - each.first + 1 for each in taken.elements if each.kind == BLOCKS)
-            size = sum(each.size for each in taken.elements)
-            ended = replace(
-                ended, number=taken.number, at=shown_utc(taken.at_us), files=len(taken.elements), blocks=blocks, bytes=size
-            )
-        self._progress = ended
+    def end(self, state: str, problem: str) -> None:
+        self._progress = replace(self.now(), state=state, problem=problem)
+
+    def complete(self, target: Path, added: Added) -> None:
+        self._progress = replace(
+            self.now(), state=DONE, target=str(target), number=added.number, at=shown_utc(added.at_us), files=added.files,
+            blocks=added.blocks, bytes=added.bytes, problem=added.warning,
+        )  # fmt: skip
 
     def now(self) -> Progress:
         progress = self._progress
@@ -83,10 +125,11 @@ class _SharedProgress:
 
 
 class Backups:
-    """The backups of the instance `source`."""
+    """The backups of the instance `source`. A query node replaces `subject` with its cluster."""
 
     def __init__(self, source: OpenDatabase) -> None:
         self.source = source
+        self.subject: Subject = _Database(source)
         self._turn = threading.Lock()  # one backup at a time
         self._lock = threading.Lock()
         self._shared_progress = _SharedProgress()
@@ -133,9 +176,9 @@ class Backups:
         )
         self._archiver.start()
 
-    def close(self) -> None:
+    def close(self, last_run_s: float = _LAST_RUN_S_MAX) -> None:
         """Stop the requested backup, let the archiver add the last commits, and wait for both threads. Idempotent."""
-        self._archive_deadline = time.monotonic() + _LAST_RUN_S_MAX
+        self._archive_deadline = time.monotonic() + last_run_s
         self._closing.set()
         for thread in (self._asked, self._archiver):
             if thread is not None:
@@ -152,8 +195,9 @@ class Backups:
     def _take(
         self, shared: _SharedProgress, target: Path, secret: Secret | None, *, full: bool, stopped: Callable[[], bool]
     ) -> None:  # fmt: skip
+        watcher, scheduled = stopping(shared.on_step, stopped), shared is self._archive_progress
         try:
-            taken = take(self.source, target, secret, full=full, watcher=stopping(shared.on_step, stopped))
+            added = self.subject.take(target, secret, watcher, full=full, scheduled=scheduled)
         except Stopped:
             shared.end(STOPPED, "stopped before completion; the backup directory is unchanged")
         except FaunaError as problem:
@@ -163,29 +207,26 @@ class Backups:
             _LOG.exception("a backup failed")
             shared.end(FAILED, f"internal error, {type(problem).__name__}: {problem}")
         else:
-            shared.end(DONE, taken=taken)
+            if added.warning:
+                _LOG.warning("%s: %s", target, added.warning)
+            shared.complete(target, added)
 
     def _archive(self, target: Path, interval_s: float, secret: Secret | None) -> None:
-        saved: tuple[int, ...] = ()
         shared = self._archive_progress
         while True:
             is_last = self._closing.is_set()
             with self._turn:
-                heights = self._heights()
-                if heights != saved:
+                if (added := self.subject.archived(target, secret)) is not None:
+                    shared.complete(target, added)  # another query node may have added it
+                else:
                     shared.begin(target)
                     self._take(shared, target, secret, full=False, stopped=lambda: time.monotonic() > self._archive_deadline)
-                    found = shared.now()
-                    self.is_archive_failing = found.state != DONE
-                    if found.state == DONE:
-                        saved = heights
-                    elif is_last:
-                        _LOG.error("the latest commits are not archived until the next start: %s", found.problem)
-                    elif found.state == FAILED:
-                        _LOG.error("archiving failed and will be retried in %g s: %s", interval_s, found.problem)
+                found = shared.now()
+                self.is_archive_failing = found.state != DONE
+                if found.state != DONE and is_last:
+                    _LOG.error("the latest commits are not archived until the next start: %s", found.problem)
+                elif found.state == FAILED:
+                    _LOG.error("archiving failed and will be retried in %g s: %s", interval_s, found.problem)
             if is_last:
                 return
             self._closing.wait(interval_s)
-
-    def _heights(self) -> tuple[int, ...]:
-        return tuple([shard.height for shard in self.source.shards()])

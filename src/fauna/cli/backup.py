@@ -1,6 +1,6 @@
 """Take an online backup, or verify one.
 
-  faunadb backup /backups/shop              back up the local server to a directory on its disk
+  faunadb backup /backups/shop              back up the local server or query node to a directory on its disk
   faunadb backup /backups/shop              run again to add the changes since the last backup
   faunadb backup /backups/shop --full       add a new full copy, which makes restoring faster
   faunadb backup DIR --data ./shop-data     back up a data directory that no server has open
@@ -40,7 +40,7 @@ from fauna.progress import Progress, shown_bytes
 from fauna.settings import Settings, with_key
 
 _POLL_S: Final = 0.1
-_NOT_SUPPORTED: Final = 1235  # returned by a cluster's query node, which stores no data
+_NOT_SUPPORTED: Final = 1235  # returned by a query node of an earlier release
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -156,6 +156,7 @@ def _of_server(args: argparse.Namespace, target: Path) -> int:
         if args.json:
             print(json.dumps(found, indent=1))
         raise BackupError(str(found["problem"]))
+    warn(filter(None, [found["problem"]]))
     _print(found, args.json, where=" on the server's disk")
     return 0
 
@@ -171,8 +172,9 @@ def _print(found: dict[str, Any], as_json: bool, where: str = "") -> None:
     if as_json:
         print(json.dumps(found, indent=1))
         return
+    blocks = f"{found['blocks']:,} blocks, " if found["blocks"] else ""  # a cluster's backup has binlogs instead
     print(
-        f"{found['target']}{where}: backup {found['number']}, {found['files']} files, {found['blocks']:,} blocks, "
+        f"{found['target']}{where}: backup {found['number']}, {found['files']} files, {blocks}"
         f"{shown_bytes(found['bytes'])}; as of {found['at']}"
     )
 

@@ -31,8 +31,7 @@ from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 _NOT_FOR_QUERY_NODES: Final = {
     "give it to the data nodes": ("shards", "chain"),
     "set it in the data nodes' mariadb.cnf": ("innodb_ft_min_token_size", "innodb_ft_max_token_size", "innodb_stats_auto_recalc"),
-    "it applies only to a standalone server": ("online_ddl_min_rows", "private_views", "archive_interval", "ngram_token_size"),
-    "give the key to `faunadb backup --cluster`": ("backup_key_file", "backup_passphrase_file"),
+    "it applies only to a standalone server": ("online_ddl_min_rows", "private_views", "ngram_token_size"),
 }
 
 
@@ -113,7 +112,10 @@ def ignored_by_query_node(settings: Settings) -> Iterator[str]:
             if getattr(settings, name) != BY_NAME[name].default:
                 yield f"a query node ignores --{name.replace('_', '-')}; {advice}"
     if settings.encrypt or settings.encrypt_key_file or settings.encrypt_key_command or settings.encrypt_key:
-        yield "the encryption key covers only this query node's cache, not the cluster's data; encrypt the data nodes' disks"
+        yield (
+            "the encryption key covers only this query node's cache and the backups that it takes, not the cluster's data; "
+            "encrypt the data nodes' disks"
+        )
 
 
 def _query_node(args: argparse.Namespace, settings: Settings) -> int:
@@ -125,11 +127,6 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         )
     if args.promote:
         raise StartError("--promote cannot be used with a query node, which stores no data", "omit --promote")
-    if settings.archive_target:
-        raise StartError(
-            "archive_target cannot be used with a query node, which stores no data",
-            "remove that setting, and run `faunadb backup --cluster` from cron or a timer",
-        )
     for line in ignored_by_query_node(settings):
         print(f"faunadb serve: {line}", file=sys.stderr)
     from fauna.cluster.certificates import node_in

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.leader_election import LEASE_S
+from fauna.cluster.mariadb.archiving import close_time, idle_until
 from fauna.cluster.mariadb.backup_sender import send
 from fauna.cluster.mariadb.clone import take
 from fauna.cluster.mariadb.commit_pause import CommitPause
@@ -117,9 +118,11 @@ class PeerHandlers:
             return self.status()
         node = str(question["node"])
         answer = {
+            "close_time": self._close_time,
             "confirm": self._confirm,
             "fence": self._fence,
             "follow": self._follow,
+            "idle_until": self._idle_until,
             "pause_commits": self._pause_commits,
             "resume_commits": self._resume_commits,
             "received": self._received,
@@ -207,6 +210,14 @@ class PeerHandlers:
     def _must_be_primary(self) -> None:
         if not self._fence_state.open or not self._fence_state.is_primary:
             raise Refused("this node is not the primary")
+
+    def _close_time(self, node: str, question: Reply) -> Reply:
+        self._must_be_primary()
+        close_time(self._server, int(question["at_us"]))
+        return {}
+
+    def _idle_until(self, node: str, question: Reply) -> Reply:
+        return {"gtid": idle_until(self._server, str(question["since"]), str(question["has"]))}
 
     def _pause_commits(self, node: str, question: Reply) -> Reply:
         self._must_be_primary()

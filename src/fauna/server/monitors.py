@@ -29,6 +29,10 @@ def _client_metrics(instance: Instance) -> Iterator[Metric]:
     yield counter("network_bytes", "Traffic on the MySQL port.", {"received": received, "sent": sent}, "direction")
 
 
+def _archive_failing(instance: Instance) -> Metric:
+    return gauge("archive_failing", "Whether the last run of archiving failed.", instance.backups.is_archive_failing)
+
+
 class ServerMonitor(Monitor):
     def __init__(self, instance: Instance) -> None:
         self._instance = instance
@@ -46,7 +50,7 @@ class ServerMonitor(Monitor):
         free = shutil.disk_usage(instance.storage.directory.path).free
         yield gauge("node_disk_free_bytes", "Free space on the disk of the node's data.", free)
         if instance.settings.archive_target:
-            yield gauge("archive_failing", "Whether the last run of archiving failed.", instance.backups.is_archive_failing)
+            yield _archive_failing(instance)
         shards = {str(number): shard.paging() for number, shard in enumerate(instance.storage.shards)}
         yield counter("commits", "Commits that wrote to a shard's log.", {n: each.commits for n, each in shards.items()}, "shard")
         yield counter("log_syncs", "Syncs of a shard's log.", {n: each.syncs for n, each in shards.items()}, "shard")
@@ -80,6 +84,8 @@ class QueryNodeMonitor(Monitor):
 
     def metrics(self) -> Iterator[Metric]:
         yield from _client_metrics(self._instance)
+        if self._instance.backups.archive_progress().target:
+            yield _archive_failing(self._instance)
         waiting = sum(not each.done() for group in self._groups for each in group.pool.waiting)
         yield gauge("backend_waiting_statements", "Statements that wait for a connection to a primary.", waiting)
         reaches = int(self._groups[0].primary.reaches_coordinator)

@@ -15,6 +15,7 @@ from functools import partial
 import uvloop
 
 from fauna import background
+from fauna.backup.cluster.served import ServedCluster
 from fauna.catalog import inet6
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
@@ -50,7 +51,7 @@ from fauna.serving.ports import Ports, advertised_address
 from fauna.session.audit.rules import rules_of
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
-from fauna.session.instance.instance import Instance, start_auditing, started_witness
+from fauna.session.instance.instance import Instance, start_archiving, start_auditing, started_witness
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
@@ -78,6 +79,7 @@ _TAKEN_ON = (
     | CLIENT_SESSION_TRACK | CLIENT_DEPRECATE_EOF | MARIADB_CLIENT_STMT_BULK_OPERATIONS | MARIADB_CLIENT_EXTENDED_METADATA
 )  # fmt: skip
 _SHUTDOWN_S_MAX = 20.0  # a query node stores nothing, and the data nodes resolve its open transactions
+_LAST_BACKUP_S_MAX = 15.0  # leaves time for the rest of a shutdown
 _CONFIRM_S_MAX = 1.0
 _CATCH_UP_S_MAX = 5.0  # longer, because the primary has answered and loading accounts syncs the disk
 
@@ -111,11 +113,12 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     inet6.follow_mariadb()
     with contextlib.closing(Ports.take(settings)) as ports:
         claim_if_new(settings.data)
-        # Checkpoints and auditing concern the cluster, not the node's own database, so they start later.
-        own = replace(settings, checkpoint_target="", server_audit_logging=False)
+        # Checkpoints, auditing and archiving concern the cluster, not the node's own database, so they start later.
+        own = replace(settings, checkpoint_target="", server_audit_logging=False, archive_target="")
         instance = Instance.open(settings.data, own, as_cache=True)
         instance.variables.set("server_audit_logging", int(settings.server_audit_logging))
         instance.variables.values["query_node"] = True
+        instance.backups.subject = ServedCluster(coordinator, tls, instance.storage.directory.path)
         try:
             uvloop.run(_serve(instance, settings, ports, coordinator, name, tls))
         finally:
@@ -172,6 +175,8 @@ async def _serve(
     server = WireServer(backend, settings, commands_of, kills.ids, lambda number: instance.sessions.owner(number) is not None)
     with contextlib.closing(mark):
         await initial.run_in_thread(open_session, server.new_connection_id())
+    if settings.archive_target:
+        start_archiving(settings, instance.backups)
     await server.start(ports.mysql)
     instance.read_certificate = server.keys.tls.renew
     https, monitor = ports.https, QueryNodeMonitor(instance, shards)
@@ -204,6 +209,7 @@ async def _serve(
     await mover.close()
     await asyncio.to_thread(instance.event_runs.close)
     instance.event_runs.close = lambda: None
+    await asyncio.to_thread(instance.backups.close, _LAST_BACKUP_S_MAX)
     catalog.close()
     await replicas.close()
     await shards.close()

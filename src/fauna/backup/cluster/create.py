@@ -1,11 +1,11 @@
-"""A cluster backup run, from wherever `faunadb backup` runs. The data comes from a replica, or else from the primary."""
+"""A cluster backup run, by `faunadb backup` or a query node. The data comes from a replica, or else from the primary."""
 
 from __future__ import annotations
 
 import contextlib
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import IO, Any, Final
@@ -15,11 +15,12 @@ from fauna.backup.cluster.manifest import CHANGES, FULL, File, GroupBackup, Take
 from fauna.backup.cluster.restore_point import take_point
 from fauna.backup.container import SUFFIX, FileWriter
 from fauna.backup.directory_lock import LOCK, locked
-from fauna.backup.errors import BackupError
+from fauna.backup.errors import BackupError, Stopped
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
 from fauna.cluster.admin import group_of
 from fauna.cluster.failover.gtid import furthest, position_of
+from fauna.cluster.mariadb.archiving import ANSWER_S_MAX
 from fauna.cluster.mariadb.backup_sender import BEGINS_LATER
 from fauna.cluster.mariadb.clone import pieces
 from fauna.cluster.peer_client import Peers
@@ -33,6 +34,7 @@ _STATUS_S_MAX: Final = 3.0
 # A failover may interrupt a transfer, so the members are tried several times.
 _ROUNDS: Final = 4
 _PAUSE_S: Final = 3.0
+_STEP_S: Final = 0.25
 
 
 class ChangesGone(BackupError):
@@ -77,27 +79,34 @@ class Given:
 
 
 class Backup:
-    """The writer of a cluster's backup directory. `watcher` receives progress reports."""
+    """The writer of a cluster's backup directory. `watcher` receives progress reports.
+
+    saved  the whole backup, after `add`
+    """
+
+    saved: GroupBackup
 
     def __init__(self, coordinator: Coordinator, peers: Peers, target: Path, watcher: Watcher) -> None:
         self._coordinator = coordinator
-        self._peers = peers
+        self.peers = peers
         self._target = target
         self._watcher = watcher
         self._ids: list[str] = []  # of the groups when the run began
+        self._numbers: list[int] = []  # under which the run has written files
+        self._keeps_chain = False
 
     def take(self, secret: Secret | None, *, full: bool) -> Taken:
         """Call `add`, and return the last run."""
         return self.add(secret, full=full).taken[-1]
 
-    def add(self, secret: Secret | None, *, full: bool) -> GroupBackup:
+    def add(self, secret: Secret | None, *, full: bool, unless: Callable[[GroupBackup], bool] | None = None) -> GroupBackup:
         """Add a full copy on the first run or if `full`, and the commits since the last run. Return only what was added.
 
-        Raise BackupError, leaving the backup unchanged, if no member can supply the data or the directory holds something
-        else.
+        Add nothing if `unless` is true of an existing backup. Raise BackupError, leaving the backup unchanged, if no member
+        can supply the data or the directory holds something else.
         """
         self._ids = []
-        self._ids, group = list(self._groups()), group_of(self._coordinator)
+        self._ids, group = list(self.groups()), group_of(self._coordinator)
         with locked(self._target):
             if manifests.exists(self._target):
                 backup, key = read(self._target, secret)
@@ -109,63 +118,66 @@ class Backup:
             else:
                 self._must_be_free()
                 backup, key = begin(group.cluster, secret)
-            grown = (self._add_shards if len(self._ids) > 1 else self._add_only_shard)(backup, key, full)
+            self.saved = backup
+            if not (backup.taken and unless is not None and unless(backup)):
+                self._grow(backup, key, full)
+            grown = self.saved
             return replace(grown, taken=grown.taken[len(backup.taken) :], points=grown.points[len(backup.points) :])
+
+    def _grow(self, before: GroupBackup, key: Key | None, full: bool) -> None:
+        self._numbers, self._keeps_chain = [], False
+        try:
+            grown = (self._add_shards if len(self._ids) > 1 else self._add_only_shard)(before, key, full)
+            grown = replace(grown, keeps_chain=self._keeps_chain)
+            self.groups()  # a shard that was added meanwhile may have taken rows away
+            with _disk_errors(self._target):
+                write(self._target, grown, key)
+        except BaseException:
+            for number in self._numbers:
+                self._take_back(number)
+            raise
+        self.saved = grown
 
     def _add_only_shard(self, backup: GroupBackup, key: Key | None, full: bool) -> GroupBackup:
         if backup.points:  # a restore would choose the last point instead of this run
             raise BackupError(f"'{self._target}' is a backup of several shards, but the cluster has one: use a new directory")
         since = backup.taken[-1].gtid if backup.taken else ""
         if full or not since:
-            backup = self._saved(self._run(backup, key, "", ""), backup, key)
+            backup = self._run(backup, key, "", "")
         if since:
             try:
-                backup = self._saved(self._run(backup, key, "", since), backup, key)
+                backup = self._run(backup, key, "", since)
             except ChangesGone:
                 if not full:  # a full copy includes the purged changes
-                    backup = self._saved(self._run(backup, key, "", ""), backup, key)
+                    backup = self._run(backup, key, "", "")
         return backup
 
-    def _add_shards(self, before: GroupBackup, key: Key | None, full: bool) -> GroupBackup:
+    def _add_shards(self, backup: GroupBackup, key: Key | None, full: bool) -> GroupBackup:
         """Copy the groups that need a copy, take a restore point, and add each group's commits up to it."""
-        backup, to_copy = before, [id_ for id_ in self._ids if full or not before.runs_of(id_)]
-        try:
-            for _ in range(_ROUNDS):
-                for id_ in to_copy:
-                    backup = self._run(backup, key, id_, "")
-                point, to_copy = take_point(self._peers, self._groups), []
-                for id_, gtid in zip(point.groups, point.gtids, strict=True):
-                    try:
-                        backup = self._run(backup, key, id_, backup.runs_of(id_)[-1].gtid, gtid)
-                    except ChangesGone:
-                        to_copy.append(id_)
-                if not to_copy:
-                    break
-            else:
-                raise BackupError(
-                    f"the data nodes purged the needed binlogs before the backup finished; '{self._target}' is unchanged; "
-                    "run the backup again"
-                )
-        except BaseException:
-            self._discard(backup, before)
-            raise
-        return self._saved(replace(backup, points=(*backup.points, point)), before, key)
+        to_copy = [id_ for id_ in self._ids if full or not backup.runs_of(id_)]
+        for _ in range(_ROUNDS):
+            for id_ in to_copy:
+                backup = self._run(backup, key, id_, "")
+            point, to_copy = take_point(self.peers, self.groups, self._pause), []
+            for id_, gtid in zip(point.groups, point.gtids, strict=True):
+                try:
+                    backup = self._run(backup, key, id_, backup.runs_of(id_)[-1].gtid, gtid)
+                except ChangesGone:
+                    to_copy.append(id_)
+            if not to_copy:
+                return replace(backup, points=(*backup.points, point))
+        raise BackupError(
+            f"the data nodes purged the needed binlogs before the backup finished; '{self._target}' is unchanged; "
+            "run the backup again"
+        )
 
-    def _saved(self, backup: GroupBackup, before: GroupBackup, key: Key | None) -> GroupBackup:
-        try:
-            self._groups()  # a shard that was added meanwhile may have taken rows away
-            with _disk_errors(self._target):
-                write(self._target, backup, key)
-        except BaseException:
-            self._discard(backup, before)
-            raise
-        return backup
+    def _pause(self, seconds: float) -> None:
+        """Wait before another attempt, during which the watcher may stop the run."""
+        for _ in range(round(seconds / _STEP_S)):
+            self._watcher(Step("waiting for the data nodes", 0, 0))
+            time.sleep(_STEP_S)
 
-    def _discard(self, backup: GroupBackup, before: GroupBackup) -> None:
-        for taken in backup.taken[len(before.taken) :]:
-            self._take_back(taken.number)
-
-    def _groups(self) -> dict[str, Group]:
+    def groups(self) -> dict[str, Group]:
         """Return the groups by id, in shard order. A shard that is removed and added again has another id."""
         count = max(shard_count(self._coordinator), group_of(self._coordinator).shards)
         groups = [group_of(self._coordinator, shard) for shard in range(count)]
@@ -185,29 +197,48 @@ class Backup:
     def _run(self, backup: GroupBackup, key: Key | None, id_: str, since: str, until: str = "") -> GroupBackup:
         """Fetch a group's copy, or its commits from `since` to at least `until`. The manifest is not written."""
         number = backup.taken[-1].number + 1 if backup.taken else 1
+        self._numbers.append(number)
+        logged, at_us = self._close_time(self.groups()[id_]) if since else ("", 0)
+        taken = self._fetch(id_, CHANGES if since else FULL, number, since, until, key)
+        if not since:
+            return with_run(backup, replace(taken, closed=taken.gtid))
+        return with_run(backup, replace(taken, at_us=at_us, closed=logged and (until or logged)))
+
+    def _close_time(self, group: Group) -> tuple[str, int]:
+        """Let the primary close the current time. Return its GTID before that time, or "" if it failed, and the time."""
+        logged, at_us = self.givers(group).get(group.primary or "", ""), time.time_ns() // 1000
+        try:
+            if logged:
+                self.peers.ask(group.members[group.primary or ""].address, {"ask": "close_time", "at_us": at_us}, ANSWER_S_MAX)
+        except FaunaError:  # the run can still be restored to its end, and archiving adds another
+            return "", at_us
+        return logged, at_us
+
+    def _fetch(self, id_: str, kind: str, number: int, since: str, until: str, key: Key | None) -> Taken:
+        """Write the files of the first member that can supply them."""
         problems: dict[str, str] = {}
+        directory = self._target / f"{kind}-{number}"
         for again in range(_ROUNDS):
-            if again:
-                time.sleep(_PAUSE_S)
-            group, begun_us = self._groups()[id_], time.time_ns() // 1000
-            givers = self._givers(group)
+            self._pause(_PAUSE_S if again else 0)
+            group = self.groups()[id_]
+            givers = self.givers(group)
             if group.primary not in givers and again < _ROUNDS - 1:
                 problems[group.primary or "the primary"] = "does not answer, and no other node is primary"
                 continue
             for node in givers:
                 question = {"backup": since, "has": furthest(until, givers.get(group.primary or ""))}
                 try:
-                    with self._peers.asked(group.members[node].address, question, _IDLE_S_MAX) as (_, line):
-                        taken = self._written(Given(node, line), number, since, group.epoch, key)
+                    _remove(directory)
+                    with self.peers.asked(group.members[node].address, question, _IDLE_S_MAX) as (_, line):
+                        taken = self._written(Given(node, line), kind, number, since, group.epoch, key)
                     if position_of(taken.gtid) < position_of(until):
                         raise BackupError(f"the node's binlog ends before {until}")
-                except BaseException as problem:
-                    self._take_back(number)
-                    if not isinstance(problem, FaunaError) or isinstance(problem, CannotWrite):
+                    return replace(taken, group=id_)
+                except FaunaError as problem:
+                    _remove(directory)
+                    if isinstance(problem, (CannotWrite, Stopped)):
                         raise
                     problems[node] = str(problem)
-                else:
-                    return with_run(backup, replace(taken, group=id_, at_us=begun_us if since else taken.at_us))
             if problems and all(BEGINS_LATER in problem for problem in problems.values()):
                 raise ChangesGone(f"no data node still has the binlog from position {since}")
         details = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "no member answers"
@@ -215,18 +246,18 @@ class Backup:
             details += "; no replica answers, and the primary needs one to acknowledge its commits: start a replica"
         raise BackupError(f"no data node could supply a backup, and '{self._target}' is unchanged ({details})")
 
-    def _givers(self, group: Group) -> dict[str, str]:
+    def givers(self, group: Group) -> dict[str, str]:
         """Return the positions of the responding voters: replicas in order of lag, then the primary."""
         addresses = [(name, group.members[name].address) for name in sorted(group.voters)]
-        answers = self._peers.ask_all(addresses, {"status": True}, _STATUS_S_MAX)
+        answers = self.peers.ask_all(addresses, {"status": True}, _STATUS_S_MAX)
         found = {name: answer for name, answer in answers.items() if isinstance(answer, dict) and answer["lag_ms"] is not None}
+        self._keeps_chain |= any(answer.get("ledger") is not None for answer in found.values())
         order = sorted(found, key=lambda name: (name == group.primary, found[name]["lag_ms"], name))
         return {name: str(found[name]["gtid"]) for name in order}
 
     # ── files ──
 
-    def _written(self, given: Given, number: int, since: str, epoch: int, key: Key | None) -> Taken:
-        kind = CHANGES if since else FULL
+    def _written(self, given: Given, kind: str, number: int, since: str, epoch: int, key: Key | None) -> Taken:
         directory = self._target / f"{kind}-{number}"
         with _disk_errors(directory):
             directory.mkdir(mode=0o700, exist_ok=True)
@@ -260,8 +291,11 @@ class Backup:
     def _take_back(self, number: int) -> None:
         """Remove the files that this run, or a killed one, left under `number`."""
         for kind in (FULL, CHANGES):
-            directory = self._target / f"{kind}-{number}"
-            with contextlib.suppress(OSError):
-                for file in directory.iterdir():
-                    file.unlink()
-                directory.rmdir()
+            _remove(self._target / f"{kind}-{number}")
+
+
+def _remove(directory: Path) -> None:
+    with contextlib.suppress(OSError):
+        for file in directory.iterdir():
+            file.unlink()
+        directory.rmdir()

@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
+from fauna.backup.errors import BackupError
 from fauna.backup.manifest import FORMAT, NAME, parsed, read_sealed, shown_utc, write_sealed
 from fauna.backup.secrets import Encryption, Key, Secret, new_key
 from fauna.cluster.failover.gtid import position_of
@@ -43,6 +44,7 @@ class Taken:
     node, epoch  the source node, and the group's epoch at the time
     since, gtid  the run contains the commits after `since`, up to `gtid`
     group        the id of the replica group, if the cluster had several
+    closed       the commits up to this GTID can be restored by their times too; "" if that is unknown
     """
 
     number: int
@@ -56,6 +58,7 @@ class Taken:
     faunadb: str
     files: tuple[File, ...]
     group: str = ""
+    closed: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,12 +72,16 @@ class RestorePoint:
 
 @dataclass(frozen=True, slots=True)
 class GroupBackup:
-    """A cluster backup: the cluster's id, and its runs (`taken`), oldest first and starting with a `FULL` one."""
+    """A cluster backup: the cluster's id, and its runs (`taken`), oldest first and starting with a `FULL` one.
+
+    keeps_chain  the commits had the chain's times at the latest run
+    """
 
     cluster: str
     encryption: Encryption | None
     taken: tuple[Taken, ...]
     points: tuple[RestorePoint, ...] = ()
+    keeps_chain: bool = False
 
     def runs_of(self, group: str) -> list[Taken]:
         return [taken for taken in self.taken if taken.group == group]
@@ -153,7 +160,13 @@ def begin(cluster: str, secret: Secret | None) -> tuple[GroupBackup, Key | None]
 def read(directory: Path, secret: Secret | None) -> tuple[GroupBackup, Key | None]:
     """Read the manifest and derive its key, as `fauna.backup.manifest.read` does."""
     found, encryption, key = read_sealed(directory, secret, _SHARDED_FORMAT)
-    return parsed(directory, lambda: GroupBackup(str(found["cluster"]), encryption, _taken(found["taken"]), _points(found))), key
+    return parsed(directory, lambda: _backup(found, encryption)), key
+
+
+def _backup(found: dict[str, Any], encryption: Encryption | None) -> GroupBackup:
+    if "database" in found:
+        raise BackupError("the directory is a backup of a standalone server, not of a cluster: use a separate directory for each")
+    return GroupBackup(str(found["cluster"]), encryption, _taken(found["taken"]), _points(found), bool(found.get("keeps_chain")))
 
 
 def _points(found: dict[str, Any]) -> tuple[RestorePoint, ...]:
@@ -169,8 +182,9 @@ def _taken(found: list[dict[str, Any]]) -> tuple[Taken, ...]:
         if any(Path(file.file).is_absolute() or ".." in Path(file.file).parts for file in files):
             raise ValueError
         texts = {name: str(each[name]) for name in ("kind", "node", "since", "gtid", "mariadb", "faunadb")}
+        texts |= {name: str(each.get(name, "")) for name in ("group", "closed")}
         numbers = {name: int(each[name]) for name in ("number", "at_us", "epoch")}
-        taken.append(Taken(files=files, group=str(each.get("group", "")), **texts, **numbers))  # type: ignore[arg-type]
+        taken.append(Taken(files=files, **texts, **numbers))  # type: ignore[arg-type]
     if not taken or taken[0].kind != FULL:
         raise ValueError
     return tuple(taken)
@@ -187,6 +201,7 @@ def write(directory: Path, backup: GroupBackup, key: Key | None) -> None:
         "encryption": backup.encryption.to_json() if backup.encryption is not None else None,
         "taken": [{"at": shown_utc(taken.at_us), **asdict(taken)} for taken in backup.taken],
         "points": [{"at": shown_utc(point.at_us), **asdict(point)} for point in backup.points],
+        "keeps_chain": backup.keeps_chain,
     }, key)  # fmt: skip
 
 

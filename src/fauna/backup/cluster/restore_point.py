@@ -21,7 +21,9 @@ _RETRY_S: Final = 2.0
 _ANSWER_S_MAX: Final = 4.0
 
 
-def take_point(peers: Peers, groups: Callable[[], Mapping[str, Group]]) -> RestorePoint:
+def take_point(
+    peers: Peers, groups: Callable[[], Mapping[str, Group]], wait: Callable[[float], None] = time.sleep
+) -> RestorePoint:
     """Pause the commits of all primaries and read their positions. `groups` returns the current groups in shard order."""
     for attempt in range(1, _ATTEMPTS + 1):
         try:
@@ -31,7 +33,7 @@ def take_point(peers: Peers, groups: Callable[[], Mapping[str, Group]]) -> Resto
                 raise BackupError(
                     f"could not record a common restore point for all shards, so the backup is unchanged: {problem}"
                 ) from None
-            time.sleep(_RETRY_S)
+            wait(_RETRY_S)
     raise AssertionError("unreachable")
 
 

@@ -32,7 +32,9 @@ _LOCK: Final = "LOCK"
 _PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
 _KEY_FILE: Final = "FAUNADB_MASTER_KEY_FILE"
 _FOR_QUERY_NODES: Final = (_PASSWORD, _KEY_FILE, "FAUNADB_MASTER_KEY", "FAUNADB_MASTER_KEY_COMMAND")
-_PATHS: Final = {_KEY_FILE, "FAUNADB_INIT_SQL"}
+_PATHS: Final = {
+    _KEY_FILE, "FAUNADB_INIT_SQL", "FAUNADB_ARCHIVE_TARGET", "FAUNADB_BACKUP_KEY_FILE", "FAUNADB_BACKUP_PASSPHRASE_FILE",
+}  # fmt: skip
 # A program that dies within this time of starting has a problem that will not go away at once.
 _STEADY_S: Final = 5.0
 _DELAY_S_MIN: Final = 0.1

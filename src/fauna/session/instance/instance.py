@@ -235,7 +235,7 @@ class Instance:
             if self.settings.checkpoint_target and self.settings.checkpoint_interval:
                 self.witness = started_witness(self.settings, self.checkpoints)
             if self.settings.archive_target:
-                _archive(self.settings, self.backups)
+                start_archiving(self.settings, self.backups)
         except BaseException:
             self.close()
             raise
@@ -329,7 +329,7 @@ def started_witness(settings: Settings, checkpoints: Checkpoints) -> Witness:
     return witness
 
 
-def _archive(settings: Settings, backups: Backups) -> None:
+def start_archiving(settings: Settings, backups: Backups) -> None:
     """Start the configured automatic backup; raise StartError if its secret cannot be read."""
     try:
         secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
