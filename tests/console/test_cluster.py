@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 
@@ -51,6 +52,13 @@ def test_rows_are_edited_and_missing_features_give_their_reason(tab: Tab, cluste
         tab.open(screen).settle()
         tab.photograph(f"cluster-{screen}")
         expect(tab.page.locator(".notice.wrong")).to_have_count(0, timeout=1)
+
+
+def test_a_backup_is_taken_and_its_restore_command_is_the_clusters(tab: Tab, tmp_path: Path) -> None:
+    tab.open("backups").page.get_by_label("Backup directory").fill(str(tmp_path))
+    tab.click("Back up now")
+    tab.click("Start")
+    tab.sees(f"faunadb cluster up --data ./restored --from-backup {tmp_path}")
 
 
 def test_a_primary_dies_and_another_takes_over(tab: Tab, cluster: LocalCluster, axe: str) -> None:

@@ -398,9 +398,8 @@ export default {
   present: "齐全",
   "This page checks that the files are present. To check their contents, run:":
     "本页面只检查文件是否齐全。要检查文件内容，请运行：",
-  "A cluster's backup is written on the machine where the command runs, so this server does not know which span it covers.":
-    "集群的备份保存在执行命令的机器上，因此本服务器不知道它覆盖的时间范围。",
-  "Back up": "备份",
+  "This page shows the backups of the query node that serves it, on that node's disk.":
+    "本页面显示提供本页面的查询节点在其磁盘上的备份。",
   "Back up now": "立即备份",
   "Continuous archiving is off. Set archive_target in faunadb.toml to back up every minute.":
     "持续归档未开启。在 faunadb.toml 中设置 archive_target 即可每分钟备份一次。",

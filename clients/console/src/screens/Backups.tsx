@@ -2,43 +2,28 @@
 import { Archive } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { loadCommits } from "../history/commits";
-import { errno, me, type Named, records } from "../lib/api";
+import { errno, me, records } from "../lib/api";
+import { restoreCommand, spansOf } from "../lib/backups";
 import { size } from "../lib/bytes";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { params, setParams, timeParam } from "../lib/route";
 import { shellWord, text } from "../lib/sql";
-import { exactTime, nowUs, parseTime, parseUtc, shortTime, zone, zoneName } from "../lib/time";
+import { parseTime, parseUtc, shortTime, zoneName } from "../lib/time";
 import { Await, Badge, bind, Button, Card, Checkbox, Code, Field, Listing, Notice, Page, Problem, Progress } from "../ui/kit";
 import { RunDialog } from "../ui/RunDialog";
-
-interface Span {
-  since: number;
-  until: number;
-  restorable: boolean;
-}
-
-/** Return the spans of the runs. A damaged run also spoils the following ones, up to the next intact full copy. */
-export function spansOf(runs: Named[]): Span[] {
-  const spans: Span[] = [];
-  let intact = true;
-  for (const run of runs) {
-    const restorable: boolean = intact && !run.problem;
-    const [since, until] = [parseUtc(run.since), parseUtc(run.until)];
-    if (spans.at(-1)?.restorable === restorable) spans.at(-1)!.until = until;
-    else spans.push({ since, until, restorable });
-    intact = restorable || (run.kind === "full" && !run.problem);
-  }
-  return spans;
-}
 
 function Restorable({ directory, status }: { directory: string; status: string }) {
   const sql = `CALL fauna.backup_runs(${text(directory)})`;
   const loaded = useLoad(
     async (signal) => {
       const runs = await records(sql, { signal, logged: null });
-      const later = await loadCommits({ limit: 1, since: parseUtc(runs.at(-1)!.until) + 1 }, signal);
+      const last = parseUtc(runs.at(-1)!.until);
+      const later = await loadCommits({ limit: 1, since: last + 1 }, signal).catch((problem) => {
+        if (errno(problem) !== 1235) throw problem;
+        return { commits: [], next: undefined, until: last }; // a cluster without history cannot list its commits
+      });
       return { runs, unsaved: later.commits.length > 0 || later.next !== undefined, now: later.until };
     },
     [directory],
@@ -49,10 +34,10 @@ function Restorable({ directory, status }: { directory: string; status: string }
       {({ runs, unsaved, now }) => {
         const saved = spansOf(runs);
         const [first, last] = [saved[0].since, saved.at(-1)!.until];
-        const spans = unsaved ? [...saved, { since: last, until: now, restorable: false }] : saved;
+        const spans = unsaved ? [...saved, { since: last, until: now, state: "unsaved" as const }] : saved;
         const end = spans.at(-1)!.until;
         const chosen = timeParam(params.value.time) ?? last;
-        const possible = spans.some((span) => span.restorable && span.since <= chosen && chosen <= span.until);
+        const possible = spans.some((span) => span.state === "saved" && span.since <= chosen && chosen <= span.until);
         const choose = (us: number) => us > 0 && setParams({ time: String(us) }, true);
         const share = (us: number) => `${(100 * us) / (end - first || 1)}%`;
         return (
@@ -63,7 +48,7 @@ function Restorable({ directory, status }: { directory: string; status: string }
                 <div class="span" aria-hidden>
                   {spans.map((span) => (
                     <i
-                      class={span.restorable ? "saved" : "gap"}
+                      class={span.state === "saved" ? "saved" : "gap"}
                       style={{ left: share(span.since - first), width: share(span.until - span.since) }}
                     />
                   ))}
@@ -79,10 +64,10 @@ function Restorable({ directory, status }: { directory: string; status: string }
                 />
               </div>
               {spans
-                .filter((span) => !span.restorable)
+                .filter((span) => span.state === "unsaved" || span.state === "damaged")
                 .map((span) => (
                   <Notice kind="wrong">
-                    {span.since === last
+                    {span.state === "unsaved"
                       ? t("The commits since {from} are in no backup yet.", { from: shortTime(last) })
                       : t("Files are missing or damaged from {from} to {to}.", {
                           from: shortTime(span.since),
@@ -100,9 +85,7 @@ function Restorable({ directory, status }: { directory: string; status: string }
                 </Field>
               </div>
               {possible ? (
-                <Code
-                  text={`faunadb restore ${shellWord(directory)} --data ./restored --to-time '${exactTime(chosen)}${zone()}'`}
-                />
+                <Code text={restoreCommand(directory, chosen, spans, me.value!.deployment === "cluster")} />
               ) : (
                 <Notice kind="warning">{t("This moment cannot be restored from the backup.")}</Notice>
               )}
@@ -132,31 +115,6 @@ function Restorable({ directory, status }: { directory: string; status: string }
   );
 }
 
-function Commands() {
-  const [typed, setTyped] = useState(shortTime(nowUs()).replace(" ", "T"));
-  const moment = parseTime(typed) > 0 ? ` --to-time '${exactTime(parseTime(typed), 0).slice(0, 19)}'` : "";
-  return (
-    <>
-      <Notice>
-        {t(
-          "A cluster's backup is written on the machine where the command runs, so this server does not know which span it covers.",
-        )}
-      </Notice>
-      <Card title={t("Back up")}>
-        <Code text={"faunadb backup ./cluster-backup --data ./faunadb-cluster\nfaunadb backup verify ./cluster-backup"} />
-      </Card>
-      <Card title={t("Restore")}>
-        <div class="fields">
-          <Field label={`${t("Moment to restore")} (${zoneName()})`}>
-            <input type="datetime-local" step={1} {...bind(typed, setTyped)} />
-          </Field>
-        </div>
-        <Code text={`faunadb cluster up --data ./restored --from-backup ./cluster-backup${moment}`} />
-      </Card>
-    </>
-  );
-}
-
 export default function Backups() {
   const loaded = useLoad(
     async (signal) =>
@@ -171,12 +129,6 @@ export default function Backups() {
   const [starting, setStarting] = useState(false);
   const [typed, setTyped] = useState<string>();
   const [full, setFull] = useState(false);
-  if (me.value!.deployment === "cluster" || errno(loaded.error) === 1235)
-    return (
-      <Page title={t("Backups")}>
-        <Commands />
-      </Page>
-    );
   if (!loaded.value) return <Page title={t("Backups")}>{loaded.error ? <Problem error={loaded.error} /> : <Progress />}</Page>;
 
   const [manual, archive] = loaded.value;
@@ -196,10 +148,13 @@ export default function Backups() {
         </Notice>
       )}
       {loaded.value
-        .filter((each) => each.state === "failed")
+        .filter((each) => each.problem && each.state !== "stopped")
         .map((each) => (
-          <Notice kind="wrong">{each.problem}</Notice>
+          <Notice kind={each.state === "failed" ? "wrong" : "warning"}>{each.problem}</Notice>
         ))}
+      {me.value!.deployment === "cluster" && (
+        <p class="muted">{t("This page shows the backups of the query node that serves it, on that node's disk.")}</p>
+      )}
       <form
         class="row bottom"
         onSubmit={(event) => (event.preventDefault(), setParams({ dir: target || undefined, time: undefined }))}
