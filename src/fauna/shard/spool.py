@@ -76,7 +76,7 @@ class Spool:
         self._stored = size
 
     def __iter__(self) -> Iterator[bytes]:
-        """Yield all changes, once. The spool must not be modified afterwards."""
+        """Yield all changes, to one iterator at a time. The spool must not be modified afterwards."""
         file = self._file
         file.seek(0)
         left = b""

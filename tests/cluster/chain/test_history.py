@@ -194,6 +194,15 @@ def test_flashback(client, key):
     assert (rows(client, "SELECT * FROM t"), rows(client, "SELECT * FROM c")) == (before, [(1,), (2,)])
 
 
+@pytest.mark.long
+def test_flashback_of_a_large_table(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", "INSERT INTO t SELECT seq, seq FROM seq_1_to_120000")
+    run(client, "SET @then = NOW(6)", "UPDATE t SET n = -n", "DELETE FROM t WHERE id <= 10")
+    with client.cursor() as cursor:
+        assert cursor.execute("FLASHBACK TABLE t TO TIMESTAMP @then") == 2 * 120_000 - 10
+    assert run(client, "SELECT COUNT(*) FROM t WHERE n = id") == [(120_000,)]
+
+
 def test_flashback_keeps_generated_values(client):
     run(client, "SET time_zone = '+05:00'", "CREATE TABLE t (at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED, v INT AS (1))")
     run(client, "INSERT INTO t (at) VALUES ('2020-01-02 01:00')", "SET @then = UNIX_TIMESTAMP(NOW(6))", "DELETE FROM t")

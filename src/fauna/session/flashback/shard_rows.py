@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import marshal
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from typing import Any, Final, cast
@@ -17,10 +18,32 @@ from fauna.rowstore.shards.transaction import ShardedTransaction
 from fauna.rowstore.statements import EXCLUSIVE
 from fauna.rowstore.store import StoreTransaction
 from fauna.shard.shard import Transaction
+from fauna.shard.spool import Spool
 from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import Row, Stored, from_unsigned
 
 _REQUEST_CHARACTERS: Final = 1 << 18
+Change = tuple[Row | None, Row | None]
+"""The current and the earlier form of a row; None if it is absent."""
+
+
+class SpooledChanges:
+    """Any number of changes in a temporary file. They can be read repeatedly, by one iterator at a time."""
+
+    def __init__(self) -> None:
+        self._spool = Spool()
+        self.rows = 0  # to delete and to insert
+
+    def extend(self, changes: Iterable[Change]) -> None:
+        for change in changes:
+            self._spool.add(marshal.dumps(change))
+            self.rows += sum([row is not None for row in change])
+
+    def __iter__(self) -> Iterator[Change]:
+        return map(marshal.loads, self._spool)
+
+    def close(self) -> None:
+        self._spool.close()
 
 
 class ShardRows:
@@ -69,7 +92,7 @@ class ShardRows:
                 return found
         return None
 
-    def differences(self, versions: Iterable[Row]) -> Iterator[tuple[Row | None, Row | None]]:
+    def differences(self, versions: Iterable[Row]) -> Iterator[Change]:
         """Lock all rows, and yield the current and the earlier form of each that differs from these versions."""
         layout, branch = self._layout, self._branch
         scan = plan_scan(layout, [], [], [at for at in self._fetched if at < layout.width])
@@ -91,18 +114,23 @@ class ShardRows:
             for (data,) in scratch.execute("SELECT row FROM earlier ORDER BY key"):
                 yield None, decode_row(data)[0]
 
-    def exchange(self, removed: Sequence[Row], added: Sequence[Row]) -> None:
+    def exchange(self, changes: Iterable[Change]) -> None:
+        """Delete the current rows, and then insert the earlier ones. `changes` is iterated several times."""
         layout = self._layout
-        self._send(layout.delete(self.key(row)) for row in removed)
-        self._send(layout.insert([layout.row_text(cast(Any, self._values(row)))]) for row in added)
+
+        def added() -> Iterator[Row]:
+            return (row for _, row in changes if row)
+
+        self._send(layout.delete(self.key(row)) for row, _ in changes if row)
+        self._send(layout.insert([layout.row_text(cast(Any, self._values(row)))]) for row in added())
         has_generated = any(column.generated and column.stored for column in layout.table.columns)
-        if has_generated and any(self.current(row) != row for row in added):
+        if has_generated and any(self.current(row) != row for row in added()):
             raise unsupported(
                 f"FLASHBACK that would change a generated value of {layout.table.name}; "
                 "set the time_zone and sql_mode with which its row was written"
             )
         if layout.table.auto_column is not None and isinstance(self._transaction, ShardedTransaction):
-            for value in [self._values(row)[layout.auto] for row in added]:
+            for value in (self._values(row)[layout.auto] for row in added()):
                 self._transaction.note_id(layout.table, from_unsigned(value) if isinstance(value, bytes) else int(value))
             self._transaction.raise_counters()
         if self._branch.notes_keys:

@@ -16,7 +16,7 @@ from fauna.session.audit import hooks
 from fauna.session.flashback.preview import COLUMNS, LISTED, Difference, Preview
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Transaction
-from fauna.sqltypes import MustWait, Stored
+from fauna.sqltypes import MustWait, Row, Stored
 from fauna.txn.history import Past
 
 if TYPE_CHECKING:
@@ -150,8 +150,7 @@ def _on_cluster(session: State, **settings: object) -> Iterator[None]:
         values.update(before)
 
 
-def exchange_on_cluster(session: State, undone: Sequence[Undo]) -> None:
+def exchange_on_cluster(session: State, rows: ShardRows, changes: Iterable[tuple[Row | None, Row | None]]) -> None:
+    """Replace each current row by its earlier form; see `ShardRows.exchange`."""
     with _on_cluster(session, foreign_key_checks=False):
-        for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
-            here = [undo for undo in undone if undo.remote is rows]
-            rows.exchange([each.expected for each in here if each.expected], [each.wanted for each in here if each.wanted])
+        rows.exchange(changes)

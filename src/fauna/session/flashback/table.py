@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import closing
-from itertools import islice
+from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.privileges import RequiredPrivilege
@@ -26,8 +25,6 @@ from fauna.session.evaluation import evaluate
 from fauna.session.flashback.constraints import check_constraints
 from fauna.session.flashback.preview import Difference, encoded
 from fauna.session.flashback.steps import (
-    CHANGES_MAX,
-    Undo,
     advance_counters,
     chained_shards,
     distinct_shards,
@@ -200,21 +197,21 @@ def _restoring_sql(table: Table, layout: Layout, time_us: int) -> list[tuple[str
 def _table_on_cluster(
     session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int, mode: ast.FlashbackMode
 ) -> Result:
-    from fauna.session.flashback.shard_rows import ShardRows  # a standalone server never needs that module
+    from fauna.session.flashback.shard_rows import ShardRows, SpooledChanges  # a standalone server never needs that module
 
-    undone: list[Undo] = []
-    at = layout.columns.index(_matching(table, layout, time_us)[0])
-    for shard in range(1 if placement_of(table).kind == "SINGLE" else session.storage.catalog.slots.shards):
-        rows = ShardRows(transaction, shard, table, layout.columns)
-        versions: Any = chained_shards(session)[shard if shard in distinct_shards(session, table) else 0].past.versions
-        then = versions.scan(layout.table, layout.columns, [(ROW_END, ">", time_us)], time_us)
-        for now, was in islice(rows.differences(row[:-3] for row in then), CHANGES_MAX + 1):
-            undone.append(Undo(table, shard, cast(Any, now or was)[at], layout.columns, now, was, rows))
-        if len(undone) > CHANGES_MAX:
-            raise unsupported(f"FLASHBACK TABLE of more than {CHANGES_MAX} changed rows on a cluster")
-    distinct = [undo for undo in undone if undo.shard in distinct_shards(session, table)]
-    forms = ((undo.key, encoded(undo.expected), encoded(undo.wanted)) for undo in distinct)
-    preview = previewed(mode, (Difference(table, layout.columns, key, now, was, now) for key, now, was in forms))
-    exchange_on_cluster(session, undone)
+    at, distinct = layout.columns.index(_matching(table, layout, time_us)[0]), distinct_shards(session, table)
+    found: list[tuple[ShardRows, SpooledChanges]] = []
+    with ExitStack() as spools:
+        for shard in range(1 if placement_of(table).kind == "SINGLE" else session.storage.catalog.slots.shards):
+            rows, changes = ShardRows(transaction, shard, table, layout.columns), spools.enter_context(closing(SpooledChanges()))
+            versions: Any = chained_shards(session)[shard if shard in distinct else 0].past.versions
+            then = versions.scan(layout.table, layout.columns, [(ROW_END, ">", time_us)], time_us)
+            changes.extend(rows.differences(row[:-3] for row in then))
+            found.append((rows, changes))
+        pairs = (pair for _, changes in found[: len(distinct)] for pair in changes)
+        forms = ((cast(Any, now or was)[at], encoded(now), encoded(was)) for now, was in pairs)
+        preview = previewed(mode, (Difference(table, layout.columns, key, now, was, now) for key, now, was in forms))
+        for rows, changes in found:
+            exchange_on_cluster(session, rows, changes)
     check_constraints(session, transaction, [table])
-    return finish(session, sum([(undo.expected is not None) + (undo.wanted is not None) for undo in undone]), preview)
+    return finish(session, sum([changes.rows for _, changes in found]), preview)

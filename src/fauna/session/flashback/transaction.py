@@ -70,7 +70,8 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         preview = previewed(statement.mode, (_difference(own, undo) for undo in reversed(distinct)))
         if conflicts:
             return finish(session, 0, preview)
-        exchange_on_cluster(session, undone)
+        for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
+            exchange_on_cluster(session, rows, [(undo.expected, undo.wanted) for undo in undone if undo.remote is rows])
         for shard in sorted({undo.shard for undo in undone if undo.remote is None}):
             here = [undo for undo in undone if undo.shard == shard]
             tables = {undo.table.physical for undo in here}
