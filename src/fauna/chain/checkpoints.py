@@ -105,7 +105,7 @@ class Checkpoints:
 
     def _keep(self, made: Checkpoint, kept: deque[Checkpoint]) -> None:
         path = self._directory / FILE
-        most = _kept_max(made)
+        most = kept_max(made)
         if self._lines >= 2 * most:  # rewrite the file without the old checkpoints
             latest = [*kept, made][-most:]
             replace_file(path, "".join([f"{each.to_text()}\n" for each in latest]).encode("ascii"), mode=0o600)
@@ -125,21 +125,25 @@ class Checkpoints:
         with path.open("rb") as file:
             for line in file:
                 self._lines += 1
-                try:
-                    found = one.parse(line.decode("utf-8", "replace"))
-                    found.verify()
-                except CheckpointError:
-                    continue
-                if found.database == self.database:
+                if (found := self._valid(line)) is not None:
                     _add(kept, found)
         return kept
 
+    def _valid(self, text: bytes) -> Checkpoint | None:
+        """Return a stored checkpoint, or None if it is damaged or another database's."""
+        try:
+            found = one.parse(text.decode("utf-8", "replace"))
+            found.verify()
+        except CheckpointError:
+            return None
+        return found if found.database == self.database else None
 
-def _kept_max(latest: Checkpoint) -> int:
+
+def kept_max(latest: Checkpoint) -> int:
     return max(1, min(KEPT_MAX, HEADS_MAX // len(latest.shards)))
 
 
 def _add(kept: deque[Checkpoint], latest: Checkpoint) -> None:
     kept.append(latest)
-    while len(kept) > _kept_max(latest):
+    while len(kept) > kept_max(latest):
         kept.popleft()

@@ -39,5 +39,6 @@ def run(args: argparse.Namespace) -> int:
         move.run()
     for note in move.report.notes:
         print(f"note: {printable(note)}")
+    print(f"the source's last checkpoint, which CALL fauna.origin() names: {move.checkpoint}")
     print("the cluster has everything; point the application at it")
     return 0

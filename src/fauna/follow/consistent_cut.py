@@ -40,7 +40,7 @@ class Cuts:
     """A thread-safe source of cuts. A call may wait for a commit that is becoming visible, and for the disk."""
 
     def __init__(self, database: str, shards: Callable[[], Sequence[ChainedShard]], past: Past) -> None:
-        self._database = database
+        self.database = database
         self._shards = shards
         self._past = past
 
@@ -58,5 +58,5 @@ class Cuts:
             height = reader.height_at(time_us)
             encoded = reader.header(height) if height else None
         if encoded is None:
-            return Head(shard.number, 0, genesis(self._database, shard.number), 0)
+            return Head(shard.number, 0, genesis(self.database, shard.number), 0)
         return Head(shard.number, height, block_hash(encoded), decode_header(encoded).time_us)

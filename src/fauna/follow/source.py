@@ -66,6 +66,8 @@ class Source:
         for version, comment in self._link.run("SELECT VERSION(), @@version_comment").rows:
             if comment != "FaunaDB":
                 raise WrongSource(f"{self._where} is not FaunaDB but {comment} {version}: only a FaunaDB server can be followed")
+        if any(row[1] == "ON" for row in self._link.run("SHOW VARIABLES LIKE 'query_node'").rows):
+            raise WrongSource(f"{self._where} is a cluster, which has replicas instead of followers: add a data node to it")
 
     def heads(self, after_us: int | None = None, wait_ms: int = _WAIT_MS) -> Heads:
         """Return the source's heads. With `after_us`, wait up to `wait_ms` for a later block first."""

@@ -50,6 +50,11 @@ class CommitNotifier:
             ticket.complete()
 
     @property
+    def is_awaited(self) -> bool:
+        with self._lock:
+            return any(each.is_waiting for each in self._waiting)
+
+    @property
     def is_over(self) -> bool:
         return self._closed
 

@@ -8,6 +8,8 @@ from contextlib import contextmanager
 
 import pymysql
 
+from fauna.chain.packing import unpacked
+from fauna.chain.unpacking import ZstdUnpacker
 from tests.router.shards.support import run
 
 
@@ -50,6 +52,15 @@ def events(client, position: str, tables: str | None = None) -> list[dict]:
             return found
         found += [json.loads(event) | {"position": at} for at, event in batch]
         position = f"'{batch[-1][0]}'"
+
+
+def payloads(client, blocks: int = 5) -> list[bytes]:
+    """Return the changes in the latest blocks of each shard, as one string of bytes."""
+    heads = run(client, "CALL fauna.chain_heads()")
+    stored = [
+        run(client, f"CALL fauna.blocks({shard}, {max(height - blocks + 1, 1)}, 60000000, 0)") for shard, height, *_ in heads
+    ]
+    return [b"".join([unpacked(row[4], ZstdUnpacker()) for row in each]) for each in stored]
 
 
 def problems(client) -> list[tuple]:

@@ -7,11 +7,13 @@ import subprocess
 import sys
 import time
 from functools import partial
+from hashlib import sha256
 
 import pytest
 
+from fauna.chain import checkpoint
 from fauna.cli import main
-from tests.cluster.chain.support import now, problems, rows
+from tests.cluster.chain.support import now, payloads, problems, rows
 from tests.harness import faunadb
 from tests.harness.local_cluster import running, until
 from tests.harness.server import PASSWORD
@@ -90,6 +92,13 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             notes = process.stdout.read()
             assert "marks.e: the invalid ENUM value" in notes
             assert "not '+09:00'" in notes and "visits.h: the values" in notes and "visits.n" not in notes
+            last = checkpoint.parse(notes.partition("names: ")[2].splitlines()[0])
+            assert {each.shard: each.head.hex() for each in last.shards} == {
+                row[0]: row[2] for row in run(old, "CALL fauna.chain_heads()")
+            }
+            [(database, _, key, digest)] = run(client, "CALL fauna.origin()")
+            assert (database, key, digest) == (last.database, last.key_id, sha256(last.signed_bytes()).hexdigest())
+            assert [digest.encode() in sealed for sealed in payloads(client)] == [True] * cluster.shards
             print(f"{time.monotonic() - began_s:.1f} s without writes")
         run(client, "USE moved")
         clients.audit(client)

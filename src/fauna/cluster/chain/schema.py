@@ -4,6 +4,7 @@ chain_clock     one row. An update is a *tick*, which closes a time: no later co
                 `ticks` is the primary's time of the last tick
 chain_catalog   one row: the GTID position at which the chain starts, and the digest of the catalog that the ledgers have
 chain_key       on shard 0, the key that signs checkpoints
+chain_checkpoints  on shard 0, the latest checkpoints; the first one creates the table
 chain_messages  always empty: a message is inserted and deleted in one transaction
 """
 
@@ -20,6 +21,8 @@ CLOCK: Final = "fauna_cluster.chain_clock"
 CATALOG: Final = "fauna_cluster.chain_catalog"
 MESSAGES: Final = "fauna_cluster.chain_messages"
 SIGNING_KEY: Final = "fauna_cluster.chain_key"
+CHECKPOINTS: Final = "fauna_cluster.chain_checkpoints"
+CHECKPOINTS_DEFINITION: Final = "(made BIGINT PRIMARY KEY, document MEDIUMBLOB NOT NULL)"
 DEFINITIONS: Final = {
     SIGNING_KEY: "(id INT PRIMARY KEY, secret BINARY(32) NOT NULL)",
     CLOCK: "(id INT PRIMARY KEY, closed BIGINT NOT NULL, ticks BIGINT NOT NULL)",

@@ -54,7 +54,10 @@ def _databases(link: Link) -> list[str]:
 
 
 class Move:
-    """One move. `source` and `stream` are two connections to the source; `tell` reports each step."""
+    """One move. `source` and `stream` are two connections to the source; `tell` reports each step.
+
+    checkpoint  after the move, the source's last checkpoint, which the cluster's chains name
+    """
 
     def __init__(self, source: Link, stream: Link, target: Link, tell: Callable[[str], None]) -> None:
         must_hold_everything(source, "the source")
@@ -65,6 +68,7 @@ class Move:
         self._stream, self._target, self._tell = stream, target, tell
         self._changed = ChangedKeys(stream)
         self._source = _Source(source, "information_schema")
+        self.checkpoint = ""
         self._created: list[str] = []
         self._columns: dict[Name, list[Column]] = {}
         self._generated: dict[Name, list[Column]] = {}
@@ -212,6 +216,8 @@ class Move:
             raise InterfaceError(0, f"the cluster refused {'; '.join(problems)}")
         target.run("SET NAMES utf8mb4")
         self.report.notes += [f"{name} exists on the cluster and was not changed" for name in copy_accounts(source.link, target)]
+        self.checkpoint = value_of(self._stream, "CALL fauna.checkpoint()")
+        target.run(f"CALL fauna.origin({quote_for_any_mode(self.checkpoint)})")
 
     def _finish_table(self, name: str) -> None:
         links, table = (self._source.link, self._target), quote_name(name)

@@ -149,6 +149,17 @@ class _Connection:
         found = self._store.query("SELECT payload FROM fauna_block_parts WHERE height = ?1 AND part = ?2", height, part)
         return list(split_payload(unpacked(found[0][0], ZstdUnpacker()))) if found else []
 
+    def call_stored(self, first: int, first_part: int, last: int) -> list[tuple[int, int, int, bytes, bytes]]:
+        """Return the first few stored parts of these blocks, from a part of the first one."""
+        found, size = [], 0
+        with self._store.shard.chain.reading() as blocks:
+            for row in blocks.as_stored(first, last, first_part):
+                found.append(row)
+                size += len(row[3]) + len(row[4])
+                if size > _REPLY_BYTES:
+                    break
+        return found
+
     def call_subtree(self, level: int, index: int) -> bytes:
         return self._store.shard.chain.for_proofs().subtree(level, index)
 

@@ -79,6 +79,15 @@ class RemoteBlocks:
         changes = self._changes[height]
         return iter(changes) if changes is not None else self._in_parts(height)
 
+    def as_stored(self, first: int, last: int) -> Iterator[Row]:
+        member, rows = self._ledgers.at_any("stored", first, 0, last)
+        while rows:
+            yield from map(tuple, rows)
+            try:  # another node may have pruned the block differently
+                rows = self._ledgers.at(member, "stored", rows[-1][0], rows[-1][1] + 1, last)
+            except Unreachable as problem:
+                raise error("LEDGER_LOST", member, problem) from None
+
     def _in_parts(self, height: int) -> Iterator[bytes]:
         left = self.must_get_header(height).changes
         for part in count():
@@ -244,3 +253,5 @@ class RemoteShard:
 
     def sync(self) -> None:
         """Do nothing: a sealed transaction is in the binlogs of two nodes."""
+
+    sync_pending = sync

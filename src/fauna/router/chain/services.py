@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import secrets
 import ssl
 import threading
 import time
@@ -12,20 +11,17 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final, cast
 
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-
-from fauna.chain.checkpoints import Checkpoints
 from fauna.changes.reader import ChangeSource
-from fauna.cluster.chain.schema import SIGNING_KEY
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import SqlError, error
 from fauna.execute.engine import stored_columns
+from fauna.follow.consistent_cut import Cuts
+from fauna.router.chain.checkpoints import ClusterCheckpoints
 from fauna.router.chain.ledgers import ShardLedgers
 from fauna.router.chain.past import ClusterPast
 from fauna.router.chain.remote_shard import RemoteProofs, RemoteShard
 from fauna.router.chain.verification import verify
 from fauna.router.shards.groups import ShardGroups
-from fauna.rowstore.server import Effect, ask
 from fauna.session.instance.chain_services import ChainServices
 from fauna.session.instance.instance import Instance
 from fauna.shard.interrupt import Watch
@@ -37,7 +33,7 @@ _COPY_WAIT_S: Final = 2.0
 
 
 class ClusterChain(ChainServices):
-    """The services. Those for followers remain the local database's, and a cluster refuses their procedures."""
+    """The services. A cluster refuses the procedures that copy files."""
 
     past: ClusterPast
 
@@ -62,9 +58,12 @@ class ClusterChain(ChainServices):
             self.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(), group.cluster,
             has_one_clock=False,
         )  # fmt: skip
+        self.cuts = Cuts(group.cluster, self.shards, self.past)
         instance.chain = self
         instance.verifier.run = partial(verify, self.past)
-        instance.checkpoints = Checkpoints(storage.directory.path, group.cluster, self._for_proofs, key=self._signing_key)
+        instance.checkpoints = ClusterCheckpoints(
+            storage.directory.path, group.cluster, self._for_proofs, self._groups, self._must_be_kept
+        )
 
     @property
     def is_kept(self) -> bool:
@@ -95,13 +94,8 @@ class ClusterChain(ChainServices):
         self.past.settle(now_us)
         return [RemoteProofs(shard.ledgers, now_us) for shard in self._shards()]
 
-    def _signing_key(self) -> Ed25519PrivateKey:
-        """Return the key with which all query nodes sign checkpoints."""
+    def _must_be_kept(self) -> None:
         self._shards()[0].ledgers.must_have_chain()
-        with self._groups.admin_connection(0) as server:
-            insert = f"INSERT IGNORE INTO {SIGNING_KEY} VALUES (1, X'{secrets.token_hex(32)}')"
-            rows = ask(server, insert, f"SELECT secret FROM {SIGNING_KEY} LOCK IN SHARE MODE", effect=Effect.AUTOCOMMITS)[1].rows
-        return Ed25519PrivateKey.from_private_bytes(rows[0][0] or b"")
 
     def prune_now(self, watch: Watch) -> list[PrunedTable]:
         """Prune on every node, and report each shard's table once."""
@@ -134,7 +128,7 @@ class ClusterChain(ChainServices):
             waiting.join(_COPY_WAIT_S)
 
     async def watch(self) -> None:
-        """Tell waiting change streams of new commits, until cancelled."""
+        """Tell waiting clients of new commits, until cancelled."""
         while True:
             await asyncio.sleep(_POLL_S if self.is_kept else _WATCHED_S)
             if not self._is_watched:
@@ -146,7 +140,9 @@ class ClusterChain(ChainServices):
 
     @property
     def _is_watched(self) -> bool:
-        return bool(self.changes.readers) or time.monotonic() < self._used_s + _WATCHED_S
+        return (
+            bool(self.changes.readers) or self._instance.storage.growth.is_awaited or time.monotonic() < self._used_s + _WATCHED_S
+        )
 
     def _poll(self) -> None:
         for ledgers in [shard.ledgers for shard in self._current()]:

@@ -42,7 +42,7 @@ _WRITES_OF_ACCOUNTS: Final = (ast.Insert, ast.Update, ast.Delete)
 """Statements that have a plan unless they write the account tables of `mysql`."""
 _PRIVILEGED_PROCEDURES: Final = frozenset({
     "fauna.shred", "fauna.rotate_master_key", "fauna.prune", "fauna.backup", "fauna.shard_file", "fauna.shards_add",
-    "fauna.shards_move", "fauna.shards_split", "fauna.create_token", "fauna.revoke_token",
+    "fauna.shards_move", "fauna.shards_split", "fauna.create_token", "fauna.revoke_token", "fauna.origin",
 })  # fmt: skip
 """Procedures that destroy or expose server-wide data, or give access; they are audited like GRANT."""
 _ASKED_AGAIN: Final = frozenset({"fauna.chain_heads", "fauna.blocks", "fauna.row_keys", "fauna.changes"})

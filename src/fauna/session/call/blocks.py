@@ -54,7 +54,7 @@ def chain_heads(session: State, after_us: int | None, wait_ms: int | None) -> Re
     With arguments, wait up to wait_ms for a block later than after_us.
     """
     cut = _when(session, wait_ms or 0, lambda cut: after_us is None or cut.latest_us > after_us)
-    database, server_id = session.storage.database, _chain(session).server_id
+    database, server_id = _chain(session).cuts.database, _chain(session).server_id
     rows: list[Row] = [
         (head.shard, head.height, head.hash.hex(), head.time_us, database, cut.time_us, server_id) for head in cut.heads
     ]
@@ -76,7 +76,7 @@ def blocks(session: State, shard: int, first: int, max_bytes: int, wait_ms: int)
         raise error("UNKNOWN_ERROR", f"There is no shard {shard}")
     if heads[shard] < first:
         return Result(_BLOCK_COLUMNS, status=session.status, ready=True)
-    found = next(each for each in session.storage.shards if each.number == shard)
+    found = next(each for each in _chain(session).shards() if each.number == shard)
     rows = _rows(found, first, heads[shard], max_bytes)
     return Result(_BLOCK_COLUMNS, rows, status=session.status, close=rows.close)
 

@@ -14,6 +14,7 @@
     fauna.block_proof(…)                  the same, and also return the checkpoint
     fauna.change_proof('position'[, checkpoint])          the same for a change of fauna.changes
     fauna.consistency(checkpoint)         prove that nothing has been rewritten since that checkpoint
+    fauna.origin([checkpoint])            return or record the last checkpoint of the database that was moved into a cluster
 
     fauna.chain_heads([after_us, wait_ms])                the latest block of each shard
     fauna.blocks(shard, first_height, max_bytes, wait_ms) blocks, as a follower copies them
@@ -62,7 +63,7 @@ from fauna.resharding import goal
 from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Progress, Resharding
 from fauna.result import Result
-from fauna.session.call import backup, blocks, change_streams, commits, proofs, secrets, tokens
+from fauna.session.call import backup, blocks, change_streams, commits, origin, proofs, secrets, tokens
 from fauna.session.evaluation import plain_value
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
@@ -245,6 +246,7 @@ _PROCEDURES: Final = {
     "checkpoint": _Procedure("SUPER", (), proofs.make_checkpoint),
     "checkpoint_key": _Procedure(ANYBODY, (), proofs.show_key),
     "consistency": _Procedure("SELECT", (str,), proofs.prove_consistency),
+    "origin": _Procedure("SELECT", (str,), origin.origin, optional=1),
     "prune": _Procedure("DELETE HISTORY", (), _prune),
     "proof": _Procedure("SELECT", (int, int, int, str), proofs.prove, optional=3),
     "block_proof": _Procedure("SELECT", (int, int, int, str), proofs.prove_block, optional=3),

@@ -35,6 +35,7 @@ CALLS = {
     "commits(1, 'd', 't')": ON_TABLE.format("SELECT"),
     "consistency('')": ON_SERVER.format("SELECT"),
     "history('d.t', 1)": ON_TABLE.format("SELECT"),
+    "origin()": ON_SERVER.format("SELECT"),
     "proof(1)": ON_SERVER.format("SELECT"),
     "prune()": ON_SERVER.format("DELETE HISTORY"),
     "rotate_master_key()": ON_SERVER.format("SUPER"),

@@ -25,7 +25,7 @@ _HEADERS: Final = "SELECT header FROM fauna_blocks WHERE height BETWEEN ?1 AND ?
 HEADERS_OF: Final = "SELECT header FROM fauna_transactions JOIN fauna_blocks USING (height) WHERE gtrid = ?1"
 """The query for the headers of the blocks with a given gtrid."""
 _COUNT_PARTS: Final = "SELECT count(*) FROM fauna_block_parts WHERE height = ?1"
-_PARTS: Final = "SELECT payload FROM fauna_block_parts WHERE height = ?1 ORDER BY part"
+_PARTS: Final = "SELECT payload FROM fauna_block_parts WHERE height = ?1 AND part >= ?2 ORDER BY part"
 _PART: Final = "SELECT part, payload FROM fauna_block_parts WHERE height = ?1 AND part >= ?2 ORDER BY part LIMIT 1"
 
 
@@ -166,26 +166,25 @@ class BlockReader:
                 found.update(dict.fromkeys(times, low))
         return found
 
-    def stored(self, block: Block) -> Iterator[bytes]:
+    def stored(self, block: Block, first_part: int = 0) -> Iterator[bytes]:
         """Yield the payload as stored, each part with its codec byte."""
         if block.payload != IN_PARTS:
-            yield block.payload
+            yield from [block.payload][first_part:]
             return
-        for (payload,) in self._connection.cursor().execute(_PARTS, (block.height,)):
+        for (payload,) in self._connection.cursor().execute(_PARTS, (block.height, first_part)):
             yield bytes(payload)
 
     def parts(self, block: Block) -> int:
         """Return the number of parts that `stored` yields."""
         return 1 if block.payload != IN_PARTS else int(self._rows(_COUNT_PARTS, block.height)[0][0])
 
-    def as_stored(self, first: int, last: int) -> Iterator[tuple[int, int, int, bytes, bytes]]:
+    def as_stored(self, first: int, last: int, first_part: int = 0) -> Iterator[tuple[int, int, int, bytes, bytes]]:
         """Yield (height, part number, number of parts, header if first part, stored payload) for the blocks `first` to `last`."""
         for block in self.blocks(first, last):
             parts = self.parts(block)
-            header = block.header
-            for part, payload in enumerate(self.stored(block)):
-                yield block.height, part, parts, header, payload
-                header = b""
+            for part, payload in enumerate(self.stored(block, first_part), first_part):
+                yield block.height, part, parts, b"" if part else block.header, payload
+            first_part = 0
 
     def _unpacked(self, payload: bytes) -> bytes:
         return unpacked(payload, self._unpacker)
