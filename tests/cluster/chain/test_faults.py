@@ -142,6 +142,22 @@ def test_a_cluster_with_data_starts_its_chain_and_outlives_its_ledgers():
             assert errno(client, f"CALL fauna.changes({timeline.states[0][1]}, 1, 0)") == 1236
 
 
+def test_a_rebuilt_ledger_does_not_bring_pruned_history_back():
+    query = "SELECT v FROM shop.t FOR SYSTEM_TIME ALL"
+    with started(1, 2) as cluster:
+        with cluster.connect() as client:
+            until(lambda: not problems(client), "a ledger has not started")
+            run(client, "CREATE DATABASE shop", "CREATE TABLE shop.t (v TEXT) SYSTEM_VERSIONING_RETENTION = '1 second'")
+            run(client, "INSERT INTO shop.t VALUES ('secret')", "UPDATE shop.t SET v = 'new'")
+            until(lambda: run(client, "CALL fauna.prune()", query) == [("new",)], "the old version stays")
+        cluster.run("down")
+        for directory in cluster.directory.glob("*/data/ledger"):
+            shutil.rmtree(directory)
+        cluster.run("up")
+        with cluster.connect() as client:
+            assert run(client, query) == [("new",)] and problems(client) == []
+
+
 def _crc32c(data: bytes) -> bytes:
     crc = 0xFFFFFFFF
     for byte in data:

@@ -100,6 +100,7 @@ class _Connection:
             ):
                 if node.problem not in ("", STARTING) or not node.sealed.wait(deadline_s - time.monotonic()):
                     raise FaunaError(node.problem or "the ledger is behind")
+        store.prune_rebuilt()
         self._store = store
 
     def call_sealed(self) -> dict[str, Any]:

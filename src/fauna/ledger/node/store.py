@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import threading
 from collections.abc import Iterable
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -77,6 +78,7 @@ class Store:
             identify(shard, cluster, number)
             self.state = State(**json.loads(shard.meta_or_default("ledger", json.dumps(vars(State(start, start))))))
             self.catalog = Catalog()
+            self._unpruned_us, self._pruning = 0 if shard.height else clock.now_us(), threading.Lock()
             if shard.height:
                 self.catalog = store.load(self.query(store.LOAD_META)[0], self.query(store.LOAD_ENTRIES))
             self.define([(each, ()) for each in _CREATE])
@@ -93,6 +95,15 @@ class Store:
     def query(self, sql: str, *params: Any) -> list[Any]:
         """Read the committed rows. Any thread may call this."""
         return list(self.shard.autocommit_query(sql, params, inline=False))
+
+    def prune_rebuilt(self) -> None:
+        """Prune a new file until it has caught up: the binlog from which it is built still has the expired history."""
+        with self._pruning:
+            if self._unpruned_us:
+                closed_us = self.committed[0].closed_us
+                self.retention.prune()
+                if closed_us >= self._unpruned_us:
+                    self._unpruned_us = 0
 
     def publish(self) -> None:
         self.committed = State(**json.loads(json.dumps(vars(self.state)))), self.catalog
