@@ -45,6 +45,7 @@ GONE: Final = "gone"
 """The op of an event whose change retention has removed."""
 _OPS: Final = {INSERT: events.CREATE, UPDATE: events.UPDATE, DELETE: events.DELETE, REWRITE: events.READ, PRUNED: GONE}
 _ROW_ID: Final = "_rowid"
+_EXACT_IN_JSON: Final = 1 << 53  # parsers that read numbers as doubles would merge larger ids
 _CIPHERTEXT: Final = SqlType(Kind.BLOB, 65_535, collation="binary")
 _TEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION)
 
@@ -313,7 +314,9 @@ class RowShape:
     def key(self, values: Values | None, row_id: int) -> Mapping[str, Any]:
         """Return the row's identity: its primary key, or else its row id."""
         assert values is not None
-        return {name: values[name] for name, _ in self._key} if self._key else {_ROW_ID: row_id}
+        if self._key:
+            return {name: values[name] for name, _ in self._key}
+        return {_ROW_ID: row_id if abs(row_id) < _EXACT_IN_JSON else str(row_id)}
 
     def key_of(self, encoded: bytes, row_id: int = 0) -> bytes:
         """Return the row's identity as bytes that are equal only for equal keys."""

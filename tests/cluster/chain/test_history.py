@@ -302,6 +302,14 @@ def test_a_range_across_a_gap_warns(client):
         assert not warned(f"BETWEEN {after} AND NOW(6)") | warned(f"FROM '2001-01-01' TO {before}") | warned(f"AS OF {after}")
 
 
+def test_row_ids_survive_a_parser_that_reads_numbers_as_doubles(client):
+    start = now(client)
+    run(client, "CREATE TABLE log (n INT)", "INSERT INTO log SELECT seq FROM seq_1_to_50")
+    created = [json.loads(json.dumps(each), parse_int=float) for each in events(client, start, "shop.log") if each["op"] == "c"]
+    assert len({each["key"]["_rowid"] for each in created}) == 50
+    assert len(run(client, f"CALL fauna.history('log', '{created[0]['key']['_rowid']}')")) == 1
+
+
 def test_retention(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 second'", f"INSERT INTO t {SIX}")
     run(client, "SET @then = NOW(6)", "UPDATE t SET n = 0")
