@@ -224,7 +224,7 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
     cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port, shards).with_chain(args.chain)
     try:
-        fill(cluster, args.from_backup, secret, at_us, progress_watcher(progress))
+        fill(cluster, args.from_backup, secret, at_us, progress_watcher(progress), lambda text: tell(f"warning: {text}"))
     finally:
         progress.end()
     tell("restored the backup to the first data node" + " of each shard" * (shards > 1))

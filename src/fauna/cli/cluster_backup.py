@@ -35,17 +35,20 @@ def take(args: argparse.Namespace, target: Path) -> int:
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
         warn([INITIAL_SQL_INCOMPLETE] if is_pending(coordinator) else [])
         peers = Peers("backup", client_context(cluster.certificates))
+        writer = Backup(coordinator, peers, target, progress_watcher(progress))
         try:
-            added = Backup(coordinator, peers, target, progress_watcher(progress)).add(given_secret(args), full=args.full)
+            added = writer.add(given_secret(args), full=args.full)
         finally:
             progress.end()
             peers.close()
+    warn(filter(None, [writer.saved.warning]))
     taken = _summary(added)
+    taken = replace(taken, files=(*taken.files, *[file for history in added.histories for file in history.files]))
     if args.json:
         print(json.dumps({"state": "done", "target": str(target.absolute()), **_shown(taken)}, indent=1))
         return 0
     what = "incremental" if all(run.kind == CHANGES for run in added.taken) else "full copy"
-    size, at = shown_bytes(sum(file.size for run in added.taken for file in run.files)), shown_utc(taken.at_us)
+    size, at = shown_bytes(sum(file.size for file in taken.files)), shown_utc(taken.at_us)
     print(f"{target.absolute()}: backup {taken.number}, {what}, {size} from {taken.node}; as of {at}")
     return 0
 
@@ -53,7 +56,7 @@ def take(args: argparse.Namespace, target: Path) -> int:
 def _summary(added: GroupBackup) -> Taken:
     """Return the last run, or the runs of several shards combined into one."""
     if not added.points:
-        return added.taken[-1]
+        return replace(added.taken[-1], files=tuple(file for run in added.taken for file in run.files))
     runs, point = added.taken, added.points[-1]
     return replace(
         runs[-1], kind=runs[0].kind, at_us=point.at_us, node=", ".join(sorted({run.node for run in runs})), since="", group="",
@@ -90,10 +93,13 @@ def restore(args: argparse.Namespace, at_us: int | None) -> int:
     from fauna.backup.cluster.restore import restore
 
     progress, began_s = Progress("restore", quiet=args.json), time.monotonic()
+    warnings: list[str] = []
     try:
-        last = restore(args.source, args.data, given_secret(args), at_us, progress_watcher(progress), args.shard)
+        last = restore(args.source, args.data, given_secret(args), at_us, progress_watcher(progress), args.shard, warnings.append)
     finally:
         progress.end()
+    for warning in warnings:
+        print(f"faunadb restore: warning: {warning}", file=sys.stderr)
     seconds = time.monotonic() - began_s
     if args.json:
         print(json.dumps({"data": str(args.data), "gtid": last.gtid, "seconds": round(seconds, 3)}, indent=1))

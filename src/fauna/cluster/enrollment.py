@@ -51,16 +51,18 @@ class Restored(NamedTuple):
     shard: int = 0
     shards: int = 1
     at_us: int = 0
+    chain: str = ""
 
     @classmethod
     def read(cls, directory: Path) -> Restored | None:
         if not (directory / RESTORED).exists():
             return None
-        cluster, gtid, *numbers = (directory / RESTORED).read_text().rstrip("\n").split(" ")
-        return cls(cluster, gtid, *map(int, numbers))
+        cluster, gtid, *rest = (directory / RESTORED).read_text().rstrip("\n").split(" ")
+        shard, shards, at_us = [*map(int, rest[:3]), *(0, 1, 0)[len(rest) :]]  # earlier releases wrote fewer fields
+        return cls(cluster, gtid, shard, shards, at_us, "".join(rest[3:]))
 
     def write(self, directory: Path) -> None:
-        (directory / RESTORED).write_text(" ".join(map(str, self)) + "\n")
+        (directory / RESTORED).write_text(" ".join(map(str, self)).rstrip() + "\n")
 
 
 def _must_fit_backup(coordinator: Coordinator, restored: Restored, shard: int, shards: int) -> None:
@@ -106,6 +108,7 @@ def enroll(
     wanted = max(placement.shards or 1, identity.shards)
     if restored is not None:
         _must_fit_backup(coordinator, restored, shard, max(wanted, shard_count(coordinator)))
+        identity.chain = restored.chain
     elif own is None and not identity.cluster and not placement.spare and coordinator.read(_RESTORE_POINT) is not None:
         raise StartError(f"the cluster comes from a backup, but shard {shard} is empty", "start that shard's restored node first")
     count = _declared(coordinator, wanted if placement.shards or identity.cluster or not shard else None)
@@ -127,15 +130,14 @@ def enroll(
 def new_group(coordinator: Coordinator, identity: NodeIdentity) -> Group | None:
     """Return the group, without members, that this node would bootstrap. Return None while it must wait for shard 0."""
     if not identity.shard:
-        return Group(identity.cluster or uuid.uuid4().hex, shards=shard_count(coordinator))
+        return Group(identity.cluster or uuid.uuid4().hex, shards=shard_count(coordinator), chain=identity.chain)
     first = read_group(coordinator, 0)
     if first is None:
         return None
     if identity.cluster not in ("", first.cluster):
         identity.must_be_of(first)
-    return Group(
-        first.cluster, shards=max(shard_count(coordinator), identity.shard + 1), origin=identity.origin or uuid.uuid4().hex
-    )
+    shards = max(shard_count(coordinator), identity.shard + 1)
+    return Group(first.cluster, shards=shards, origin=identity.origin or uuid.uuid4().hex, chain=first.chain)
 
 
 def _declared(coordinator: Coordinator, wanted: int | None) -> int:

@@ -23,7 +23,7 @@ _LOCK: Final = "LOCK"
 class NodeIdentity:
     """The identity of the node in a directory.
 
-    cluster, shards, origin  those of its `Group`; `cluster` is empty until the node has been a member
+    cluster, shards, origin, chain  those of its `Group`; `cluster` is empty until the node has been a member
     """
 
     def __init__(self, directory: Path, name: str, *, bootstraps: bool = False, shard: int = 0) -> None:
@@ -48,6 +48,7 @@ class NodeIdentity:
         self.cluster: str = known.get("cluster", "")
         self.shards: int = known.get("shards", 1)
         self.origin: str = known.get("origin", "")
+        self.chain: str = known.get("chain", "")
         if (its := known.get("shard", 0)) != shard and (self.cluster or (directory / "mariadb").exists()):
             raise StartError(
                 f"{directory} has the data of shard {its}, not of shard {shard}",
@@ -64,7 +65,7 @@ class NodeIdentity:
 
     def _save(self) -> None:
         content = {"name": self._name, "cluster": self.cluster, "shard": self.shard, "shards": self.shards, "origin": self.origin}
-        write_private(self._directory / DATA_NODE_FILE, json.dumps(content).encode())
+        write_private(self._directory / DATA_NODE_FILE, json.dumps(content | {"chain": self.chain}).encode())
 
     def close(self) -> None:
         """Unlock the directory."""
@@ -85,7 +86,7 @@ class NodeIdentity:
                 "start each shard's last primary with --found before the others",
             )
         if self._name in group.members and (self.cluster, self.shards) != (group.cluster, group.shards):
-            self.cluster, self.shards, self.origin = group.cluster, group.shards, group.origin
+            self.cluster, self.shards, self.origin, self.chain = group.cluster, group.shards, group.origin, group.chain
             self._save()
 
     def must_be_new(self) -> None:

@@ -29,7 +29,7 @@ class Peers:
     def __init__(self, me: str, tls: ssl.SSLContext, shard: int | None = None) -> None:
         """Set up the client. With `shard`, the nodes of other shards refuse its requests."""
         self._sender: Reply = {"node": me} if shard is None else {"node": me, "shard": shard}
-        self._tls = tls
+        self.tls = tls
         self._threads = ThreadPoolExecutor(_PEERS_MAX, "peer")
         self._kept: dict[str, ssl.SSLSocket] = {}  # idle connections, by address
 
@@ -60,7 +60,7 @@ class Peers:
     def _connect(self, address: str, answer_s_max: float) -> ssl.SSLSocket:
         with connect(host_and_port(address), _CONNECT_S_MAX) as plain:
             plain.settimeout(answer_s_max)
-            return self._tls.wrap_socket(plain)
+            return self.tls.wrap_socket(plain)
 
     def _take_kept(self, address: str) -> ssl.SSLSocket | None:
         """Return the idle connection to a peer, unless the peer has closed it."""

@@ -138,6 +138,7 @@ class Group:
     origin     on shards other than 0, the id of the group's data. All groups have the same `cluster`, so only this tells the
                group from an empty one that was bootstrapped after the coordinator lost its data
     retired    the shard has been removed. The coordinator cannot delete a value, so this one stands for "no group"
+    chain      in a cluster that continues the history of a backup, the id of the cluster in which that history began
     """
 
     cluster: str
@@ -155,6 +156,12 @@ class Group:
     shards: int = 1
     origin: str = ""
     retired: bool = False
+    chain: str = ""
+
+    @property
+    def chain_id(self) -> str:
+        """Return the database id in the cluster's blocks, checkpoints and change events."""
+        return self.chain or self.cluster
 
     @property
     def why_candidate(self) -> str:
@@ -192,7 +199,7 @@ class Group:
         }  # fmt: skip
         if self.shards > 1 or self.origin:
             content |= {"format": SHARDED_FORMAT, "shards": self.shards, "origin": self.origin, "retired": self.retired}
-        return json.dumps(content).encode()
+        return json.dumps(content | ({"chain": self.chain} if self.chain else {})).encode()
 
     @classmethod
     def stored_in(cls, stored: Versioned | None) -> Group | None:
@@ -238,4 +245,5 @@ class Group:
             shards=int(content.get("shards", 1)),
             origin=str(content.get("origin", "")),
             retired=bool(content.get("retired", False)),
+            chain=str(content.get("chain", "")),
         )  # fmt: skip

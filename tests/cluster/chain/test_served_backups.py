@@ -12,15 +12,20 @@ import pymysql
 import pytest
 
 from fauna.backup.cluster.manifest import read
+from fauna.backup.cluster.restore import restore
 from fauna.backup.cluster.served import ServedCluster
 from fauna.backup.directory_lock import locked
 from fauna.backup.errors import Stopped
 from fauna.backup.progress import Step, unwatched
 from fauna.backup.secrets import read_key
 from fauna.cli import main
+from fauna.cli.backup_options import time_us_of
 from fauna.cluster.certificates import make_certificate
+from fauna.cluster.chain.requests import LedgerConnection
+from fauna.cluster.enrollment import Restored
 from fauna.cluster.local.local_cluster import AUTHORITY, LocalCluster
 from fauna.cluster.tls import client_context
+from fauna.ledger.node.store import Store
 from tests.cluster.chain.support import behind_the_back, now, rows
 from tests.harness import faunadb
 from tests.harness.local_cluster import running, until
@@ -147,6 +152,26 @@ def test_only_a_commit_makes_a_scheduled_run_due(cluster, client, served, tmp_pa
         assert [node.archived(target, None) for node in nodes] == [None, None]
         earlier, added = added, nodes[0].take(target, None, unwatched, full=False, scheduled=True)
         assert added.number > earlier.number
+
+
+def test_a_restored_ledger_has_the_blocks_up_to_the_moment_and_no_others(cluster, client, served, tmp_path):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)")
+    served().take(tmp_path / "backup", None, unwatched, full=False, scheduled=False)
+    run(client, "INSERT INTO t VALUES " + ", ".join(f"({number})" for number in range(20)))
+    at_us = time_us_of(now(client).strip("'"))
+    run(client, "DELETE FROM t")
+    served().take(tmp_path / "backup", None, unwatched, full=False, scheduled=False)
+    run(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW(6)")
+    restore(tmp_path / "backup", tmp_path / "node", None, at_us, unwatched, 0, pytest.fail)
+    chain = Restored.read(tmp_path / "node").chain
+    with closing(Store(tmp_path / "node" / "ledger", chain, 0, "")) as store, store.shard.chain.reading() as blocks:
+        headers = list(blocks.headers(1, store.shard.height))
+    with closing(LedgerConnection.local(str(cluster.directory / cluster.primary() / "data/ledger.socket"))) as ledger:
+
+        def call(name: str, *arguments: int):
+            return ledger.exchange({"call": name, "arguments": arguments, "closed_us": at_us})["result"]
+
+        assert headers == call("headers", 1, call("height_at", at_us))
 
 
 @pytest.mark.long

@@ -190,3 +190,14 @@ def test_restored_shards_keep_their_places_and_share_one_point(cluster: Cluster)
     cluster.start("b", 1, 2, restored=second)
     with pytest.raises(StartError, match="shard 1 already exists with 'b' as a member"):
         cluster.start("b", 1, 2, data="restored again", restored=second)
+
+
+def test_a_restored_cluster_keeps_the_id_of_its_chain(cluster: Cluster, tmp_path: Path) -> None:
+    for restored in (Restored("old", "0-1-5"), Restored("old", "0-1-5", 0, 1, 1000, "oldest")):
+        restored.write(tmp_path)
+        assert Restored.read(tmp_path) == restored
+    first = cluster.start("a", restored=restored)
+    assert first.chain_id == "oldest" and first.cluster not in ("old", "oldest")
+    assert cluster.start("b").chain_id == cluster.start("c", 1, spare=True).chain_id == "oldest"
+    cluster.lose_coordinator()
+    assert cluster.start("b", found=True).chain_id == "oldest"

@@ -6,6 +6,8 @@ file format and encryption of `fauna.backup`, which handles standalone servers a
     create.py       chooses a member and adds its data to a backup; `cluster.mariadb.backup_sender` sends the data
     manifest.py     the backup's manifest
     restore_point.py  the positions of all shards at one instant
+    served.py       the backups of a query node; periods.py lists them
+    history.py      restores the history from a copy of a ledger (ledger_copy.py) and the binlogs
     restore.py      creates the directory of a new group's first node
     replay.py       applies a backup's binlogs
     verify.py       checks that a backup can be restored
@@ -16,4 +18,5 @@ Invariants
       acknowledged the copied data.
     - A failed run leaves the backup unchanged. The manifest lists every file with its hash.
     - A restore creates a new group, with new members, epochs and GTIDs.
+    - A restored history has exactly the restored transactions. The rows are backed up and restored even if it cannot be.
 """

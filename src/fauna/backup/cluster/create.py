@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import logging
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -11,7 +12,21 @@ from pathlib import Path
 from typing import IO, Any, Final
 
 from fauna.backup import manifest as manifests
-from fauna.backup.cluster.manifest import CHANGES, FULL, File, GroupBackup, Taken, begin, read, with_run, write
+from fauna.backup.cluster.ledger_copy import chain_of, ledger_file
+from fauna.backup.cluster.manifest import (
+    CHANGES,
+    FULL,
+    HISTORY,
+    LEDGER,
+    File,
+    GroupBackup,
+    History,
+    Taken,
+    begin,
+    read,
+    with_run,
+    write,
+)
 from fauna.backup.cluster.restore_point import take_point
 from fauna.backup.container import SUFFIX, FileWriter
 from fauna.backup.directory_lock import LOCK, locked
@@ -19,6 +34,7 @@ from fauna.backup.errors import BackupError, Stopped
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
 from fauna.cluster.admin import group_of
+from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.mariadb.archiving import ANSWER_S_MAX
 from fauna.cluster.mariadb.backup_sender import BEGINS_LATER
@@ -29,12 +45,14 @@ from fauna.coordinator.protocol import Coordinator
 from fauna.directories import sync_directory
 from fauna.errors import FaunaError
 
+log = logging.getLogger("fauna")
 _IDLE_S_MAX: Final = 60.0
 _STATUS_S_MAX: Final = 3.0
 # A failover may interrupt a transfer, so the members are tried several times.
 _ROUNDS: Final = 4
 _PAUSE_S: Final = 3.0
 _STEP_S: Final = 0.25
+_LEDGER_START_S_MAX: Final = 10.0
 
 
 class ChangesGone(BackupError):
@@ -92,7 +110,8 @@ class Backup:
         self._target = target
         self._watcher = watcher
         self._ids: list[str] = []  # of the groups when the run began
-        self._numbers: list[int] = []  # under which the run has written files
+        self._directories: list[Path] = []  # that the run has written
+        self._ledgers: dict[str, History] = {}  # the copies that still lack their binlogs, by group
         self._keeps_chain = False
 
     def take(self, secret: Secret | None, *, full: bool) -> Taken:
@@ -122,19 +141,27 @@ class Backup:
             if not (backup.taken and unless is not None and unless(backup)):
                 self._grow(backup, key, full)
             grown = self.saved
-            return replace(grown, taken=grown.taken[len(backup.taken) :], points=grown.points[len(backup.points) :])
+            return replace(
+                grown,
+                taken=grown.taken[len(backup.taken) :],
+                points=grown.points[len(backup.points) :],
+                histories=grown.histories[len(backup.histories) :],
+            )
 
     def _grow(self, before: GroupBackup, key: Key | None, full: bool) -> None:
-        self._numbers, self._keeps_chain = [], False
+        self._directories, self._ledgers, self._keeps_chain = [], {}, False
         try:
+            for id_ in self._ids:
+                if before.runs_of(id_) and not full:
+                    self._copy_ledger(before, key, id_, before.history_of(id_), 0)
             grown = (self._add_shards if len(self._ids) > 1 else self._add_only_shard)(before, key, full)
-            grown = replace(grown, keeps_chain=self._keeps_chain)
+            grown = replace(grown, keeps_chain=self._keeps_chain, histories=(*grown.histories, *self._histories(grown, key)))
             self.groups()  # a shard that was added meanwhile may have taken rows away
             with _disk_errors(self._target):
                 write(self._target, grown, key)
         except BaseException:
-            for number in self._numbers:
-                self._take_back(number)
+            for directory in self._directories:
+                _remove(directory)
             raise
         self.saved = grown
 
@@ -188,7 +215,7 @@ class Backup:
 
     def _must_be_free(self) -> None:
         names = [each.name for each in self._target.iterdir()]
-        others = [name for name in names if not name.startswith((LOCK, FULL, CHANGES, manifests.NAME))]
+        others = [name for name in names if not name.startswith((LOCK, FULL, CHANGES, LEDGER, HISTORY, manifests.NAME))]
         if others:
             raise BackupError(
                 f"the destination '{self._target}' contains '{min(others)}' and is not a backup: use a new directory"
@@ -197,7 +224,9 @@ class Backup:
     def _run(self, backup: GroupBackup, key: Key | None, id_: str, since: str, until: str = "") -> GroupBackup:
         """Fetch a group's copy, or its commits from `since` to at least `until`. The manifest is not written."""
         number = backup.taken[-1].number + 1 if backup.taken else 1
-        self._numbers.append(number)
+        _remove(self._target / f"{FULL if since else CHANGES}-{number}")  # left by a killed run
+        if not since:
+            self._copy_ledger(backup, key, id_, None, _LEDGER_START_S_MAX)
         logged, at_us = self._close_time(self.groups()[id_]) if since else ("", 0)
         taken = self._fetch(id_, CHANGES if since else FULL, number, since, until, key)
         if not since:
@@ -217,7 +246,7 @@ class Backup:
     def _fetch(self, id_: str, kind: str, number: int, since: str, until: str, key: Key | None) -> Taken:
         """Write the files of the first member that can supply them."""
         problems: dict[str, str] = {}
-        directory = self._target / f"{kind}-{number}"
+        self._directories.append(directory := self._target / f"{kind}-{number}")
         for again in range(_ROUNDS):
             self._pause(_PAUSE_S if again else 0)
             group = self.groups()[id_]
@@ -255,6 +284,63 @@ class Backup:
         order = sorted(found, key=lambda name: (name == group.primary, found[name]["lag_ms"], name))
         return {name: str(found[name]["gtid"]) for name in order}
 
+    # ── history ──
+
+    def _copy_ledger(self, backup: GroupBackup, key: Key | None, id_: str, kept: History | None, wait_s: float) -> None:
+        """Copy a group's ledger, unless `kept` is of the same chain. If none is ready within `wait_s`, go on without.
+
+        It precedes the run's other data, so that it has no commit which a restore of that data leaves out."""
+        group, ends_s = self.groups()[id_], time.monotonic() + wait_s
+        numbers = [each.number for each in (*backup.histories, *self._ledgers.values())]
+        number, problems = max(numbers, default=0) + 1, {}
+        while (nodes := self.givers(group)) and self._keeps_chain:
+            for node in nodes:
+                try:
+                    connection = LedgerConnection.remote(group.members[node].address, self.peers.tls, self._ids.index(id_))
+                    with contextlib.closing(connection) as ledger:
+                        start, since = chain_of(ledger)
+                        if kept is None or kept.start != start:
+                            file = self._written_ledger(ledger, number, key)
+                            if (replaced := self._ledgers.get(id_)) is not None:
+                                _remove(self._target / f"{LEDGER}-{replaced.number}")
+                            self._ledgers[id_] = History(number, 0, id_, group.chain_id, start, since, "", (file,))
+                        return
+                except (CannotWrite, Stopped):
+                    raise
+                except FaunaError as problem:
+                    _remove(self._target / f"{LEDGER}-{number}")
+                    problems[node] = str(problem)
+            if time.monotonic() > ends_s:
+                break
+            self._pause(2 * _STEP_S)
+        if problems and kept is None:
+            log.warning("No ledger can be copied to the backup: %s", "; ".join(map(": ".join, problems.items())))
+
+    def _written_ledger(self, ledger: LedgerConnection, number: int, key: Key | None) -> File:
+        self._directories.append(directory := self._target / f"{LEDGER}-{number}")
+        with _disk_errors(directory):
+            _remove(directory)
+            directory.mkdir(mode=0o700)
+        content = ledger_file(ledger, lambda: self._watcher(Step("waiting for a copy of the ledger", 0, 0)))
+        header = {"format": manifests.FORMAT, "kind": LEDGER, "number": number, "name": LEDGER}
+        file = self._write(content, directory / f"{LEDGER}{SUFFIX}", header, key)
+        with _disk_errors(directory):
+            sync_directory(directory)
+        return file
+
+    def _histories(self, backup: GroupBackup, key: Key | None) -> Iterator[History]:
+        """Complete the copies of ledgers with the binlogs up to the end of the backup."""
+        for id_, copy in sorted(self._ledgers.items(), key=lambda each: each[1].number):
+            try:
+                taken = self._fetch(id_, HISTORY, copy.number, copy.since, backup.runs_of(id_)[-1].gtid, key)
+            except (CannotWrite, Stopped):
+                raise
+            except BackupError as problem:
+                _remove(self._target / f"{LEDGER}-{copy.number}")
+                log.warning("The binlog that follows the ledger cannot be copied to the backup: %s", problem)
+            else:
+                yield replace(copy, run=backup.taken[-1].number, gtid=taken.gtid, files=(*copy.files, *taken.files))
+
     # ── files ──
 
     def _written(self, given: Given, kind: str, number: int, since: str, epoch: int, key: Key | None) -> Taken:
@@ -287,11 +373,6 @@ class Backup:
             writer.abandon()
             raise
         return File(f"{path.parent.name}/{path.name}", writer.size, digest, size)
-
-    def _take_back(self, number: int) -> None:
-        """Remove the files that this run, or a killed one, left under `number`."""
-        for kind in (FULL, CHANGES):
-            _remove(self._target / f"{kind}-{number}")
 
 
 def _remove(directory: Path) -> None:

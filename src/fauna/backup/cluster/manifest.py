@@ -15,6 +15,8 @@ from fauna.cluster.failover.gtid import position_of
 
 FULL: Final = "full"
 CHANGES: Final = "changes"
+LEDGER: Final = "ledger"
+HISTORY: Final = "history"
 _SHARDED_FORMAT: Final = 2  # a release that knows only one shard refuses it
 
 _CLOSING_US: Final = 600_000_000  # in which a time is normally closed, even after a failover
@@ -71,6 +73,26 @@ class RestorePoint:
 
 
 @dataclass(frozen=True, slots=True)
+class History:
+    """A copy of a replica group's ledger, which the binlogs of later runs continue.
+
+    run           the number of the last run that was added together with it
+    chain, start  the database id in its blocks, and the GTID at which its chain starts
+    since, gtid   the ledger has sealed at least up to `since`, and its own binlogs reach from there to `gtid`
+    files         the ledger's file, then those binlogs
+    """
+
+    number: int
+    run: int
+    group: str
+    chain: str
+    start: str
+    since: str
+    gtid: str
+    files: tuple[File, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class GroupBackup:
     """A cluster backup: the cluster's id, and its runs (`taken`), oldest first and starting with a `FULL` one.
 
@@ -82,9 +104,36 @@ class GroupBackup:
     taken: tuple[Taken, ...]
     points: tuple[RestorePoint, ...] = ()
     keeps_chain: bool = False
+    histories: tuple[History, ...] = ()
 
     def runs_of(self, group: str) -> list[Taken]:
         return [taken for taken in self.taken if taken.group == group]
+
+    def binlogs_after(self, history: History, position: int) -> list[File]:
+        """Return the binlogs from a ledger's copy until just past a position, or none if they do not reach it."""
+        files, reached = list(history.files[1:]), position_of(history.gtid)
+        for taken in _changes_after(history, self.runs_of(history.group)):
+            if position_of(taken.since) <= position:
+                files, reached = [*files, *taken.files], position_of(taken.gtid)
+        return files if reached >= position else []
+
+    def history_of(self, group: str) -> History | None:
+        """Return the group's newest copy of a ledger, if the binlogs continue it to the end of the backup."""
+        found = [history for history in self.histories if history.group == group]
+        return found[-1] if found and self.binlogs_after(found[-1], position_of(self.runs_of(group)[-1].gtid)) else None
+
+    @property
+    def groups(self) -> tuple[str, ...]:
+        """The ids of the replica groups at the latest run."""
+        return self.points[-1].groups if self.points else ("",)
+
+    @property
+    def warning(self) -> str:
+        """What a restore to the end of the backup would lack, or ''."""
+        shards = ", ".join([str(shard) for shard, group in enumerate(self.groups) if self.history_of(group) is None])
+        if not (shards and self.keeps_chain):
+            return ""
+        return f"the backup has the rows but no history, because no ledger of shard {shards} was ready; the next run tries again"
 
     def point_at(self, at_us: int | None) -> RestorePoint | None:
         """Return the last restore point in the second of `at_us`, or the last of all for None."""
@@ -133,7 +182,7 @@ class GroupBackup:
         return found if at_us is None else ()
 
 
-def _changes_after(copy: Taken, runs: Sequence[Taken]) -> Iterator[Taken]:
+def _changes_after(copy: Taken | History, runs: Sequence[Taken]) -> Iterator[Taken]:
     """Yield the runs that continue a copy without a gap."""
     reached = position_of(copy.gtid)
     for taken in runs:
@@ -166,7 +215,16 @@ def read(directory: Path, secret: Secret | None) -> tuple[GroupBackup, Key | Non
 def _backup(found: dict[str, Any], encryption: Encryption | None) -> GroupBackup:
     if "database" in found:
         raise BackupError("the directory is a backup of a standalone server, not of a cluster: use a separate directory for each")
-    return GroupBackup(str(found["cluster"]), encryption, _taken(found["taken"]), _points(found), bool(found.get("keeps_chain")))
+    return GroupBackup(
+        str(found["cluster"]), encryption, _taken(found["taken"]), _points(found), bool(found.get("keeps_chain")),
+        tuple(_history(each) for each in found.get("histories", ())),
+    )  # fmt: skip
+
+
+def _history(found: dict[str, Any]) -> History:
+    group, chain, start, since, gtid = [str(found[name]) for name in ("group", "chain", "start", "since", "gtid")]
+    ledger, *binlogs = _files(found["files"])
+    return History(int(found["number"]), int(found["run"]), group, chain, start, since, gtid, (ledger, *binlogs))
 
 
 def _points(found: dict[str, Any]) -> tuple[RestorePoint, ...]:
@@ -178,20 +236,20 @@ def _points(found: dict[str, Any]) -> tuple[RestorePoint, ...]:
 def _taken(found: list[dict[str, Any]]) -> tuple[Taken, ...]:
     taken = []
     for each in found:
-        files = tuple(_file(file) for file in each["files"])
-        if any(Path(file.file).is_absolute() or ".." in Path(file.file).parts for file in files):
-            raise ValueError
         texts = {name: str(each[name]) for name in ("kind", "node", "since", "gtid", "mariadb", "faunadb")}
         texts |= {name: str(each.get(name, "")) for name in ("group", "closed")}
         numbers = {name: int(each[name]) for name in ("number", "at_us", "epoch")}
-        taken.append(Taken(files=files, **texts, **numbers))  # type: ignore[arg-type]
+        taken.append(Taken(files=_files(each["files"]), **texts, **numbers))  # type: ignore[arg-type]
     if not taken or taken[0].kind != FULL:
         raise ValueError
     return tuple(taken)
 
 
-def _file(found: dict[str, Any]) -> File:
-    return File(str(found["file"]), int(found["size"]), str(found["sha256"]), int(found["content"]))
+def _files(found: list[dict[str, Any]]) -> tuple[File, ...]:
+    files = tuple(File(str(each["file"]), int(each["size"]), str(each["sha256"]), int(each["content"])) for each in found)
+    if any(Path(file.file).is_absolute() or ".." in Path(file.file).parts for file in files):
+        raise ValueError
+    return files
 
 
 def write(directory: Path, backup: GroupBackup, key: Key | None) -> None:
@@ -202,6 +260,7 @@ def write(directory: Path, backup: GroupBackup, key: Key | None) -> None:
         "taken": [{"at": shown_utc(taken.at_us), **asdict(taken)} for taken in backup.taken],
         "points": [{"at": shown_utc(point.at_us), **asdict(point)} for point in backup.points],
         "keeps_chain": backup.keeps_chain,
+        "histories": [asdict(history) for history in backup.histories],
     }, key)  # fmt: skip
 
 

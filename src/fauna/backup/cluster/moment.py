@@ -5,14 +5,14 @@ A transaction on several shards has one time on all, so each shard can be restor
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Final
 
 from fauna.backup.errors import BackupError
-from fauna.binlog.decoder import HEADER, Decoder
-from fauna.binlog.events import Begin, Event
+from fauna.binlog.decoder import HEADER, BoundaryDecoder, Decoder
+from fauna.binlog.events import Begin, Event, Heartbeat
 from fauna.binlog.gtid import Position
 from fauna.binlog.query import Query
 from fauna.cluster.chain.commit_times import in_time_order
@@ -21,15 +21,25 @@ from fauna.cluster.chain.windows import Group, Window, WindowReader
 from fauna.cluster.failover.gtid import position_of
 
 _MAGIC_BYTES: Final = 4
+_TABLE_MAP, _NAMES_AT, _PULSE = 19, 8, b"\x0dfauna_cluster\0\x05pulse\0"
 _DURING_DDL: Final = "a DDL statement or resharding was running at that time; choose a time before or after it"
 _NO_COMMON_TIME: Final = "a transaction near that time has no common commit time on its shards; choose another time"
 
 
-def _events(files: Iterable[Path], start: str) -> Iterator[Event]:
+class _PulseDecoder(BoundaryDecoder):
+    """A decoder that reports the primary's heartbeat commits. It reads no rows, so it accepts whatever a replay accepts."""
+
+    def _event(self, time_s: int, code: int, server_id: int, header_flags: int, body: bytes) -> Event | None:
+        if code == _TABLE_MAP and body.startswith(_PULSE, _NAMES_AT):
+            return Heartbeat()
+        return super()._event(time_s, code, server_id, header_flags, body)
+
+
+def events_after(files: Iterable[Path], start: str, new_decoder: Callable[[], Decoder] | None = None) -> Iterator[Event]:
     """Yield the events after a position, once each although files may overlap."""
     reached, is_new = position_of(start), False
     for path in files:
-        decoder = Decoder(True, annotated=True)
+        decoder = new_decoder() if new_decoder else Decoder(True, annotated=True)
         with path.open("rb") as file:
             file.seek(_MAGIC_BYTES)
             while len(head := file.read(HEADER.size)) == HEADER.size:
@@ -38,6 +48,22 @@ def _events(files: Iterable[Path], start: str) -> Iterator[Event]:
                         is_new, reached = event.gtid.number > reached, max(reached, event.gtid.number)
                     if is_new:
                         yield event
+
+
+def end_of_second(files: Iterable[Path], start: str, at_us: int) -> str:
+    """Return the GTID of the last transaction that the binlog dates in the second of `at_us` or earlier.
+
+    A client can date its transactions in the future with SET timestamp, so a later heartbeat overrules such a date."""
+    reached, end, is_later = start, None, False
+    for event in events_after(files, start, _PulseDecoder):
+        if isinstance(event, Begin):
+            is_later = event.time_s > at_us // 1_000_000
+            end, reached = reached if is_later and end is None else end, str(event.gtid)
+        elif isinstance(event, Heartbeat):
+            if is_later:
+                break
+            end = None
+    return reached if end is None else end
 
 
 class Moment:
@@ -56,7 +82,7 @@ class Moment:
     def ranges(self, files: Iterable[Path], scratch: Path) -> list[tuple[str, str]]:
         """Return the ranges to apply: each begins after one position and ends with another. Raise BackupError."""
         with closing(WindowReader(Position.parse(self._start), scratch)) as reader:
-            for window in (window for event in _events(files, self._start) for window in reader.read(event)):
+            for window in (window for event in events_after(files, self._start) for window in reader.read(event)):
                 with window.file:
                     self._take(window)
                 if window.closed_us >= self._at_us:

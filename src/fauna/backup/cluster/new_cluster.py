@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import signal
 import time
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -23,11 +24,13 @@ from fauna.errors import StartError
 _MADE_S_MAX: Final = 120.0
 
 
-def fill(cluster: LocalCluster, source: Path, secret: Secret | None, at_us: int | None, watcher: Watcher) -> None:
+def fill(
+    cluster: LocalCluster, source: Path, secret: Secret | None, at_us: int | None, watcher: Watcher, warn: Callable[[str], None]
+) -> None:
     """Restore into a new cluster with one node per shard, up to `at_us` if it is given. If that fails, remove the cluster."""
     try:
         for shard in range(cluster.shards):
-            restore(source, _first_node(cluster, shard) / "data", secret, at_us, watcher, shard)
+            restore(source, _first_node(cluster, shard) / "data", secret, at_us, watcher, shard, warn)
     except BaseException:
         shutil.rmtree(cluster.directory)
         raise

@@ -21,7 +21,12 @@ class Period(NamedTuple):
 
 def periods(backup: GroupBackup) -> list[Period]:
     """Return the periods, oldest first. One that does not begin where the last ended follows times that cannot be restored."""
-    return [*_of_one_shard(backup), *_of_points(backup)]
+    added: dict[int, tuple[File, ...]] = {}
+    for history in backup.histories:
+        added[history.run] = added.get(history.run, ()) + history.files
+    return [
+        each._replace(files=each.files + added.get(each.number, ())) for each in (*_of_one_shard(backup), *_of_points(backup))
+    ]
 
 
 def _period(runs: Sequence[Taken], since_us: int, until_us: int) -> Period:

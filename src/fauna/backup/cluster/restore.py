@@ -3,24 +3,25 @@
 from __future__ import annotations
 
 import contextlib
+import logging
 import shutil
 from bisect import bisect
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
 from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
-from fauna.backup.cluster.manifest import CHANGES, File, GroupBackup, Taken, read
-from fauna.backup.cluster.moment import Moment
+from fauna.backup.cluster.history import Handover, restore_history
+from fauna.backup.cluster.manifest import CHANGES, File, GroupBackup, History, Taken, read
+from fauna.backup.cluster.moment import Moment, end_of_second
 from fauna.backup.cluster.replay import apply_logs
 from fauna.backup.container import FileReader
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
-from fauna.cluster.chain.schema import CATALOG, CLOCK
+from fauna.cluster.chain.schema import CATALOG, CHECKPOINTS, CLOCK
 from fauna.cluster.enrollment import Restored
 from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.local.ports import free_ports
@@ -33,16 +34,19 @@ from fauna.directories.staging import is_occupied, publish, staging_directory
 from fauna.progress import shown_bytes
 from fauna.rowstore.shards.schema import REDO
 
+log = logging.getLogger("fauna")
 _BINLOGS: Final = "binlogs"
 
 
 def restore(
-    source: Path, directory: Path, secret: Secret | None, at_us: int | None, watcher: Watcher, shard: int | None = None
-) -> Taken:
+    source: Path, directory: Path, secret: Secret | None, at_us: int | None, watcher: Watcher, shard: int | None = None,
+    warn: Callable[[str], None] = log.warning,
+) -> Taken:  # fmt: skip
     """Restore into `directory`, which must be absent or empty, and return the last run that was used.
 
     `at_us` is the time to restore; None restores everything. A backup of several shards needs `shard`. A whole second means its
-    end, or its restore point. Any other time is restored exactly if the cluster kept a chain.
+    end, or its restore point. Any other time is restored exactly if the cluster kept a chain. `warn` is told if the history
+    cannot be restored.
     Raise BackupError if that is impossible, or Damaged with the name of an altered file.
     """
     backup, key = read(source, secret)
@@ -54,10 +58,7 @@ def restore(
             f"'{source}' contains shards 0 to {count - 1}: name one with --shard, "
             "or restore all of them with faunadb cluster up --from-backup"
         )
-    if point is not None:
-        runs, stop = backup.until_point(point, shard), [f"--stop-position={point.gtids[shard]}"]
-    else:
-        runs, stop = backup.until(at_us), [f"--stop-datetime={_next_second(at_us)}"] if at_us is not None else []
+    runs = backup.until_point(point, shard) if point is not None else backup.until(at_us)
     exact, covers = _runs_to_moment(backup, at_us, shard), bool(runs)
     if exact and not (covers and runs[0] == exact[0]):
         runs, covers = exact, False
@@ -69,7 +70,8 @@ def restore(
     partial = staging_directory(directory)
     shutil.rmtree(partial, ignore_errors=True)
     partial.mkdir(mode=0o700, parents=True)
-    _must_have_room(partial, exact or runs)
+    histories = [each for each in backup.histories if each.group == runs[0].group]
+    _must_have_room(partial, [*(exact or runs), *histories[-1:]])
     server = Server(
         Place(partial.absolute(), "127.0.0.1", free_ports(1)[0], 1, acknowledges=True, certificates=None, domain=shard)
     )
@@ -77,24 +79,38 @@ def restore(
         replace_with(server.process, content(source, runs[0].files[0], key, watcher))
         server.start(is_primary=True)
         _must_be_whole(server)
+        applied: list[tuple[int, int]] = []
         if exact and at_us is not None and (phase := _chain_phase(server)) is not None:
             with _binlogs(server, source, exact[1:], key, watcher) as files:
-                last = replace(exact[-1], gtid=_apply_until(server, files, at_us, phase), at_us=at_us)
+                applied = _apply_until(server, files, at_us, phase)
+            last = replace(exact[-1], gtid=furthest(*server.sql.positions()), at_us=at_us)
         elif not covers:
             raise _not_covered(source, backup, at_us)
+        elif point is None and at_us is not None:
+            with _binlogs(server, source, runs[1:], key, watcher) as files:
+                copied = furthest(*server.sql.positions())
+                _apply_range(server, files, copied, end_of_second(files, copied, at_us))
         else:
+            stop = [f"--stop-position={last.gtid}"] if point is not None else []
             for run in runs[1:]:
                 with _binlogs(server, source, [run], key, watcher) as files:
                     _apply(server, furthest(*server.sql.positions()), files, *stop)
             if point is not None and position_of(*server.sql.positions()) != position_of(last.gtid):
                 raise BackupError(f"the binlog of shard {shard} in '{source}' lacks the restore point {last.gtid}")
-        _forget_group(server)
+        handover = _forget_group(server, shard, applied or [(0, position_of(*server.sql.positions()))])
+        if handover is not None:
+            watcher(Step("restoring the history", 0, 0))
+            problem = restore_history(backup, last.group, handover, partial, lambda file: content(source, file, key, watcher))
+            if problem:
+                _end_chain(server)
+                warn(f"the history of shard {shard} is not restored, and begins with the new cluster: {problem}")
         server.process.stop()
     except BaseException:
         server.process.kill()
         shutil.rmtree(partial, ignore_errors=True)
         raise
-    Restored(backup.cluster, last.gtid, shard, count, last.at_us).write(partial)
+    chain = backup.histories[-1].chain if backup.histories else ""
+    Restored(backup.cluster, last.gtid, shard, count, last.at_us, chain).write(partial)
     publish(partial, directory)
     return last
 
@@ -131,7 +147,7 @@ def _not_covered(source: Path, backup: GroupBackup, at_us: int | None) -> Backup
     return BackupError(f"'{source}' does not cover that time: {'; '.join(covered)}")
 
 
-def _must_have_room(directory: Path, runs: Sequence[Taken]) -> None:
+def _must_have_room(directory: Path, runs: Sequence[Taken | History]) -> None:
     needed, free = sum(file.content for run in runs for file in run.files), shutil.disk_usage(directory).free
     if free < needed:
         raise BackupError(
@@ -204,29 +220,32 @@ def _chain_phase(server: Server) -> str | None:
     return next((row["phase"] for row in _internal_rows(server, CATALOG, "start, phase") if row["start"]), None)
 
 
-def _apply_until(server: Server, files: Sequence[Path], at_us: int, phase: str) -> str:
-    """Apply the transactions committed up to a time, discard those that were only prepared, and return the position."""
-    moment = Moment(at_us, furthest(*server.sql.positions()), phase)
-    for start, stop in moment.ranges(files, server.process.place.directory):
-        for _, of_run in groupby(files, lambda path: path.name.partition("-")[0]):  # runs overlap
-            if position_of(position := furthest(start, *server.sql.positions())) < position_of(stop):
-                _apply(server, position, list(of_run), f"--stop-position={stop}")
-        if position_of(*server.sql.positions()) != position_of(stop):
-            raise BackupError(f"the binlog could not be applied up to {stop}")
+def _apply_until(server: Server, files: Sequence[Path], at_us: int, phase: str) -> list[tuple[int, int]]:
+    """Apply the transactions committed up to a time, and discard those that were only prepared. Return `Handover.applied`."""
+    moment = Moment(at_us, copied := furthest(*server.sql.positions()), phase)
+    ranges = moment.ranges(files, server.process.place.directory)
+    for start, stop in ranges:
+        _apply_range(server, files, start, stop)
+    if _internal_rows(server, CHECKPOINTS, "made"):  # a later one may cover omitted commits of another shard
+        server.sql.run("SET sql_log_bin = 0", f"DELETE FROM {CHECKPOINTS} WHERE made > {at_us}")
     if prepared := {row["gtrid"] for row in _internal_rows(server, REDO, "gtrid")}:
         if not prepared <= moment.later or not all(gtrid[:1].isdigit() for gtrid in prepared):
             raise BackupError("an XA transaction or an interrupted commit was undecided at that time; choose another time")
         server.sql.run("SET sql_log_bin = 0", f"DELETE FROM {REDO}")
-    return furthest(*server.sql.positions())
+    return [(0, position_of(copied)), *[(position_of(start), position_of(stop)) for start, stop in ranges]]
 
 
-def _next_second(at_us: int) -> str:
-    """Return the stop time for mariadb-binlog. Binlogs have whole seconds, so the last second is included."""
-    return datetime.fromtimestamp(at_us // 1_000_000 + 1, UTC).strftime("%Y-%m-%d %H:%M:%S")
+def _apply_range(server: Server, files: Sequence[Path], start: str, stop: str) -> None:
+    """Apply the transactions after one GTID and up to another, from the files of several runs."""
+    for _, of_run in groupby(files, lambda path: path.name.partition("-")[0]):  # runs overlap
+        if position_of(position := furthest(start, *server.sql.positions())) < position_of(stop):
+            _apply(server, position, list(of_run), f"--stop-position={stop}")
+    if position_of(*server.sql.positions()) != position_of(stop):
+        raise BackupError(f"the binlog could not be applied up to {stop}")
 
 
-def _forget_group(server: Server) -> None:
-    """Remove the old group's members, epochs and GTIDs; the new group counts from 1."""
+def _forget_group(server: Server, shard: int, applied: Sequence[tuple[int, int]]) -> Handover | None:
+    """Remove the old group's members, epochs and GTIDs; the new group counts from 1. Prepare to continue its chain, if any."""
     sql = server.sql
     users = [row["User"] for row in sql.run("SELECT User FROM mysql.user WHERE User LIKE 'replica\\_%'")]
     sql.run(
@@ -234,9 +253,22 @@ def _forget_group(server: Server) -> None:
         "DELETE FROM fauna_cluster.epochs", "DELETE FROM fauna_cluster.pulse", "STOP SLAVE", "RESET SLAVE ALL", "RESET MASTER",
         "SET GLOBAL gtid_slave_pos = ''", answer_s_max=60.0,
     )  # fmt: skip
-    if _chain_phase(server) is not None:  # the new cluster starts its own chain
-        sql.run(
-            "SET sql_log_bin = 0", f"UPDATE {CATALOG} SET start = '', digest = '', phase = ''", f"UPDATE {CLOCK} SET closed = 0"
-        )
     for name in server.process.place.data.glob("*_binlog_info"):
         name.unlink()
+    start = next((row["start"] for row in _internal_rows(server, CATALOG, "start")), "")
+    if not start:
+        return None
+    # No binlog begins at GTID number 0, so a ledger without a file copies another node's instead of sealing an empty one.
+    new_start = f"{shard}-0-0"
+    sql.run("SET sql_log_bin = 0", f"UPDATE {CATALOG} SET start = ''")
+    sql.run(f"UPDATE {CATALOG} SET start = '{new_start}'", answer_s_max=60.0)  # the first transaction of the new binlog
+    prepared = sorted({row["gtrid"].hex() for row in _internal_rows(server, REDO, "gtrid")})
+    return Handover(shard, start, applied, prepared, new_start, sql.positions()[0])
+
+
+def _end_chain(server: Server) -> None:
+    """Let the new cluster start its own chain."""
+    server.sql.run(
+        "SET sql_log_bin = 0", f"UPDATE {CATALOG} SET start = '', digest = '', phase = ''", f"UPDATE {CLOCK} SET closed = 0",
+        "RESET MASTER", answer_s_max=60.0,
+    )  # fmt: skip

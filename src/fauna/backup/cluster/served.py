@@ -75,7 +75,7 @@ class ServedCluster:
     def _is_current(self, writer: Backup, backup: GroupBackup) -> bool:
         """Tell whether the backup is known to restore every commit so far."""
         groups = writer.groups()
-        if list(groups) != list(backup.points[-1].groups if backup.points else [""]):
+        if tuple(groups) != backup.groups:
             return False
         return all(
             group.cluster == backup.cluster and self._is_idle(writer, id_, group, backup.runs_of(id_)[-1].closed)
@@ -102,4 +102,4 @@ class ServedCluster:
 
 def _latest(backup: GroupBackup) -> Added:
     period = periods(backup)[-1]
-    return Added(period.number, period.until_us, len(period.files), 0, sum(file.size for file in period.files))
+    return Added(period.number, period.until_us, len(period.files), 0, sum(file.size for file in period.files), backup.warning)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import tempfile
 from pathlib import Path
 
@@ -11,13 +12,15 @@ from fauna.backup.errors import BackupError
 from fauna.backup.progress import Watcher
 from fauna.backup.secrets import Secret
 
+log = logging.getLogger("fauna")
+
 
 def problems(source: Path, secret: Secret | None, scratch: Path | None, watcher: Watcher) -> list[str]:
     """Return the problems found. If `scratch` is given, also restore the backup there temporarily."""
     backup, key = read(source, secret)
     found = []
-    for taken in backup.taken:
-        for file in taken.files:
+    for files in (*[each.files for each in backup.taken], *[each.files for each in backup.histories]):
+        for file in files:
             try:
                 for _ in content(source, file, key, watcher):
                     pass
@@ -26,7 +29,15 @@ def problems(source: Path, secret: Secret | None, scratch: Path | None, watcher:
     for shard in range(shards_at(source, backup, None)) if scratch is not None and not found else ():
         with tempfile.TemporaryDirectory(prefix="fauna-restored-", dir=scratch) as directory:
             try:
-                restore(source, Path(directory) / "node", secret, None, watcher, shard)
+                restore(
+                    source,
+                    Path(directory) / "node",
+                    secret,
+                    None,
+                    watcher,
+                    shard,
+                    found.append if backup.histories else log.warning,
+                )
             except BackupError as problem:
                 found.append(str(problem))
     return found

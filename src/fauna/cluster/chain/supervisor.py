@@ -95,7 +95,7 @@ class LedgerSupervisor:
         assert place.certificates is not None
         self._process = subprocess.Popen(
             [must_find("setpriv"), "--pdeathsig", "KILL", sys.executable, "-P", "-m", "fauna.ledger.node.process",
-             str(place.directory), self._name, group.cluster, str(place.domain), str(place.certificates.absolute())],
+             str(place.directory), self._name, group.chain_id, str(place.domain), str(place.certificates.absolute())],
             stdin=subprocess.DEVNULL, start_new_session=True,
         )  # fmt: skip
 

@@ -78,6 +78,7 @@ class WindowReader:
     """The reader of the events that follow the end of a window.
 
     latest_us  when the latest transaction was read
+    prepared   the stamps of transactions on several shards by gtrid, while they have redo rows
     """
 
     def __init__(self, position: Position, directory: Path) -> None:
@@ -89,7 +90,7 @@ class WindowReader:
         self._group = Group(0, 0)
         self._internal: list[tuple[str, str, tuple[Any, ...]]] = []
         self._savepoints: dict[bytes, int] = {}
-        self._prepared: dict[bytes, CommitStamp] = {}  # by gtrid, while they have redo rows
+        self.prepared: dict[bytes, CommitStamp] = {}
         self._pulse_us = 0
         self._decoders: BoundedCache[TableMap, RowDecoder] = BoundedCache(64)
 
@@ -116,6 +117,17 @@ class WindowReader:
         elif isinstance(event, Commit) or isinstance(event, Query) and self._take_query(event):
             return self._end_group()
         return []
+
+    def remaining(self, now_us: int) -> list[Window]:
+        """Return the windows that no tick has confirmed, at the end of a binlog. The last one closes no time."""
+        self._limit_stamps(now_us)
+        self._open.position = self.position
+        return [*self._ended, self._open]
+
+    def _limit_stamps(self, now_us: int) -> None:
+        for each in self._open.groups:
+            if not each.stamp.gtrid and each.stamp.time_us > now_us + SKEW_US_MAX > SKEW_US_MAX:
+                each.stamp = each.stamp._replace(time_us=now_us)
 
     def _take_stamps(self, statement: bytes) -> None:
         for stamp in stamps_in(statement):
@@ -160,9 +172,7 @@ class WindowReader:
         self.position = group.after
         for table, operation, row in self._internal:
             if table == "chain_clock":
-                for each in window.groups:
-                    if not each.stamp.gtrid and each.stamp.time_us > row[2] + SKEW_US_MAX > SKEW_US_MAX:
-                        each.stamp = each.stamp._replace(time_us=row[2])
+                self._limit_stamps(row[2])
                 ready += self._end_window(table, row[1])
             elif table == "pulse":
                 self._pulse_us = row[1] // 1000
@@ -180,21 +190,21 @@ class WindowReader:
     def _follow_commit(self, group: Group, table: str, operation: str, row: tuple[Any, ...]) -> None:
         """Keep track of commits across shards. A branch that recovery repeats has the stamp of its redo rows."""
         if table == "chain_messages":  # a copy may hold rows that an orphan no longer locks
-            self._prepared = {gtrid: stamp._replace(after=group.number) for gtrid, stamp in self._prepared.items()}
+            self.prepared = {gtrid: stamp._replace(after=group.number) for gtrid, stamp in self.prepared.items()}
             return
         group.is_partial = True
         if (table, operation) == ("redo", "INSERT") and group.stamp.gtrid:
-            self._prepared[row[0]] = group.stamp
+            self.prepared[row[0]] = group.stamp
             self._open.prepared.add(row[0])
         elif (table, operation, row[1:]) == ("redo", "DELETE", (0,)):
-            prepared = self._prepared.pop(row[0], group.stamp)
+            prepared = self.prepared.pop(row[0], group.stamp)
             group.stamp = group.stamp if group.stamp.gtrid else prepared
 
     def _end_window(self, table: str, closed_us: int) -> list[Window]:
         """End the open window unless an orphan may still commit in it, and return the windows that this commit confirms."""
         count = max([place + 1 for place, each in enumerate(self._ended) if each.ended_by == table], default=0)
         ready, self._ended = self._ended[:count], self._ended[count:]
-        if not self._prepared:
+        if not self.prepared:
             window, self._open, self._pulse_us = self._open, Window(self._directory), 0
             window.position, window.closed_us, window.ended_by = self.position, closed_us, table
             self._ended.append(window)

@@ -1,6 +1,7 @@
 """The ledger of a data node: a process that seals its server's binlog as one shard's chain, and serves it to query nodes.
 
     process.py      the main loop; acquiring.py finds a file that the binlog continues
+    restoring.py    the continuation of a backup's chain in a restored cluster
     node.py         the state that its threads share
     sealing.py      one transaction as one block: row_changes.py, definitions.py and logged_ddl.py
     store.py        the file; tables.py: a table's form in it; commit_tags.py: the sessions of recent commits

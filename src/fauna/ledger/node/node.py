@@ -45,6 +45,7 @@ def value_of(link: ServerLink, query: str) -> str:
 class Node:
     """The shared state.
 
+    cluster    the id that the chain names as its database; see `Group.chain_id`
     peers      the addresses of the group's other members; None until the agent has told them
     problem    why the ledger is not following, or ''
     lost       the start of the chain that this node cannot continue without a peer's file, or ''

@@ -1,4 +1,4 @@
-"""The ledger process, which the agent starts with the node's directory, name, cluster id, shard and certificates."""
+"""The ledger process, which the agent starts with the node's directory, name, chain id, shard and certificates."""
 
 from __future__ import annotations
 
@@ -15,15 +15,14 @@ from typing import Final
 
 from fauna import background
 from fauna.binlog.events import Heartbeat
-from fauna.binlog.gtid import Position
 from fauna.binlog.stream import events
 from fauna.catalog import inet6
-from fauna.cluster.chain.windows import WindowReader
 from fauna.cluster.tls import client_context
 from fauna.errors import FaunaError
 from fauna.ledger.node.acquiring import Waiting, acquire, chain_start, close_store, must_have_room
 from fauna.ledger.node.node import Node, connect
 from fauna.ledger.node.primary import Copier, Ticker, keep_writing
+from fauna.ledger.node.restoring import reader_of
 from fauna.ledger.node.sealing import WindowSealer
 from fauna.ledger.node.service import serve
 from fauna.ledger.node.store import Store
@@ -40,7 +39,7 @@ _SYNC_S: Final = 10.0
 def _follow(node: Node, store: Store) -> None:
     """Seal the binlog until the connection ends or another chain starts."""
     sealer, synced_s = WindowSealer(store, node.name), time.monotonic()
-    node.reader = reader = WindowReader(Position.parse(store.state.position), Path())
+    node.reader = reader = reader_of(store)
     pruner = Pruner(store.retention, Settings().retention_interval, lambda: bool(store.shard.height))
     with closing(pruner), closing(reader), closing(connect()) as link:
         for event in events(link, reader.position, True, annotated=True):
