@@ -42,8 +42,9 @@ SCRIPTS = {
     "mariadb: newer comment": "ALTER TABLE t ADD n INT /*M!101115 DEFAULT 4 */",
     "connection charset": "SET character_set_connection = latin1; ALTER TABLE t ADD n VARCHAR(5) DEFAULT 'é漢'",
     "client charset": "SET character_set_client = latin1, character_set_connection = latin1; ALTER TABLE t ADD b VARBINARY(9) DEFAULT 'é'",
-    "renamed parent": CHILD + """SET foreign_key_checks = 0; ALTER TABLE t RENAME o, ALGORITHM = COPY; SET foreign_key_checks = 1;
-        DELETE FROM o""",
+    # After this statement, MySQL shows the foreign key but does not run its action.
+    "mariadb:renamed parent": CHILD + """SET foreign_key_checks = 0; ALTER TABLE t RENAME o, ALGORITHM = COPY;
+        SET foreign_key_checks = 1; DELETE FROM o""",
     "implicit json": "SET sql_mode = ''; ALTER TABLE t ADD j JSON NOT NULL",
     "json default": """ALTER TABLE t ADD j JSON DEFAULT ('{"b":1,"a":2}')""",
     "fraction": "ALTER TABLE t ADD d DATETIME DEFAULT '2020-01-01 00:00:00.7'",

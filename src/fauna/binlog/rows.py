@@ -19,9 +19,9 @@ from fauna.binlog.table_map import (
     Type,
     read_columns,
 )
-from fauna.binlog.values import Reader, reader
+from fauna.binlog.values import Reader, logged_codec, reader
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, string_codec
+from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.schema import Column
 from fauna.sql.runtime.declared import BYTES_IN
@@ -109,7 +109,7 @@ def has_type(logged: LoggedColumn, column: Column) -> bool:
     if kind.name != held.kind.name:
         return False
     if kind in (Type.ENUM, Type.SET):
-        return held.members == tuple([each.decode(string_codec(held.collation), "surrogateescape") for each in logged.members])
+        return held.members == tuple([each.decode(logged_codec(logged, column), "surrogateescape") for each in logged.members])
     if kind in (Type.DECIMAL, Type.BIT):
         return (logged.size, logged.scale) == (max(held.length, 1), held.scale)
     if kind in WITH_FRACTION:

@@ -45,6 +45,7 @@ WITH_FRACTION: Final = frozenset({Type.TIME, Type.DATETIME, Type.TIMESTAMP})
 _WITH_SIGN: Final = frozenset({*INTEGER_BYTES, Type.FLOAT, Type.DOUBLE, Type.DECIMAL, Type.YEAR})
 _WITH_COLLATION: Final = SHORT_STRINGS | {Type.BLOB, Type.COMPRESSED_BLOB, Type.VECTOR}
 _SIGNS, _USUAL_COLLATION, _COLLATIONS, _NAMES, _SET_MEMBERS, _ENUM_MEMBERS = range(1, 7)
+_USUAL_MEMBER_COLLATION, _MEMBER_COLLATIONS = 10, 11
 
 
 @dataclass(slots=True)
@@ -116,17 +117,19 @@ def _column(kind: Type, sizes: Cursor) -> LoggedColumn:
 def _read_metadata(code: int, cursor: Cursor, columns: list[LoggedColumn], is_mariadb: bool) -> None:
     """Read one field of the optional metadata. The fields that are not read have no effect on values."""
     strings = [each for each in columns if each.type in _WITH_COLLATION or is_mariadb and each.type is Type.GEOMETRY]
+    if code in (_USUAL_MEMBER_COLLATION, _MEMBER_COLLATIONS):
+        strings = [each for each in columns if each.type in (Type.ENUM, Type.SET)]
     if code == _SIGNS:
         for place, column in enumerate([each for each in columns if each.type in _WITH_SIGN]):
             column.unsigned = bool(cursor.data[place // 8] & 0x80 >> place % 8)
-    elif code == _USUAL_COLLATION:
+    elif code in (_USUAL_COLLATION, _USUAL_MEMBER_COLLATION):
         usual = cursor.packed()
         for column in strings:
             column.collation_id = usual
         while cursor.has_more:
             column = strings[cursor.packed()]
             column.collation_id = cursor.packed()
-    elif code == _COLLATIONS:
+    elif code in (_COLLATIONS, _MEMBER_COLLATIONS):
         for column in strings:
             column.collation_id = cursor.packed()
     elif code == _NAMES:

@@ -10,20 +10,22 @@ import codecs
 import struct
 import time
 from collections.abc import Callable
-from typing import Literal
+from typing import Final, Literal
 
 from fauna.binlog.cursor import BinlogError, inflate
 from fauna.binlog.decimals import decimal_reader
 from fauna.binlog.mysql_json import json_text
 from fauna.binlog.table_map import INTEGER_BYTES, LONG_STRINGS, SHORT_STRINGS, WITH_FRACTION, LoggedColumn, Type
 from fauna.binlog.temporal import datetime_text, time_us
-from fauna.catalog.charsets import charset_of
+from fauna.catalog.charsets import charset_of, string_codec
 from fauna.catalog.schema import Column
 from fauna.sql.runtime.declared import BYTES_IN, compared
 from fauna.sqltypes import CHARS, NARROW_DIGITS, Kind, Stored, to_unsigned, to_wide
 
 Reader = Callable[[bytes, int], tuple[Stored, int]]
 Convert = Callable[[bytes], Stored]
+_GB18030_IDS: Final = range(248, 251)
+_GB18030_2005: Final = {0xE7C7: 0x1E3F, 0x1E3F: 0xE7C7}  # Python has the edition of 2000, in which these two are swapped
 
 
 def reader(logged: LoggedColumn, column: Column | None) -> Reader:
@@ -53,10 +55,15 @@ def reader(logged: LoggedColumn, column: Column | None) -> Reader:
     return _integer(logged.size, "little", to_unsigned)
 
 
-def text_decoder(column: Column) -> Convert:
-    """Return the conversion from the bytes that the server stores in a text column."""
+def logged_codec(logged: LoggedColumn, column: Column) -> str:
+    """Return the codec of a column's logged bytes. The catalog has utf8mb4 in place of MySQL's gb18030."""
+    return "gb18030" if logged.collation_id in _GB18030_IDS else string_codec(column.sql_type.collation)
+
+
+def text_decoder(column: Column, codec: str = "") -> Convert:
+    """Return the conversion from the bytes that the server stores in a text column, by default in its character set."""
     charset = charset_of(column.sql_type.collation)
-    decode, is_padded = codecs.getdecoder(charset.codec), column.sql_type.kind is Kind.CHAR
+    decode, is_padded = codecs.getdecoder(codec or charset.codec), column.sql_type.kind is Kind.CHAR
     has_wide_backslash = charset.name in ("sjis", "ujis")  # SELECT returns it as the ASCII one; the codec keeps them apart
 
     def convert(raw: bytes) -> str:
@@ -64,6 +71,8 @@ def text_decoder(column: Column) -> Convert:
             text = decode(raw)[0]
         except UnicodeDecodeError:
             raise BinlogError(f"the column {column.name} holds {charset.name} bytes that have no Unicode character") from None
+        if codec == "gb18030":
+            text = text.translate(_GB18030_2005)
         if has_wide_backslash:
             text = text.replace("\uff3c", "\\")
         return text.rstrip(" ") if is_padded else text
@@ -97,7 +106,7 @@ def _string_converter(logged: LoggedColumn, column: Column) -> Convert:
         text_of = compared(column.declared, quiet=True)
         return lambda raw: text_of(raw.ljust(logged.size, b"\0"))
     if column.sql_type.kind in CHARS:
-        return text_decoder(column)
+        return text_decoder(column, logged_codec(logged, column))
     return (lambda raw: raw.ljust(logged.size, b"\0")) if logged.type is Type.CHAR else bytes
 
 

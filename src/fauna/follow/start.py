@@ -46,7 +46,6 @@ def follows_binlog(directory: Path, address: Address) -> bool:
     """Return whether the source is MariaDB or MySQL rather than FaunaDB. It is asked only if the directory does not tell."""
     if is_ledger(directory) or is_follower(directory):
         return is_ledger(directory)
-    _must_be_ours(directory)
     try:
         with closing(ServerLink(address)) as link:
             return "faunadb" not in str(list(link.run("SELECT VERSION(), @@version_comment").rows)).lower()

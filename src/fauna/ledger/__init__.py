@@ -9,6 +9,7 @@
     trusted_ddl.py   which DDL needs no comparison with the source's definitions; trusted_values.py: with its rows
     state.py         the position and the stale tables, which are stored with every commit
     refresh.py       the copy of stale objects: definitions.py, lost_members.py, corrections.py, row_copy.py and programs.py
+    dialects.py      definitions from MySQL and MariaDB 11; drift.py: the comparison of all definitions before a promotion
     generated_columns.py  STORED columns whose values differ from those that FaunaDB computes
     target.py        the local database
 

@@ -53,7 +53,7 @@ class Applier:
     """
 
     def __init__(self, source: Source, target: Target, state: State) -> None:
-        self._target, self._state = target, state
+        self._target, self._state, self._is_mariadb = target, state, source.is_mariadb
         self._savepoint_key = str.lower if source.has_accented_names else savepoint_key
         self._statements = StatementApplier(source, target, state, self._mark_stale)
         self.read = state.resume or state.position
@@ -217,7 +217,7 @@ class Applier:
             writer = self._writer_of(name, event.table)
             cascades = event.cascades and event.operation != "INSERT"
             target.context.foreign_key_checks = cascades and isinstance(writer, TableWriter) and enforces_keys(writer.relation)
-            writer.apply(target.writer, event)
+            writer.apply(target.writer, event, may_be_reordered=not self._is_mariadb and len(self._written) > 1)
         except (Mismatch, LayoutMismatch) as problem:
             self._mark_stale({name}, str(problem))
         except EngineError as problem:

@@ -8,13 +8,14 @@ from typing import Final, NamedTuple
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Column, Database, ForeignKey, Index, Relation, Sequence, Table
 from fauna.importing.definitions import from_mysql, make
+from fauna.ledger.dialects import adapted_table
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.generated_columns import stored_generated, with_ordinary_columns
 from fauna.ledger.lost_members import with_known_members
 from fauna.ledger.source import Listing, Source, is_transient
 from fauna.ledger.state import Name, State, listed
 from fauna.ledger.target import Target
-from fauna.ledger.unlogged_effects import enforces_keys
+from fauna.ledger.unlogged_effects import CHANGING_ACTIONS, enforces_keys
 from fauna.link.exceptions import Error
 from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
@@ -69,6 +70,7 @@ class Translator:
             raise _refusal(name, "it stores times in an old format, which ALTER TABLE … FORCE converts")
         if isinstance(ours := self._known.relation(*name), Table):
             text = with_known_members(text, ours, notes)
+        text = adapted_table(text, self._source.version)
         if not self._source.is_mariadb:
             text, lost = from_mysql(text)
             notes += lost
@@ -81,6 +83,9 @@ class Translator:
             raise _refusal(name, problem.message) from None
         if isinstance(definition.relation, Table):
             self._check(name, definition.relation)
+            if _acts_on_text(definition.relation) and any(" is replaced by " in note for note in definition.notes):
+                effect = "its foreign key actions can miss rows whose keys are equal only in the source's collation"
+                definition.notes.append(f"{listed([name])}: {effect}")
         return definition
 
     def current(self, names: set[Name]) -> dict[Name, Relation | None]:
@@ -124,6 +129,11 @@ class Translator:
         if isinstance(relation, Sequence):
             self._catalog = catalog
         return Definition(statements, relation, [f"{listed([name])}: left out or changed: {note}" for note in notes])
+
+
+def _acts_on_text(table: Table) -> bool:
+    acting = [key for key in table.foreign_keys if not CHANGING_ACTIONS.isdisjoint((key.on_delete, key.on_update))]
+    return any(table.by_name[name.lower()].sql_type.kind in CHARS for key in acting for name in key.columns)
 
 
 def _refusal(name: Name, reason: str) -> CannotFollow:

@@ -14,10 +14,12 @@ from typing import Final
 
 from fauna.binlog.events import Begin, Event, Heartbeat
 from fauna.binlog.gtid import Gtid, Position
+from fauna.catalog.schema import Catalog
 from fauna.errors import FaunaError, StartError
 from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
 from fauna.ledger.applier import Applier, fingerprint
+from fauna.ledger.drift import differing
 from fauna.ledger.errors import CannotFollow, Closing, OtherGeneratedValue, RowsRefused
 from fauna.ledger.generated_columns import promotion_obstacle
 from fauna.ledger.preflight import reserved_databases, server_problems
@@ -79,6 +81,7 @@ class Ledger:
         self._gtid: Gtid | None = None  # of the latest group that has begun
         self._copies = self._deferrals = self._refusals = 0
         self._is_promoted = False
+        self._compared: Catalog | None = None  # the catalog that has matched the source's definitions
         self._closing, self._readable = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="fauna-ledger", daemon=True)
 
@@ -183,6 +186,8 @@ class Ledger:
             while not self._is_promoted:
                 if state.stale:
                     self._copy_stale(source, lambda: self._apply_group(source, applier, events))
+                elif self._options.promote and self._compared is None:  # early, so that corrections delay no writes
+                    self._compare_definitions(source, lambda: self._apply_group(source, applier, events))
                 elif not self._apply_group(source, applier, events) and self._options.promote:
                     self._promote_if_finished(source)
 
@@ -260,6 +265,18 @@ class Ledger:
             self._deferrals += 1
         self._publish()
 
+    def _compare_definitions(self, source: Source, apply_group: Callable[[], bool]) -> None:
+        """Copy the objects whose definitions differ from the source's."""
+        state, position = self._state, source.position()
+        while state.position.lacks(position):
+            apply_group()
+        if found := differing(source, self._target, state) - state.stale:
+            log.warning("%s will be copied again before the promotion: a definition differs from the source's", listed(found))
+            state.mark_stale(found, self._target.catalog)
+        while state.stale:
+            self._copy_stale(source, apply_group)
+        self._compared = self._target.catalog
+
     def _copy_unlogged(self, source: Source) -> None:
         """Copy the state that only a writable database needs, and that the binlog lacks."""
         target = self._target
@@ -274,6 +291,9 @@ class Ledger:
         if not state.is_consistent or state.uncomputed or source.value("SELECT @@global.read_only") in ("0", "OFF"):
             return
         if source.rows("XA RECOVER") or source.is_replicating() or state.position.lacks(source.position()):
+            return
+        if self._compared is not self._target.catalog:
+            self._compared = None
             return
         self._copy_unlogged(source)
         if state.position.lacks(source.position()):

@@ -4,22 +4,34 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Final
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.catalog.schema import Database, Table, View
 from fauna.exporting.programs import Program, programs
 from fauna.importing.definitions import make, run_in_dependency_order
 from fauna.ledger.definitions import qualified
+from fauna.ledger.dialects import VIEW, adapted_program
 from fauna.ledger.source import Source
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 
+_RECURSIVE_VIEW: Final = 1462
 
-def read_programs(source: Source, database: str, views: list[str], left_out: list[str]) -> list[Program]:
+
+def read_programs(source: Source, database: str, collation: str, views: list[str], left_out: list[str]) -> list[Program]:
     shown = source.definitions(database)
-    texts = shown.views(views, left_out)
-    found = [Program("the view", name, text, "", shown.shown("VIEW", name, 3), "") for name, text in texts.items()]
-    return [each._replace(text=source.as_executed(each.text)) for each in (*programs(shown, left_out), *found)]
+    found = list(programs(shown, left_out))
+    for name in views:
+        try:
+            found += [
+                Program(VIEW, name, text, "", shown.shown("VIEW", name, 3), "") for text in shown.views([name], left_out).values()
+            ]
+        except Error as problem:
+            if problem.errno != _RECURSIVE_VIEW:
+                raise
+            left_out.append(f"{VIEW} {database}.{name}: {problem.message}")
+    return [adapted_program(each._replace(text=source.as_executed(each.text)), source.version, collation) for each in found]
 
 
 def disable_finished_events(source: Source, target: Target) -> None:
@@ -32,8 +44,10 @@ def disable_finished_events(source: Source, target: Target) -> None:
 
 
 def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[str]:
-    """Give each database exactly these programs; describe those that cannot be created."""
+    """Give each database exactly these programs; describe what is changed or cannot be created."""
     labelled = {f"{each.what} {database}.{each.name}": (database, each) for database, found in wanted.items() for each in found}
+
+    changes: list[str] = []
 
     def create(label: str) -> str:
         database, program = labelled[label]
@@ -41,7 +55,7 @@ def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[s
             with _database_collation(target, database, program.database_collation):
                 zone = program.time_zone or "+00:00"
                 target.use(database, sql_mode=program.sql_mode, collation_connection=program.collation, time_zone=zone)
-                target.run(program.text)
+                changes.extend([f"{label}: {what}" for what in make(target.run, program.text)])
         except Error as problem:
             return problem.message
         return ""
@@ -50,7 +64,8 @@ def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[s
     for database in wanted:
         for kind, name in _programs_in(target.catalog.databases[database]):
             target.run(f"DROP {kind} {qualified((database, name))}")
-    return [f"{label}: {why}" for label, why in run_in_dependency_order({each: each for each in labelled}, create).items()]
+    failed = run_in_dependency_order({each: each for each in labelled}, create)
+    return [*changes, *[f"{label}: {why}" for label, why in failed.items()]]
 
 
 @contextmanager

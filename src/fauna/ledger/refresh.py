@@ -149,11 +149,11 @@ class Refresh:
     def _copy_programs(self) -> None:
         wanted: dict[str, list[Program]] = {}
         left_out: list[str] = []
-        for database in self._databases:
+        for database, collation in self._databases.items():
             if (database, "") in self._state.stale:
                 views = [name[1] for name in self._tables if name[0] == database and self._is_view(name)]
                 with self._unless_changed((database, "")):
-                    wanted[database] = read_programs(self._source, database, views, left_out)
+                    wanted[database] = read_programs(self._source, database, collation, views, left_out)
         for note in left_out + replace_programs(self._target, wanted):
             log.warning("left out: %s", note)
 
@@ -193,7 +193,12 @@ class Refresh:
 def copy_counter(source: Source, target: Target, table: Table) -> None:
     """Raise AUTO_INCREMENT to the source's value, which also counts rows that the ledger has never seen."""
     if any(column.auto_increment for column in table.columns):
-        raise_counter(target.writer, table.id, source.next_id((table.schema, table.name)))
+        name = table.schema, table.name
+        raise_counter(target.writer, table.id, next_id := source.next_id(name))
+        if next_id > INT64_MAX:
+            log.warning(
+                "%s: left out: AUTO_INCREMENT = %d, so the ids of deleted rows can be issued again", listed([name]), next_id
+            )
 
 
 def _kind(relation: Relation) -> str:

@@ -44,11 +44,13 @@ def selection(column: Column) -> tuple[str, Convert]:
     return codec.selected, codec.decode
 
 
-def _checked_selection(column: Column) -> tuple[str, Convert]:
+def _checked_selection(column: Column, is_mariadb: bool) -> tuple[str, Convert]:
     """Return `selection`, with a check of binary ENUM and SET values: definitions lose invalid UTF-8 and trailing spaces."""
     selected, decode = selection(column)
     if column.sql_type.members and column.sql_type.collation == "binary":
         return f"CONCAT({selected}, ':', {quote_name(column.name)})", partial(_binary_member, column, decode)
+    if not is_mariadb and column.sql_type.kind in CHARS and column.sql_type.collation.startswith("utf8mb4"):
+        return f"CONVERT({selected} USING utf8mb4)", decode  # the source's column may be in gb18030
     return selected, decode
 
 
@@ -63,7 +65,7 @@ def _binary_member(column: Column, decode: Convert, raw: bytes) -> Stored:
 
 def source_batches(source: Source, table: Table) -> Iterator[list[Row]]:
     """Yield the source's rows as stored values, in bounded batches."""
-    selected, decoders = zip(*[_checked_selection(column) for column in source_columns(table)], strict=True)
+    selected, decoders = zip(*[_checked_selection(column, source.is_mariadb) for column in source_columns(table)], strict=True)
     batch: list[Row] = []
     size = 0
     for raw in source.link.raw_rows(f"SELECT {', '.join(selected)} FROM {qualified((table.schema, table.name))}", stored=True):

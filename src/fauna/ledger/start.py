@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import logging
+import re
 import tempfile
 from contextlib import closing
+from typing import Final
 
+from fauna.catalog.schema import is_reserved
 from fauna.directories.occupied import holds_database, must_be_free
 from fauna.errors import StartError
 from fauna.execute.engine import open_directory
@@ -14,7 +17,7 @@ from fauna.follow.source import shown
 from fauna.ledger.ledger import Ledger, Options
 from fauna.ledger.preflight import preflight
 from fauna.ledger.source import Source
-from fauna.ledger.state import State, listed, load_state
+from fauna.ledger.state import STATE_TABLE, State, has_state, listed, load_state
 from fauna.ledger.target import Target
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
@@ -22,6 +25,7 @@ from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 
 log = logging.getLogger(__name__)
+_HOLDS_ROWS: Final = re.compile(r"[ts]\d+")
 
 
 def check(address: Address, options: Options) -> list[str]:
@@ -49,9 +53,13 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
             "remove the settings shards and chain",
         )
     if not is_ledger(settings.data):
-        if holds_database(settings.data):
-            raise StartError(f"'{settings.data}' holds a database that is not a ledger", "use a new or empty directory")
-        must_be_free(settings.data)
+        if not holds_database(settings.data):
+            must_be_free(settings.data)
+        elif not _is_restored_ledger(settings):
+            raise StartError(
+                f"'{settings.data}' holds a database that is not a ledger, or whose tables have changed since it was one",
+                "use a new or empty directory",
+            )
         for note in check(address, options):
             log.warning("%s", note)
     instance = _open(settings, shown(address))
@@ -65,6 +73,20 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
         instance.close()
         raise
     return instance
+
+
+def _is_restored_ledger(settings: Settings) -> bool:
+    """Return whether a database has the rows of a ledger's last commit."""
+    with closing(Instance(open_directory(settings.data, settings.key), settings)) as instance:
+        shard = instance.storage.shards[0]
+        if instance.chain is None or len(instance.storage.shards) > 1 or not has_state(shard):
+            return False
+        audit = {table.physical for table in instance.storage.catalog.tables() if is_reserved(table.schema)}
+        for height in range(shard.height, 0, -1):
+            tables = {change.table for change, _ in shard.chain.changes_of(height)} - audit
+            if STATE_TABLE in tables or any(map(_HOLDS_ROWS.fullmatch, tables)):
+                return STATE_TABLE in tables
+    return False
 
 
 def _open(settings: Settings, source: str = "") -> Instance:

@@ -14,6 +14,7 @@ from fauna.shard.shard import Shard, Statements, locked
 
 Name = tuple[str, str]
 """A database and a table. An empty table name stands for the database's own definition, its views and its stored programs."""
+STATE_TABLE: Final = "ledger_state"
 _CREATE: Final = "CREATE TABLE ledger_state (id INTEGER PRIMARY KEY, document TEXT NOT NULL) STRICT"
 _POSITIONS: Final = ("position", "resume", "horizon", "previous", "compared_at")
 
@@ -92,9 +93,13 @@ class State:
         return json.dumps(positions | {name: value for name, value in others.items() if value})
 
 
+def has_state(shard: Shard) -> bool:
+    return bool(list(shard.autocommit_query("SELECT 1 FROM sqlite_schema WHERE name = ?1", (STATE_TABLE,), inline=False)))
+
+
 def load_state(shard: Shard) -> State:
     """Read the committed state, after creating it in a new database."""
-    if not list(shard.autocommit_query("SELECT 1 FROM sqlite_schema WHERE name = 'ledger_state'", (), inline=False)):
+    if not has_state(shard):
         branch, first = locked(shard), State(copies_all=True, is_incomplete=True)
         try:
             branch.statements.execute_ddl([(_CREATE, ()), ("INSERT INTO ledger_state VALUES (1, ?1)", (first.document(),))])

@@ -16,6 +16,7 @@ from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions
 from fauna.ledger.definitions import ENGINES, Translator, has_same_structure
+from fauna.ledger.dialects import may_need_adaptation
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.generated_columns import renamed
 from fauna.ledger.generated_ddl import ROWS_FOLLOW, as_written, has_fragile_text, may_be_lossy, readings, text_of
@@ -98,6 +99,8 @@ class StatementApplier:
         is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
         is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared | set(self._state.uncomputed)))
         is_inexact = is_inexact or may_be_lossy(logged, statement, in_group=in_group)
+        is_program = not isinstance(statement, (*_OF_TABLES, *_OF_DATABASES))
+        is_inexact = is_inexact or may_need_adaptation(statement, words, self._source.version, is_program=is_program)
         if reason := self._obstacle(query, statement, names):
             self._mark_stale(names, reason)
             return
@@ -174,6 +177,9 @@ class StatementApplier:
         theirs = self._source.default_collations.get(charset.name) if charset else None
         if charset and charset.name == "utf8mb4" and query.utf8mb4_collation_id in COLLATIONS_BY_ID:
             theirs = COLLATIONS_BY_ID[query.utf8mb4_collation_id].name
+        if charset and query.default_collation_ids is not None:
+            chosen = [COLLATIONS_BY_ID[each].name for each in query.default_collation_ids if each in COLLATIONS_BY_ID]
+            theirs = next((name for name in chosen if charset_of(name) is charset), charset.default_collation)
         return replace(node, collation=theirs) if charset and theirs != charset.default_collation else node
 
     def _named(self, statement: ast.Statement, database: str) -> set[Name]:
@@ -221,11 +227,19 @@ class StatementApplier:
         if not self._source.is_mariadb and (has_index_name or "DEFAULT X'" in words):
             return True
         if isinstance(statement, ast.AlterTable):
-            return has_interacting_actions(statement)
+            return has_interacting_actions(statement) or not self._source.is_mariadb and self._drops_check(statement, name)
+        if statement.if_not_exists and (listing := self._source.listing(name)) is not None and listing.kind == "VIEW":
+            return True  # the ledger may have left the view out
         # The session's default engine and enforce_storage_engine are not logged.
         if any(isinstance(each, ast.ReferenceClause) for each in nodes):
             return self._source.engine(name).lower() != "innodb"
         return not statement.options.engine and self._source.engine(name).lower() not in {"", *ENGINES}
+
+    def _drops_check(self, statement: ast.AlterTable, name: Name) -> bool:
+        """Return whether a column with a CHECK is redefined. MySQL keeps the check, and FaunaDB drops it, as MariaDB does."""
+        table = self._target.catalog.relation(*name)
+        checked = {check.column.lower() for check in table.checks} if isinstance(table, Table) else set()
+        return any(isinstance(each, ast.ChangeColumn) and each.old_name.lower() in checked for each in statement.actions)
 
     def _obstacle(self, query: Query, statement: ast.Statement, names: set[Name]) -> str:
         if query.is_session_specific and isinstance(statement, _MAY_USE_TEMPORARY):

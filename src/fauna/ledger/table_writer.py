@@ -14,7 +14,7 @@ from fauna.catalog.schema import Catalog, Column, ForeignKey, Sequence, Table
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.ledger.errors import Mismatch, OtherGeneratedValue
 from fauna.ledger.generated_columns import stored_generated
-from fauna.ledger.unlogged_effects import acting_keys, lacks_parent_index, may_have_several_parents
+from fauna.ledger.unlogged_effects import acting_keys, lacks_parent_index, may_follow_action, may_have_several_parents
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
 from fauna.shard.shard import Into, Statements, Written
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
@@ -103,8 +103,10 @@ class TableWriter:
         self._places = {column.name.lower(): place for place, column in enumerate(given)}
         self._where = _exact_row(table, given, any_of_equal=not uncomputed)
 
-    def apply(self, writer: Statements, event: Rows) -> None:
-        """Apply an event, or raise Mismatch after applying a part of it."""
+    def apply(self, writer: Statements, event: Rows, *, may_be_reordered: bool) -> None:
+        """Apply an event, or raise Mismatch after applying a part of it.
+
+        may_be_reordered  the source may have run it before an event of another table that it has logged earlier"""
         images = self._decoder.images(event)
         keys = acting_keys(self.catalog, self.relation, event.operation) if event.operation != "INSERT" else []
         shared = [key for key in keys if event.cascades and may_have_several_parents(self.relation, key)]
@@ -114,7 +116,7 @@ class TableWriter:
                 self._inserter.insert(writer, [(*row, *next(derived)) for row in images] if self._derived else list(images))
             elif event.operation == "DELETE":
                 for before in images:
-                    self._change(writer, f"DELETE FROM {self.relation.physical}", before)
+                    self._delete(writer, before, may_be_reordered)
                     self._check_actions(writer, keys, shared, before, None)
             else:
                 derived = islice(self._derived_values(event), 1, None, 2)
@@ -149,6 +151,20 @@ class TableWriter:
                 sql, values = f"SELECT 1 FROM {self.relation.physical} WHERE {equal} LIMIT 1", [before[place] for place in places]
                 if list(writer.query(sql, tuple(values), (), inline=False)):
                     raise Mismatch(f"the rows of the foreign key {key.name} have several parents")
+
+    def _delete(self, writer: Statements, before: Row, may_be_reordered: bool) -> None:
+        """Delete a row. MySQL can log it after its parent, whose foreign key action has then removed or changed it here."""
+        table = self.relation
+        try:
+            self._change(writer, f"DELETE FROM {table.physical}", before)
+        except Mismatch:
+            places = [self._places.get(part.column.lower()) for part in table.primary_key.parts] if table.primary_key else [None]
+            if not may_be_reordered or None in places or not may_follow_action(self.catalog, table):
+                raise
+            key = {self._names[place]: before[place] for place in places if place is not None}
+            writer.write(
+                f"DELETE FROM {table.physical} WHERE {' AND '.join([f'{name} = ?' for name in key])}", tuple(key.values())
+            )
 
     def _update(self, writer: Statements, before: Row, after: Row, derived: Row) -> None:
         if not after:  # the table has only generated columns
@@ -193,7 +209,7 @@ class SequenceWriter:
         self.relation = sequence
         self._decoder = RowDecoder(logged, SEQUENCE_COLUMNS)
 
-    def apply(self, writer: Statements, event: Rows) -> None:
+    def apply(self, writer: Statements, event: Rows, *, may_be_reordered: bool) -> None:
         ours = self.relation
         for row in self._decoder.images(event):
             if (row[1], row[2], row[4], bool(row[6])) != (ours.minimum, ours.maximum, ours.increment, ours.cycle):

@@ -24,6 +24,13 @@ def acting_keys(catalog: Catalog, parent: Table, operation: str) -> list[Foreign
     return [key for key in keys if (key.on_delete if operation == "DELETE" else key.on_update) in CHANGING_ACTIONS]
 
 
+def may_follow_action(catalog: Catalog, table: Table) -> bool:
+    """Tell whether deleting a parent changes this table, with the same result before and after the deletion of its own row."""
+    nulled = {name.lower() for key in table.foreign_keys if key.on_delete == "SET NULL" for name in key.columns}
+    referred = {name.lower() for _, key in catalog.children_of(table) for name in key.ref_columns}
+    return any(key.on_delete in CHANGING_ACTIONS for key in table.foreign_keys) and nulled.isdisjoint(referred)
+
+
 def lacks_parent_index(parent: Table, key: ForeignKey) -> bool:
     """Tell whether the index that a key refers to has been dropped. InnoDB then runs none of the key's actions."""
     named = [name.lower() for name in key.ref_columns]

@@ -1,0 +1,47 @@
+"""Definitions from MySQL or MariaDB 11, adapted as an import adapts them. Pure.
+
+The adaptations expect the spelling of SHOW CREATE. A logged statement that may need one is therefore read again from the source.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fauna.exporting.programs import Program
+from fauna.importing.default_collations import with_default_collation
+from fauna.importing.mysql_expressions import is_other_dialect, with_json_columns, with_json_types, with_mysql_tokens
+from fauna.parser import ast
+from fauna.parser.trees import walk
+
+VIEW: Final = "the view"
+_IN_EXPRESSIONS: Final = re.compile(r"->(?!>)|\bJSON_EXTRACT\b|\bUSING UTF8|(?:\bAS|,) ?CHAR\b")
+_IN_PROGRAMS: Final = re.compile(rf"{_IN_EXPRESSIONS.pattern}|\b(?:CHARSET|CHARACTER SET|JSON_TABLE|CURRENT_ROLE)\b")
+
+
+def adapted_table(definition: str, version: str) -> str:
+    definition = with_default_collation(definition, version, lambda scope: None)
+    return definition if "MariaDB" in version else with_json_columns(definition)
+
+
+def adapted_program(program: Program, version: str, database_collation: str) -> Program:
+    collations = {"connection": program.collation, "database": program.database_collation or database_collation}
+    text = with_default_collation(program.text, version, collations.get)
+    if "MariaDB" not in version:
+        text = with_json_types(text) if program.what == VIEW else with_mysql_tokens(text)
+    return program._replace(text=text)
+
+
+def may_need_adaptation(statement: ast.Statement, words: str, version: str, *, is_program: bool) -> bool:
+    """Tell whether a logged statement may mean something else here. `words` is its masked text in upper case."""
+    if not is_other_dialect(version):
+        return False
+    if is_program:
+        return bool(_IN_PROGRAMS.search(words))
+    return bool(_IN_EXPRESSIONS.search(words)) and any(map(_has_expression, walk(statement)))
+
+
+def _has_expression(node: object) -> bool:
+    if isinstance(node, ast.ColumnDef):
+        return node.generated is not None or node.default_text.startswith("(")
+    return isinstance(node, ast.CheckClause) or isinstance(node, ast.KeyPart) and node.expr is not None
