@@ -216,7 +216,7 @@ class Move:
             raise InterfaceError(0, f"the cluster refused {'; '.join(problems)}")
         target.run("SET NAMES utf8mb4")
         self.report.notes += [f"{name} exists on the cluster and was not changed" for name in copy_accounts(source.link, target)]
-        self.checkpoint = value_of(self._stream, "CALL fauna.checkpoint()")
+        self.checkpoint = value_of(self._stream, "CALL fauna.checkpoint()") or ""
         target.run(f"CALL fauna.origin({quote_for_any_mode(self.checkpoint)})")
 
     def _finish_table(self, name: str) -> None:
