@@ -315,6 +315,7 @@ SERIALIZED_CLASSES: dict[str, Any] = {
     "stored backup element": manifest.Element,
     "stored cluster backup": cluster_manifest.Taken,
     "stored cluster backup file": cluster_manifest.File,
+    "stored cluster backup history": cluster_manifest.History,
     "stored cluster.json program": local_cluster.Program,
     "json cluster status": status.NodeStatus,
     "json cluster status role change": role_changes.RoleChange,

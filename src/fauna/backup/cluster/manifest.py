@@ -237,7 +237,7 @@ def _taken(found: list[dict[str, Any]]) -> tuple[Taken, ...]:
     taken = []
     for each in found:
         texts = {name: str(each[name]) for name in ("kind", "node", "since", "gtid", "mariadb", "faunadb")}
-        texts |= {name: str(each.get(name, "")) for name in ("group", "closed")}
+        texts |= {"group": str(each.get("group", "")), "closed": str(each.get("closed", ""))}
         numbers = {name: int(each[name]) for name in ("number", "at_us", "epoch")}
         taken.append(Taken(files=_files(each["files"]), **texts, **numbers))  # type: ignore[arg-type]
     if not taken or taken[0].kind != FULL:
