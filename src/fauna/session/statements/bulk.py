@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from fauna.session.prepared_statement import PreparedStatement
     from fauna.session.state import State
 
-INLINE_ROWS_MAX: Final = 16
 Args = Sequence[Stored]
 
 
@@ -47,7 +46,7 @@ def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -
             return run(session, inner, rows)
     if not isinstance(tree, (ast.Insert, ast.Update, ast.Delete)) or isinstance(tree, ast.Insert) and tree.query is not None:
         raise error("UNSUPPORTED_PS")
-    if session.statement.inline and len(rows) > INLINE_ROWS_MAX:
+    if session.statement.inline and len(rows) > run_plans.INLINE_ROWS_MAX:
         raise MustMove
     planned = _planned(session, statement, _alike(rows))
     only_rows_vary = isinstance(tree, ast.Insert) and not _has_markers((tree.on_duplicate, tree.returning))
