@@ -156,8 +156,6 @@ async def _serve(
     shared = Shared(Routes(), PassThrough(), kills, replicas, status, set(), shards, DirectPlans())
     mover = ClusterMover(shards, catalog.changing_slots)
     instance.node = services = NodeServices(instance, shards, globals_, mover)
-    assert primary.group is not None
-    services.chain.changes.name = services.chain.cuts.database = instance.checkpoints.database = primary.group.chain_id
     catalog.publisher.await_copies = services.chain.await_copies
     if settings.checkpoint_target and settings.checkpoint_interval:
         instance.witness = started_witness(settings, instance.checkpoints)

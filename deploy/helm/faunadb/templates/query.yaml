@@ -33,7 +33,10 @@
             {{- if has (replace "-" "_" $setting) (list "cluster" "certificates" "data" "root_password" "root_password_file" "tls_names") }}
             {{- fail (printf "query.settings.%s cannot be set, because the chart derives it from other values" $setting) }}
             {{- end }}
-            {{- if regexMatch "^(shards|chain|encrypt.*|archive_.*|backup_.*|innodb_ft_m.._token_size|ngram_token_size)$" (replace "-" "_" $setting) }}
+            {{- if regexMatch "^(archive|backup)_" (replace "-" "_" $setting) }}
+            {{- fail (printf "query.settings.%s cannot be set, because the chart's query nodes have no persistent volume for a backup" $setting) }}
+            {{- end }}
+            {{- if regexMatch "^(shards|chain|encrypt.*|innodb_ft_m.._token_size|ngram_token_size)$" (replace "-" "_" $setting) }}
             {{- fail (printf "query.settings.%s has no effect on a query node, which stores no data" $setting) }}
             {{- end }}
             {{- if eq (replace "-" "_" $setting) "master_key" }}

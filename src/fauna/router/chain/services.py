@@ -55,14 +55,14 @@ class ClusterChain(ChainServices):
             if replaced is not None:
                 replaced.close()
         self.changes = ChangeSource(
-            self.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(), group.cluster,
+            self.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(), group.chain_id,
             has_one_clock=False,
         )  # fmt: skip
-        self.cuts = Cuts(group.cluster, self.shards, self.past)
+        self.cuts = Cuts(group.chain_id, self.shards, self.past)
         instance.chain = self
         instance.verifier.run = partial(verify, self.past)
         instance.checkpoints = ClusterCheckpoints(
-            storage.directory.path, group.cluster, self._for_proofs, self._groups, self._must_be_kept
+            storage.directory.path, group.chain_id, self._for_proofs, self._groups, self._must_be_kept
         )
 
     @property
