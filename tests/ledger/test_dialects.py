@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -52,6 +53,10 @@ SCRIPTS = {
     "a redefined column with a check": (
         "CREATE TABLE t (q INT CHECK (q >= 0));; ALTER TABLE t MODIFY q BIGINT", "INSERT INTO t VALUES (-5)"
     ),
+    "the name of a check": (
+        "CREATE TABLE u (a INT);; ALTER TABLE u ADD CHECK (a > 0)",
+        "SELECT constraint_name FROM information_schema.check_constraints WHERE constraint_schema = 'd'",
+    ),
     "a view whose table returns": (
         "CREATE TABLE b (a INT); CREATE VIEW v AS SELECT a FROM b; DROP TABLE b;; CREATE TABLE b (a INT)", "SELECT * FROM v"
     ),
@@ -97,11 +102,38 @@ def test_every_character_of_gb18030(pair: Pair) -> None:
         later.must_be_equal()
 
 
-@pytest.mark.parametrize("action", ["CASCADE", "SET NULL"])
-def test_a_delete_of_parents_and_children_needs_no_copy(pair: Pair, action: str) -> None:
+@only_mysql
+def test_the_check_names_what_hides_tables_or_prevents_a_promotion(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
+    rights = "SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT"
+    run(source, f"SET GLOBAL partial_revokes = ON; CREATE USER few IDENTIFIED BY 'secret'; GRANT {rights} ON *.* TO few")
+    check = ["follow", f"mysql://few:secret@127.0.0.1:{source.port}", "--check"]
+    try:
+        assert (main(check), main([*check, "--promote"])) == (0, 1) and "XA_RECOVER_ADMIN" in capsys.readouterr().err
+        run(source, "REVOKE SELECT ON d.* FROM few")
+        assert (main([*check, "--ignore", "d.*"]), main(check)) == (0, 1) and "database d is revoked" in capsys.readouterr().err
+    finally:
+        run(source, "DROP USER few; SET GLOBAL partial_revokes = OFF")
+
+
+@only_mysql
+def test_a_generated_primary_key_that_the_source_hides(source: Server) -> None:
+    shown = "SET GLOBAL show_gipk_in_create_table_and_information_schema"
+    run(source, f"{shown} = OFF; SET sql_generate_invisible_primary_key = ON; CREATE TABLE g (a INT); INSERT INTO g VALUES (1)")
+    try:
+        with followed(source) as pair:
+            run(source, f"{shown} = ON")
+            pair.follow("UPDATE g SET a = 2")
+    finally:
+        run(source, f"{shown} = ON")
+
+
+@pytest.mark.parametrize(
+    ("action", "key"), [("CASCADE", "PRIMARY KEY"), ("SET NULL", "PRIMARY KEY"), ("CASCADE", "NOT NULL UNIQUE")]
+)
+def test_a_delete_of_parents_and_children_needs_no_copy(pair: Pair, action: str, key: str) -> None:
     pair.follow(
         f"""CREATE TABLE p (id INT PRIMARY KEY); INSERT INTO p VALUES (1), (2), (3);
-        CREATE TABLE c (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE {action});
+        CREATE TABLE c (id INT {key}, p INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE {action});
         INSERT INTO c VALUES (1, 1), (2, 2), (3, 2), (4, 3);
         DELETE p, c FROM p JOIN c ON c.p = p.id WHERE p.id = 1; DELETE c, p FROM c STRAIGHT_JOIN p ON c.p = p.id WHERE c.id = 2"""
     )
@@ -145,12 +177,41 @@ def test_a_restored_ledger_continues_unless_it_was_changed(
     pair.follow("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
     pair.ledger.query("CREATE OR REPLACE USER later IDENTIFIED BY 'secret'")
     assert main(["backup", str(tmp_path / "backup"), "--uri", uri(pair.ledger)]) == 0
-    for name in ("same", "changed"):
+    changes = {"rows": "INSERT INTO d.t VALUES (3)", "definitions": "CREATE VIEW d.v AS SELECT 1"}
+    for name in ("same", *changes):
         assert main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / name)]) == 0
     pair.follow("UPDATE t SET n = 2")
     with faunadb.follow(pair.source, data=tmp_path / "same") as ledger:
         assert Pair(pair.source, ledger).catch_up()["copies"] == "0"
         assert ledger.query("SELECT n FROM d.t FOR SYSTEM_TIME ALL ORDER BY n") == ((1,), (2,))
-    assert main(["sql", "--path", str(tmp_path / "changed"), "-e", "INSERT INTO d.t VALUES (3)"]) == 0
-    assert main(["follow", uri(pair.source), "--data", str(tmp_path / "changed"), "--port", "0", "--http", "off"]) == 1
-    assert "have changed since" in capsys.readouterr().err
+    for name, sql in changes.items():
+        assert main(["sql", "--path", str(tmp_path / name), "-e", sql]) == 0
+        assert main(["follow", uri(pair.source), "--data", str(tmp_path / name), "--port", "0", "--http", "off"]) == 1
+        assert "have changed since" in capsys.readouterr().err
+
+
+@only_mariadb
+def test_a_source_that_becomes_a_replica_without_logging_stops_the_ledger(pair: Pair) -> None:
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        pair.source.query(f"CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {reserved.getsockname()[1]}")
+        pair.source.query("START SLAVE SQL_THREAD")
+        try:
+            assert "does not log what it applies" in pair.stopped()
+        finally:
+            run(pair.source, "STOP SLAVE; RESET SLAVE ALL")
+
+
+@pytest.mark.parametrize(
+    ("script", "query"),
+    [("CREATE VIEW v AS SELECT JSON_OBJECT('ok', TRUE) j", "SELECT * FROM v"),
+     ("CREATE TABLE t (n INT, j JSON AS (JSON_ARRAY(n, FALSE))); INSERT INTO t (n) VALUES (1)", "SELECT j FROM t"),
+     ("CREATE TABLE u (a VARCHAR(5) CHARSET utf16); INSERT INTO u VALUES ('ß')", "SELECT COUNT(*) FROM u WHERE a = 'ss'"),
+     ("CREATE TABLE t (ts TIMESTAMP NOT NULL); SET explicit_defaults_for_timestamp = 0; ALTER TABLE t ADD b INT",
+      "SELECT extra LIKE '%on update%' FROM information_schema.columns WHERE table_schema = 'd' AND column_name = 'ts'")],
+    ids=["boolean in a view", "boolean in a column", "utf16", "implicit default"],
+)  # fmt: skip
+def test_a_logged_definition_means_what_it_does_on_the_source(pair: Pair, script: str, query: str) -> None:
+    run(pair.source, script)
+    pair.catch_up()
+    assert outcome(pair.ledger, query) == outcome(pair.source, query)

@@ -31,15 +31,14 @@ def test_equal_values_need_no_copy(pair: Pair, held: str, expression: str) -> No
         f"CREATE TABLE t (n INT, g {held} AS ({expression}) STORED, s VARCHAR(5), d DATETIME);"
         f"INSERT INTO t (n, s, d) VALUES {values}, (NULL, NULL, NULL); UPDATE t SET n = n + 7; DELETE FROM t WHERE n < 9"
     )
-    pair.follow("ALTER TABLE t ADD x INT", copies=True)
+    pair.follow("ALTER TABLE t ADD UNIQUE (n)", copies=True)
+    pair.follow("INSERT INTO t (n) VALUES (10), (50) ON DUPLICATE KEY UPDATE s = 'x'; REPLACE t (n) VALUES (11), (51)")
     assert is_generated(pair)
 
 
 @pytest.mark.parametrize("write", [EARLY.format(2), "UPDATE t SET at = '2020-01-02 03:00:00'"], ids=["INSERT", "UPDATE"])
 def test_a_value_from_another_time_zone_is_kept_with_the_history(pair: Pair, write: str) -> None:
     omits_updates = pair.source.name == "mariadb118"
-    if omits_updates and write.startswith("UPDATE"):
-        pytest.skip("MariaDB 11.8 does not log the generated values of an UPDATE")
     pair.follow(UTC + TABLE + EARLY.format(1))
     before = pair.ledger.query("SELECT NOW(6)")[0][0]
     pair.follow(EAST + write, copies=True)
@@ -79,6 +78,21 @@ def test_promotion_waits_until_the_source_has_no_such_column(source: Server) -> 
         finally:
             source.query("SET GLOBAL read_only = OFF")
         assert pair.ledger.query("SELECT COUNT(*) FROM d.t WHERE day = '2020-01-02'") == ((2,),)
+
+
+@pytest.mark.long
+def test_promotion_finds_a_value_that_was_not_logged(source: Server) -> None:
+    run(source, UTC + TABLE + EARLY.format(1))
+    with followed(source, "--promote") as pair:
+        for zone in (UTC, EAST):
+            run(source, zone + "UPDATE t SET at = '2020-01-05 01:00:00'")
+            pair.catch_up()
+        source.query("SET GLOBAL read_only = ON")
+        try:
+            assert "STORED columns of d.t" in pair.wait(lambda status: status["last_error"])["last_error"]
+            pair.must_be_equal()
+        finally:
+            source.query("SET GLOBAL read_only = OFF")
 
 
 def test_a_new_copy_computes_the_columns_again(source: Server) -> None:

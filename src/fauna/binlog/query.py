@@ -45,7 +45,8 @@ class Query:
     time_zone: str = "+00:00"
     explicit_defaults: bool = True
     utf8mb4_collation_id: int = 0  # MySQL's default_collation_for_utf8mb4
-    default_collation_ids: tuple[int, ...] | None = None  # MariaDB's character_set_collations, if the statement has used it
+    # MariaDB's character_set_collations, if the statement has used it: each set's built-in default, and its replacement
+    default_collation_ids: dict[int, int] | None = None
     is_session_specific: bool = False  # it may have used a temporary table
     has_effect: bool = True
 
@@ -86,7 +87,7 @@ def _read_setting(cursor: Cursor, query: Query, is_mariadb: bool) -> None:
         for _ in range(0 if count == _TOO_MANY_DATABASES else count):
             cursor.at = cursor.data.index(0, cursor.at) + 1
     elif code == _DEFAULT_COLLATIONS:
-        query.default_collation_ids = tuple([cursor.number(4) >> 16 for _ in range(cursor.number(1))])
+        query.default_collation_ids = {cursor.number(2): cursor.number(2) for _ in range(cursor.number(1))}
     elif code == _GTID_FLAGS and is_mariadb:
         flags = cursor.number(1)
         query.has_effect = not flags & (_START_ALTER | _ROLLBACK_ALTER)

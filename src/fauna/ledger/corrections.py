@@ -8,7 +8,16 @@ from collections.abc import Iterator
 from fauna.catalog.foreign_keys import definition_text
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Check, Table
-from fauna.ledger.definitions import Definition, attributes_of, foreign_keys_of, has_same_layout, indexes_of, is_same, qualified
+from fauna.ledger.definitions import (
+    Definition,
+    attributes_of,
+    foreign_keys_of,
+    has_same_layout,
+    identity_of,
+    indexes_of,
+    is_same,
+    qualified,
+)
 from fauna.ledger.state import Name, listed
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
@@ -59,9 +68,9 @@ def _add_foreign_keys(ours: Table, theirs: Table) -> Iterator[str]:
     return (f"ADD {definition_text(theirs, key)}" for each, key in foreign_keys_of(theirs).items() if each not in present)
 
 
-def _checks(table: Table, column: str = "") -> dict[str, Check]:
-    """Return the CHECK constraints of a column, or the table's own, by their clauses."""
-    return {each.clause: each for each in table.checks if each.column.lower() == column.lower()}
+def _checks(table: Table, column: str = "") -> dict[object, Check]:
+    """Return the CHECK constraints of a column, or the table's own, by the attributes that are compared."""
+    return {identity_of(each): each for each in table.checks if each.column.lower() == column.lower()}
 
 
 def _drop_checks(ours: Table, theirs: Table) -> Iterator[str]:
@@ -71,7 +80,11 @@ def _drop_checks(ours: Table, theirs: Table) -> Iterator[str]:
 
 def _add_checks(ours: Table, theirs: Table) -> Iterator[str]:
     present = _checks(ours)
-    return (f"ADD CONSTRAINT {quote_name(check.name)} {each}" for each, check in _checks(theirs).items() if each not in present)
+    return (
+        f"ADD CONSTRAINT {quote_name(check.name)} {check.clause}"
+        for each, check in _checks(theirs).items()
+        if each not in present
+    )
 
 
 def _change_columns_and_indexes(ours: Table, theirs: Table) -> Iterator[str]:

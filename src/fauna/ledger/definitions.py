@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
-from fauna.catalog.schema import Catalog, Column, Database, ForeignKey, Index, Relation, Sequence, Table
+from fauna.catalog.schema import Catalog, Check, Column, Database, ForeignKey, Index, Relation, Sequence, Table
 from fauna.importing.definitions import from_mysql, make
 from fauna.ledger.dialects import adapted_table
 from fauna.ledger.errors import CannotFollow
@@ -193,9 +193,14 @@ def foreign_keys_of(table: Table) -> dict[object, ForeignKey]:
 def _essentials(relation: Relation | None) -> object:
     if not isinstance(relation, Table):
         return replace(relation, id=0) if isinstance(relation, Sequence) else relation
-    columns, checks = [attributes_of(each) for each in relation.columns], {each.clause for each in relation.checks}
+    columns, checks = [attributes_of(each) for each in relation.columns], set(map(identity_of, relation.checks))
     keys = set(indexes_of(relation)), set(foreign_keys_of(relation)), enforces_keys(relation)
     return _layout(relation), columns, checks, keys
+
+
+def identity_of(check: Check) -> tuple[str, str]:
+    """Return the compared attributes of a check. A later DROP needs the name of one that does not belong to a column."""
+    return "" if check.column else check.name.lower(), check.clause
 
 
 def attributes_of(column: Column) -> object:

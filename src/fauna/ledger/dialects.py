@@ -16,6 +16,7 @@ from fauna.parser.trees import walk
 
 VIEW: Final = "the view"
 _IN_EXPRESSIONS: Final = re.compile(r"->(?!>)|\bJSON_EXTRACT\b|\bUSING UTF8|(?:\bAS|,) ?CHAR\b")
+_BOOLEAN: Final = re.compile(r"\b(?:TRUE|FALSE)\b")  # MariaDB stores them as 1 and 0, which JSON tells from booleans
 _IN_PROGRAMS: Final = re.compile(rf"{_IN_EXPRESSIONS.pattern}|\b(?:CHARSET|CHARACTER SET|JSON_TABLE|CURRENT_ROLE)\b")
 
 
@@ -34,14 +35,13 @@ def adapted_program(program: Program, version: str, database_collation: str) -> 
 
 def may_need_adaptation(statement: ast.Statement, words: str, version: str, *, is_program: bool) -> bool:
     """Tell whether a logged statement may mean something else here. `words` is its masked text in upper case."""
-    if not is_other_dialect(version):
-        return False
-    if is_program:
-        return bool(_IN_PROGRAMS.search(words))
-    return bool(_IN_EXPRESSIONS.search(words)) and any(map(_has_expression, walk(statement)))
+    is_respelled = "MariaDB" in version and "JSON_" in words and bool(_BOOLEAN.search(words))
+    if is_respelled or is_other_dialect(version) and (_IN_PROGRAMS if is_program else _IN_EXPRESSIONS).search(words):
+        return is_program or any(map(_has_expression, walk(statement)))
+    return False
 
 
 def _has_expression(node: object) -> bool:
     if isinstance(node, ast.ColumnDef):
-        return node.generated is not None or node.default_text.startswith("(")
-    return isinstance(node, ast.CheckClause) or isinstance(node, ast.KeyPart) and node.expr is not None
+        return node.generated is not None or "(" in node.default_text
+    return isinstance(node, (ast.CheckClause, ast.AlterColumnDefault)) or isinstance(node, ast.KeyPart) and node.expr is not None

@@ -22,6 +22,11 @@ def stored_generated(table: Table) -> list[Column]:
     return [column for column in table.columns if column.generated and column.stored]
 
 
+def depends_on_zone(table: Table) -> bool:
+    """Tell whether the STORED values may depend on the time zone of the session that writes them."""
+    return bool(table.time_zone and stored_generated(table))
+
+
 def with_ordinary_columns(definition: str) -> str:
     """Remove the expressions of STORED columns from the output of SHOW CREATE TABLE."""
     return replaced(definition, _STORED, lambda _: "")

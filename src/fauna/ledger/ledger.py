@@ -21,9 +21,9 @@ from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardSt
 from fauna.ledger.applier import Applier, fingerprint
 from fauna.ledger.drift import differing
 from fauna.ledger.errors import CannotFollow, Closing, OtherGeneratedValue, RowsRefused
-from fauna.ledger.generated_columns import promotion_obstacle
-from fauna.ledger.preflight import reserved_databases, server_problems
-from fauna.ledger.programs import disable_finished_events
+from fauna.ledger.generated_columns import depends_on_zone, promotion_obstacle
+from fauna.ledger.preflight import UNLOGGED_REPLICA, reserved_databases, server_problems
+from fauna.ledger.programs import disable_finished_events, has_enabled_events
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
 from fauna.ledger.state import Name, State, listed, load_state
@@ -81,6 +81,7 @@ class Ledger:
         self._gtid: Gtid | None = None  # of the latest group that has begun
         self._copies = self._deferrals = self._refusals = 0
         self._is_promoted = False
+        self._values_compared_at: Position | None = None  # of generated values that the source may not have logged
         self._compared: Catalog | None = None  # the catalog that has matched the source's definitions
         self._closing, self._readable = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="fauna-ledger", daemon=True)
@@ -169,8 +170,7 @@ class Ledger:
 
     def _follow(self, source: Source) -> None:
         state = self._state
-        if problems := list(server_problems(source)):
-            raise CannotFollow("; ".join(problems))
+        self._must_be_followable(source)
         if not state.is_incomplete:  # the first start has logged the preflight check's notes
             self._warn_of_reserved(source)
         if state.copies_all:
@@ -191,6 +191,10 @@ class Ledger:
                 elif not self._apply_group(source, applier, events) and self._options.promote:
                     self._promote_if_finished(source)
 
+    def _must_be_followable(self, source: Source) -> None:
+        if problems := list(server_problems(source, self._state, promotes=self._options.promote)):
+            raise CannotFollow("; ".join(problems))
+
     def _warn_of_reserved(self, source: Source) -> None:
         for note in reserved_databases(source, self._state):
             log.warning("%s", note)
@@ -210,6 +214,8 @@ class Ledger:
             if time.monotonic() - self._polled_s >= _POLL_S:
                 self._head, self._polled_s = source.position(), time.monotonic()
                 self._target.sync()
+                if not source.logs_replicated and source.is_replicating():
+                    raise CannotFollow(UNLOGGED_REPLICA)
             applier.apply(event)
             if applier.group is None:
                 self._publish()
@@ -295,10 +301,18 @@ class Ledger:
         if self._compared is not self._target.catalog:
             self._compared = None
             return
+        unlogged = [table for table in self._target.catalog.tables() if source.omits_generated_values and depends_on_zone(table)]
+        if unlogged and self._values_compared_at != state.position:
+            self._values_compared_at = state.position
+            state.mark_stale([(table.schema, table.name) for table in unlogged], self._target.catalog)
+            return
+        self._must_be_followable(source)
         self._copy_unlogged(source)
         if state.position.lacks(source.position()):
             return
         self._warn_of_reserved(source)
+        if has_enabled_events(self._target.catalog) and self._target.instance.variables.values["event_scheduler"] != "ON":
+            log.warning("the events do not run here until event_scheduler is ON; stop the source's scheduler first")
         self._target.enforce_checks(True)
         self._target.instance.promote_ledger()
         self._is_promoted = True

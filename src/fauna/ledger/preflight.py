@@ -25,6 +25,8 @@ _RESERVED_IN_USE: Final = (
     "SELECT table_schema, table_name FROM information_schema.tables "
     "WHERE table_schema = 'sys' AND table_type <> 'VIEW' AND table_name <> 'sys_config'"
 )
+UNLOGGED_REPLICA: Final = "the server is a replica that does not log what it applies; restart with --log-slave-updates"
+_PARTIAL_REVOKE: Final = re.compile(r"REVOKE SELECT\b[^`]* ON `((?:[^`]|``)+)`\.\* FROM ")
 _GLOBAL_GRANT: Final = re.compile(r"GRANT (.+?) ON \*\.\* TO ")
 
 
@@ -35,7 +37,7 @@ class Findings(NamedTuple):
     notes: list[str]
 
 
-def server_problems(source: Source) -> Iterator[str]:
+def server_problems(source: Source, state: State, *, promotes: bool) -> Iterator[str]:
     """Yield the settings and privileges to change."""
     variables = source.pairs("SHOW GLOBAL VARIABLES")
     if "binlog_row_metadata" not in variables:
@@ -46,21 +48,26 @@ def server_problems(source: Source) -> Iterator[str]:
             yield f"{name} is {variables[name]}; " + ("restart with --log-bin" if name == "log_bin" else f"set it to '{wanted}'")
     if variables["lower_case_table_names"] != "0":
         yield "lower_case_table_names is not 0, but table names are case-sensitive in FaunaDB"
-    if missing := _missing_privileges(source):
+    grants = [line for (line,) in source.rows("SHOW GRANTS")]
+    if missing := _missing_privileges(source, grants, promotes):
         yield f"the account lacks privileges; GRANT {', '.join(missing)} ON *.* TO it"
         return
+    for database in [found[1].replace("``", "`") for line in grants if (found := _PARTIAL_REVOKE.match(line))]:
+        if state.follows((database, "")):
+            yield f"SELECT on the database {database} is revoked from the account; grant it, or use --ignore '{database}.*'"
     is_renamed = not source.is_mariadb and not source.version.startswith(("8.0.", "8.1."))
     if any(row[2] or row[3] for row in source.rows("SHOW BINARY LOG STATUS" if is_renamed else "SHOW MASTER STATUS")):
         yield "the binlog is filtered; remove binlog_do_db and binlog_ignore_db"
-    if variables.get("log_replica_updates", variables.get("log_slave_updates")) != "ON":
-        if source.is_replicating() or variables.get("wsrep_on") == "ON":
-            yield "the server is a replica that does not log what it applies; restart with --log-slave-updates"
+    if not source.logs_replicated and (source.is_replicating() or variables.get("wsrep_on") == "ON"):
+        yield UNLOGGED_REPLICA
 
 
-def _missing_privileges(source: Source) -> list[str]:
-    grants = [found[1] for (line,) in source.rows("SHOW GRANTS") if (found := _GLOBAL_GRANT.match(line))]
+def _missing_privileges(source: Source, lines: list[str], promotes: bool) -> list[str]:
+    grants = [found[1] for line in lines if (found := _GLOBAL_GRANT.match(line))]
     held = {each.strip() for grant in grants for each in grant.split(",")}
-    monitors = ["BINLOG MONITOR", "SLAVE MONITOR"] if source.is_mariadb else ["REPLICATION CLIENT"]
+    monitors = (
+        ["BINLOG MONITOR", "SLAVE MONITOR"] if source.is_mariadb else ["REPLICATION CLIENT", *["XA_RECOVER_ADMIN"] * promotes]
+    )
     return [each for each in ("SELECT", "RELOAD", "REPLICATION SLAVE", *monitors) if held.isdisjoint((each, "ALL PRIVILEGES"))]
 
 
@@ -70,9 +77,9 @@ def reserved_databases(source: Source, state: State) -> list[str]:
     return [reserved_note(name) for name in sorted({row[0] for row in found if state.is_lost((row[0], row[1]))})]
 
 
-def preflight(source: Source, target: Target, state: State) -> Findings:
+def preflight(source: Source, target: Target, state: State, *, promotes: bool) -> Findings:
     """Check the server and every followed table, without changing either side."""
-    problems, notes = list(server_problems(source)), reserved_databases(source, state)
+    problems, notes = list(server_problems(source, state, promotes=promotes)), reserved_databases(source, state)
     tables, translator = source.tables(state), Translator(source, target, state)
     for name in sequences_first(tables):
         try:

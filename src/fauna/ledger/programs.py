@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.catalog.schema import Database, Table, View
+from fauna.catalog.schema import Catalog, Database, Table, View
 from fauna.exporting.programs import Program, programs
 from fauna.importing.definitions import make, run_in_dependency_order
 from fauna.ledger.definitions import qualified
@@ -41,6 +41,10 @@ def disable_finished_events(source: Source, target: Target) -> None:
         database = target.catalog.database(schema)
         if database is not None and any(event.name == name for event in database.events.values()):
             target.run(f"ALTER EVENT {qualified((schema, name))} DISABLE")
+
+
+def has_enabled_events(catalog: Catalog) -> bool:
+    return any(event.status == "ENABLED" for database in catalog.databases.values() for event in database.events.values())
 
 
 def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[str]:

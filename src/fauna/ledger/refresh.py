@@ -155,7 +155,7 @@ class Refresh:
                 with self._unless_changed((database, "")):
                     wanted[database] = read_programs(self._source, database, collation, views, left_out)
         for note in left_out + replace_programs(self._target, wanted):
-            log.warning("left out: %s", note)
+            log.warning("left out or changed: %s", note)
 
     def _copy(self, name: Name, done: float) -> None:
         source, target, relation = self._source, self._target, self._target.catalog.relation(*name)

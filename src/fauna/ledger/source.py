@@ -85,7 +85,10 @@ class Source:
             self.link.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
             if not self.is_mariadb:
                 self.link.run("SET information_schema_stats_expiry = 0")
+            if not self.is_mariadb and self.version_number >= 80030:
+                self.link.run("SET show_gipk_in_create_table_and_information_schema = ON")
             self.clock_offset_s = float(self.value("SELECT UNIX_TIMESTAMP(NOW(6))")) - time.time()
+            self.logs_replicated = "ON" in self.pairs("SHOW GLOBAL VARIABLES LIKE 'log\\_%\\_updates'").values()
             self.default_engine = self.value("SELECT @@global.default_storage_engine")
             self.default_collations = {row[0]: row[2] for row in self.rows("SHOW CHARACTER SET")}
         except BaseException:
@@ -102,6 +105,11 @@ class Source:
     def has_accented_names(self) -> bool:
         """Whether an accent tells two savepoint names apart, as it does since MariaDB 11.5."""
         return self.is_mariadb and self.version_number >= 110500
+
+    @property
+    def omits_generated_values(self) -> bool:
+        """Whether its binlog may lack the values of STORED columns. MariaDB 10.11 logs them, and 11.8 does not always."""
+        return self.is_mariadb and self.version_number >= 110000
 
     def rows(self, sql: str) -> list[list[str]]:
         """Return a result as texts, with '' for NULL."""

@@ -9,6 +9,8 @@ from contextlib import closing
 from typing import Final
 
 from fauna.catalog.schema import is_reserved
+from fauna.catalog.sqlite.store import ACCOUNT
+from fauna.chain.encoding import Change, decode_row
 from fauna.directories.occupied import holds_database, must_be_free
 from fauna.errors import StartError
 from fauna.execute.engine import open_directory
@@ -25,7 +27,7 @@ from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 
 log = logging.getLogger(__name__)
-_HOLDS_ROWS: Final = re.compile(r"[ts]\d+")
+_FOLLOWED: Final = re.compile(r"[ts]\d+|catalog_entries")
 
 
 def check(address: Address, options: Options) -> list[str]:
@@ -37,7 +39,7 @@ def check(address: Address, options: Options) -> list[str]:
             closing(Instance.open(empty)) as instance,
             closing(Target(instance)) as target,
         ):
-            problems, notes = preflight(source, target, State(ignored=options.ignored or ()))
+            problems, notes = preflight(source, target, State(ignored=options.ignored or ()), promotes=options.promote)
     except Error as problem:
         raise StartError(f"cannot follow {shown(address)}: {problem}") from None
     if problems:
@@ -76,17 +78,25 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
 
 
 def _is_restored_ledger(settings: Settings) -> bool:
-    """Return whether a database has the rows of a ledger's last commit."""
+    """Return whether a database has the rows and definitions of a ledger's last commit."""
     with closing(Instance(open_directory(settings.data, settings.key), settings)) as instance:
         shard = instance.storage.shards[0]
         if instance.chain is None or len(instance.storage.shards) > 1 or not has_state(shard):
             return False
         audit = {table.physical for table in instance.storage.catalog.tables() if is_reserved(table.schema)}
         for height in range(shard.height, 0, -1):
-            tables = {change.table for change, _ in shard.chain.changes_of(height)} - audit
-            if STATE_TABLE in tables or any(map(_HOLDS_ROWS.fullmatch, tables)):
+            tables = {change.table for change, _ in shard.chain.changes_of(height) if not _is_local_entry(change)} - audit
+            if STATE_TABLE in tables or any(map(_FOLLOWED.fullmatch, tables)):
                 return STATE_TABLE in tables
     return False
+
+
+def _is_local_entry(change: Change) -> bool:
+    """Tell whether a change is that of the catalog entry of an account, or of the audit trail."""
+    if change.table != "catalog_entries" or not (row := change.after or change.before):
+        return False
+    kind, schema, *_ = decode_row(row)[0]
+    return kind == ACCOUNT or is_reserved(str(schema))
 
 
 def _open(settings: Settings, source: str = "") -> Instance:

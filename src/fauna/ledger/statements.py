@@ -10,8 +10,8 @@ from typing import Final, cast
 
 from fauna.binlog.query import Query
 from fauna.catalog import difference
-from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, find_charset
-from fauna.catalog.schema import Catalog, Relation, Table
+from fauna.catalog.charsets import COLLATIONS_BY_ID, Charset, charset_of, find_charset
+from fauna.catalog.schema import Catalog, Column, Relation, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions
@@ -34,6 +34,7 @@ from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.lexer import SERVER_VERSION
 from fauna.parser.trees import rebuilt, walk
 from fauna.shard.shard import Statements
+from fauna.sqltypes import Kind
 
 log = logging.getLogger(__name__)
 _NOISE: Final = re.compile(r"/\*M?!\d*|\*/")
@@ -95,7 +96,9 @@ class StatementApplier:
         if not any(map(self._state.follows, names)):
             return
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
-        is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
+        is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or self._depends(
+            query, words, names
+        )
         is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
         is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared | set(self._state.uncomputed)))
         is_inexact = is_inexact or may_be_lossy(logged, statement, in_group=in_group)
@@ -178,8 +181,7 @@ class StatementApplier:
         if charset and charset.name == "utf8mb4" and query.utf8mb4_collation_id in COLLATIONS_BY_ID:
             theirs = COLLATIONS_BY_ID[query.utf8mb4_collation_id].name
         if charset and query.default_collation_ids is not None:
-            chosen = [COLLATIONS_BY_ID[each].name for each in query.default_collation_ids if each in COLLATIONS_BY_ID]
-            theirs = next((name for name in chosen if charset_of(name) is charset), charset.default_collation)
+            theirs = _chosen_collation(charset, query.default_collation_ids)
         return replace(node, collation=theirs) if charset and theirs != charset.default_collation else node
 
     def _named(self, statement: ast.Statement, database: str) -> set[Name]:
@@ -202,6 +204,12 @@ class StatementApplier:
         databases = {name for name in (*ours, *self._source.databases(self._state)) if name == query.database or occurs(name)}
         tables = {(name, table) for name in databases & ours.keys() for table in ours[name].relations if occurs(table)}
         return tables | {(name, "") for name in databases}
+
+    def _depends(self, query: Query, words: str, names: set[Name]) -> bool:
+        """Return whether a statement depends on behaviour that FaunaDB lacks: implicit TIMESTAMP defaults, or history rows."""
+        tables = [table for name in names if isinstance(table := self._target.catalog.relation(*name), Table)]
+        lacks_default = any(_lacks_timestamp_default(column) for table in tables for column in table.columns)
+        return "SYSTEM VERSIONING" in words or not query.explicit_defaults and ("TIMESTAMP" in words or lacks_default)
 
     def _reads_differently(self, query: Query, words: str) -> bool:
         """Return whether the source may have converted characters, executed other versioned comments or used other defaults."""
@@ -295,13 +303,20 @@ class StatementApplier:
         return has_inline_key or not has_parents or not engines <= ({"innodb"} if table.foreign_keys else ENGINES)
 
 
+def _chosen_collation(charset: Charset, replaced: dict[int, int]) -> str:
+    """Return a character set's default collation in a session. One that FaunaDB lacks gets a name that makes the DDL fail."""
+    for built_in, chosen in replaced.items():
+        if built_in in COLLATIONS_BY_ID and charset_of(COLLATIONS_BY_ID[built_in].name) is charset:
+            return COLLATIONS_BY_ID[chosen].name if chosen in COLLATIONS_BY_ID else f"{charset.name}_{chosen}"
+    return charset.default_collation
+
+
 def _parents(relation: Relation | None) -> list[Name]:
     return [(key.ref_schema, key.ref_table) for key in relation.foreign_keys] if isinstance(relation, Table) else []
 
 
-def _depends(query: Query, words: str) -> bool:
-    """Return whether a statement depends on behaviour that FaunaDB lacks: implicit TIMESTAMP defaults, or history rows."""
-    return "SYSTEM VERSIONING" in words or not query.explicit_defaults and "TIMESTAMP" in words
+def _lacks_timestamp_default(column: Column) -> bool:
+    return column.sql_type.kind is Kind.TIMESTAMP and not column.nullable and column.default is None and not column.default_expr
 
 
 def _logged_as_statement(what: str) -> CannotFollow:

@@ -98,7 +98,7 @@ class TableWriter:
         given = [each for each in declared if not each.generated and each not in derived]
         self._decoder = RowDecoder(logged, [replace(each, generated="?") if each in derived else each for each in declared])
         self._derived_decoder = RowDecoder(logged, None, [each if each in derived else None for each in declared])
-        self._inserter = Inserter(table, [*given, *derived])
+        self._inserter, self._plain_inserter = Inserter(table, [*given, *derived]), Inserter(table, given)
         self._names = [column.physical for column in given]
         self._places = {column.name.lower(): place for place, column in enumerate(given)}
         self._where = _exact_row(table, given, any_of_equal=not uncomputed)
@@ -112,27 +112,38 @@ class TableWriter:
         shared = [key for key in keys if event.cascades and may_have_several_parents(self.relation, key)]
         try:
             if event.operation == "INSERT":
-                derived = self._derived_values(event)
-                self._inserter.insert(writer, [(*row, *next(derived)) for row in images] if self._derived else list(images))
+                self._insert(writer, images, self._derived_values(event))
             elif event.operation == "DELETE":
                 for before in images:
                     self._delete(writer, before, may_be_reordered)
                     self._check_actions(writer, keys, shared, before, None)
             else:
-                derived = islice(self._derived_values(event), 1, None, 2)
+                derived = islice(self._derived_values(event) or repeat(()), 1, None, 2)
                 for before, after in zip(images, images, strict=True):
                     self._update(writer, before, after, next(derived))
                     self._check_actions(writer, keys, shared, before, after)
         except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
             raise Mismatch(f"a logged {event.operation} violates {_VIOLATIONS[type(problem)]}") from None
 
-    def _derived_values(self, event: Rows) -> Iterator[Row]:
-        """Yield the derived values of each image, or () if the source has omitted them, as MariaDB 11.8 does in an UPDATE."""
-        if self._derived and all(present & self._derived_bits == self._derived_bits for present in event.present):
+    def _derived_values(self, event: Rows) -> Iterator[Row] | None:
+        """Return the derived values of each image, or None if there are none or the source has omitted them."""
+        if not self._derived:
+            return None
+        if not self.lacks_derived(event):
             return self._derived_decoder.images(event)
-        if self._derived and (self._is_uncomputed or event.operation == "INSERT"):
+        if self._is_uncomputed:
             raise Mismatch(f"a logged {event.operation} lacks the values of its STORED generated columns")
-        return repeat(())
+        return None
+
+    def lacks_derived(self, event: Rows) -> bool:
+        """Tell whether an event omits derived values, as MariaDB 11.8 does from a statement's first changed row on."""
+        return event.operation != "DELETE" and any(self._derived_bits & ~present for present in event.present)
+
+    def _insert(self, writer: Statements, rows: Iterator[Row], derived: Iterator[Row] | None) -> None:
+        if derived is None:
+            self._plain_inserter.insert(writer, list(rows))
+        else:
+            self._inserter.insert(writer, [row + values for row, values in zip(rows, derived, strict=True)])
 
     def _check_actions(
         self, writer: Statements, keys: list[ForeignKey], shared: list[ForeignKey], before: Row, after: Row | None
@@ -158,13 +169,21 @@ class TableWriter:
         try:
             self._change(writer, f"DELETE FROM {table.physical}", before)
         except Mismatch:
-            places = [self._places.get(part.column.lower()) for part in table.primary_key.parts] if table.primary_key else [None]
-            if not may_be_reordered or None in places or not may_follow_action(self.catalog, table):
+            places = self._key_places()
+            if not (may_be_reordered and places and may_follow_action(self.catalog, table)):
                 raise
-            key = {self._names[place]: before[place] for place in places if place is not None}
+            key = {self._names[place]: before[place] for place in places}
             writer.write(
                 f"DELETE FROM {table.physical} WHERE {' AND '.join([f'{name} = ?' for name in key])}", tuple(key.values())
             )
+
+    def _key_places(self) -> list[int]:
+        """Return the places of the columns of a unique key without NULLs, or [] if there is none."""
+        for index in [each for each in self.relation.indexes if each.unique]:
+            names = [part.column.lower() for part in index.parts]
+            if all(name in self._places and not self.relation.by_name[name].nullable for name in names):
+                return [self._places[name] for name in names]
+        return []
 
     def _update(self, writer: Statements, before: Row, after: Row, derived: Row) -> None:
         if not after:  # the table has only generated columns
