@@ -11,7 +11,7 @@ from typing import Final, cast
 from fauna.binlog.query import Query
 from fauna.catalog import difference
 from fauna.catalog.charsets import COLLATIONS_BY_ID, Charset, charset_of, find_charset
-from fauna.catalog.schema import Catalog, Column, Relation, Table
+from fauna.catalog.schema import Catalog, Relation, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
 from fauna.ledger.alterations import has_interacting_actions
@@ -34,7 +34,6 @@ from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.lexer import SERVER_VERSION
 from fauna.parser.trees import rebuilt, walk
 from fauna.shard.shard import Statements
-from fauna.sqltypes import Kind
 
 log = logging.getLogger(__name__)
 _NOISE: Final = re.compile(r"/\*M?!\d*|\*/")
@@ -96,9 +95,7 @@ class StatementApplier:
         if not any(map(self._state.follows, names)):
             return
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
-        is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or self._depends(
-            query, words, names
-        )
+        is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
         is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
         is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared | set(self._state.uncomputed)))
         is_inexact = is_inexact or may_be_lossy(logged, statement, in_group=in_group)
@@ -205,12 +202,6 @@ class StatementApplier:
         tables = {(name, table) for name in databases & ours.keys() for table in ours[name].relations if occurs(table)}
         return tables | {(name, "") for name in databases}
 
-    def _depends(self, query: Query, words: str, names: set[Name]) -> bool:
-        """Return whether a statement depends on behaviour that FaunaDB lacks: implicit TIMESTAMP defaults, or history rows."""
-        tables = [table for name in names if isinstance(table := self._target.catalog.relation(*name), Table)]
-        lacks_default = any(_lacks_timestamp_default(column) for table in tables for column in table.columns)
-        return "SYSTEM VERSIONING" in words or not query.explicit_defaults and ("TIMESTAMP" in words or lacks_default)
-
     def _reads_differently(self, query: Query, words: str) -> bool:
         """Return whether the source may have converted characters, executed other versioned comments or used other defaults."""
         if _DEFAULT_COLLATION.search(words):
@@ -315,8 +306,9 @@ def _parents(relation: Relation | None) -> list[Name]:
     return [(key.ref_schema, key.ref_table) for key in relation.foreign_keys] if isinstance(relation, Table) else []
 
 
-def _lacks_timestamp_default(column: Column) -> bool:
-    return column.sql_type.kind is Kind.TIMESTAMP and not column.nullable and column.default is None and not column.default_expr
+def _depends(query: Query, words: str) -> bool:
+    """Return whether a statement depends on behaviour that FaunaDB lacks: implicit TIMESTAMP defaults, or history rows."""
+    return "SYSTEM VERSIONING" in words or not query.explicit_defaults and "TIMESTAMP" in words
 
 
 def _logged_as_statement(what: str) -> CannotFollow:

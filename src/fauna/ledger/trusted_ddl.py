@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.schema import Catalog, Relation, Table
 from fauna.ledger.alterations import columns_of
 from fauna.ledger.state import Name
 from fauna.parser import ast
 from fauna.parser.trees import walk
+from fauna.sqltypes import Kind
 
 _OF_COLUMNS: Final = (ast.AddColumn, ast.ChangeColumn, ast.RenameColumn, ast.AlterColumnDefault, ast.DropColumn)
 _ALONE: Final = (ast.AddColumn, ast.AddKey, ast.AddForeignKey, ast.AddCheck, ast.DropForeignKey, ast.EnableKeys)
@@ -30,11 +31,19 @@ def is_trusted(statement: ast.Statement, names: set[Name], catalog: Catalog) -> 
         return True
     if any(map(_is_conditional, walk(statement.actions))):  # servers differ in which names they find equal
         return False
+    if any(_may_get_default(catalog.relation(*name)) for name in names):
+        return False
     in_keys = _foreign_key_columns(names, catalog)
     if all(_is_plain(action, in_keys) for action in statement.actions):
         return True
     alone = _ALONE if in_keys else _ALONE + _ALONE_WITHOUT_FOREIGN_KEYS
     return len(statement.actions) == 1 and isinstance(statement.actions[0], alone)
+
+
+def _may_get_default(table: Relation | None) -> bool:
+    """Tell whether any ALTER gives a TIMESTAMP column a default, as it does if explicit_defaults_for_timestamp is off."""
+    times = [each for each in table.columns if each.sql_type.kind is Kind.TIMESTAMP] if isinstance(table, Table) else []
+    return any(not each.nullable and each.default is None and not each.default_expr for each in times)
 
 
 def _is_conditional(node: object) -> bool:
