@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import signal
 from contextlib import closing
 from typing import Final
 
@@ -36,6 +37,7 @@ def run(args: argparse.Namespace) -> int:
         if not is_faunadb(source):
             raise StartError("the source is not a FaunaDB server", "use faunadb import for MariaDB or MySQL")
         move = Move(source, stream, target, lambda step: print(printable(step), flush=True))
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the move drops what it has created
         move.run()
     for note in move.report.notes:
         print(f"note: {printable(note)}")

@@ -32,6 +32,10 @@ _OBJECTS = (
     "CREATE DEFINER = ann TRIGGER counts BEFORE INSERT ON people FOR EACH ROW SET @n = 1",
     "CREATE DEFINER = ann VIEW seen AS SELECT a FROM people", "CREATE DEFINER = ann FUNCTION who() RETURNS TEXT RETURN CURRENT_USER()",
     "GRANT SELECT, TRIGGER ON moved.people TO ann",
+    "CREATE DEFINER = clerk VIEW of_role AS SELECT COUNT(*) FROM accounts", "CREATE SEQUENCE dropped",
+    "CREATE EVENT past ON SCHEDULE AT '2020-01-01' ON COMPLETION PRESERVE DISABLE DO SELECT 1",
+    "CREATE TABLE gone (a INT)", "CREATE TABLE kept (a INT, `b, c` INT)", "GRANT SELECT ON gone TO eve",
+    "GRANT SELECT (a, `b, c`), DELETE ON kept TO eve", "DROP TABLE gone", "ALTER TABLE kept DROP a",
     "CREATE TABLE hosts (ip INET6 PRIMARY KEY)", "INSERT INTO hosts VALUES ('::1.2.3.4'), ('1:0:2:3:4:5:6:7')",
     "CREATE TABLE marks (e ENUM('a', ''), f FLOAT DEFAULT 1.2345678)", "INSERT IGNORE INTO marks (e) VALUES ('z')",
     "CREATE TABLE visits (id INT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED, n INT AS (-id)) TIME_ZONE = '+09:00'",
@@ -77,6 +81,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             process = _importing(cluster, source)
             run(
                 old,
+                "DROP SEQUENCE dropped",
                 "UPDATE people SET card = 'new', b = X'80'",
                 "ALTER DATABASE moved CHARSET latin1 COMMENT 'it''s moving'",
                 "DELETE FROM hosts WHERE ip = '::1.2.3.4'",
@@ -105,6 +110,11 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
         assert run(client, "SELECT * FROM hosts") == [("1::2:3:4:5:6:7",)]
         cluster.connect(user="ann", password="secret").close()  # the query node learns the fast hash that SHOW GRANTS prints
         queries = [f"{verb} {name}" for name in (*_BANK, "people", "seen") for verb in ("SELECT * FROM", "SHOW CREATE TABLE")]
+        assert "GRANT SELECT (`b, c`), DELETE ON `moved`.`kept` TO `eve`@`%`" in [
+            row[0] for row in run(client, "SHOW GRANTS FOR eve")
+        ]
+        assert "does not exist: GRANT SELECT ON `moved`.`gone`" in notes and "SELECT (`a`)" in notes
+        queries += ["SHOW FULL TABLES", "SELECT * FROM of_role", "SELECT event_name, status FROM information_schema.events"]
         queries += ["SHOW CREATE DATABASE moved", "SELECT DEFAULT(f) + 0 FROM marks"]
         queries += ["SHOW GRANTS FOR ann", "SHOW CREATE USER ann", "SHOW POLICIES", "SHOW CREATE FUNCTION who"]
         for query in (*queries, "SELECT definer FROM information_schema.triggers WHERE trigger_schema = 'moved'"):
@@ -114,6 +124,17 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
     with cluster.connect(user="ann", password="secret", database="moved") as ann:
         assert run(ann, "SELECT a, card, pin = '2' FROM people") == [("ann", "<secret>", 1)]
     run(client, "DROP DATABASE moved")
+
+
+def test_a_failed_import_leaves_no_accounts(cluster, client):
+    run(client, "DROP DATABASE shop")
+    with faunadb.start() as source, source.connect() as old:
+        run(old, "CREATE DATABASE e", "CREATE TABLE e.t (n INT)", "CREATE USER late", "CREATE ROLE later")
+        run(old, "CREATE VIEW e.v AS SELECT n FROM e.t", "DROP TABLE e.t")
+        with _importing(cluster, source) as process:
+            run(old, "SET GLOBAL read_only = ON")
+            assert process.wait() != 0
+    assert run(client, "SELECT user FROM mysql.user WHERE user LIKE 'late%'") == [] and errno(client, "USE e") == 1049
 
 
 def test_a_backup_restores_the_state_of_any_moment(cluster, client, tmp_path):

@@ -87,7 +87,10 @@ class Moment:
                     self._take(window)
                 if window.closed_us >= self._at_us:
                     return self._ranges(window.position)
-        raise BackupError("the backup's commit history ends before that time; take another backup, or choose an earlier time")
+        raise BackupError(
+            "the backup's commit history ends before that time, or a full backup interrupts it there; "
+            "take another backup if the time is after the latest one, or choose another time"
+        )
 
     def _take(self, window: Window) -> None:
         groups = window.groups

@@ -17,6 +17,7 @@ from fauna.coordinator.host_lookup import connect
 from fauna.errors import SqlError
 
 SOCKET: Final = "ledger.socket"
+AWAITS_COPY: Final = "the binlog does not continue from this ledger's position; waiting for a copy of another node's ledger"
 NOT_RUNNING: Final = "the ledger process, which keeps this node's history, is not running"
 _CONNECT_S_MAX: Final = 2.0
 _SILENCE_S_MAX: Final = 10.0

@@ -17,7 +17,7 @@ from fauna.catalog.schema import is_reserved
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.importing import mysql_server
 from fauna.importing.definitions import run_in_dependency_order
-from fauna.importing.live.accounts import copy_accounts, must_hold_everything
+from fauna.importing.live.accounts import AccountCopy, must_hold_everything
 from fauna.importing.live.changed_keys import ChangedKeys, Name, condition
 from fauna.importing.report import Report
 from fauna.importing.target import RefusedRow, insert, set_modes, value_of
@@ -27,6 +27,7 @@ from fauna.link.interface import Link
 _KEYS_AT_ONCE: Final = 200
 _IDLE_S, _CAUGHT_UP_S = 0.1, 1.0
 _INEXACT_KEYS: Final = frozenset({"float", "double", "enum", "set"})  # the stream's text may not find their rows
+_PAST_EVENT: Final = "Event execution time is in the past"
 _COUNTER: Final = re.compile(r"^\) ENGINE=\w+ AUTO_INCREMENT=(\d+)", re.MULTILINE)
 _TIME_ZONE: Final = re.compile(r"^\) ENGINE=.* TIME_ZONE ?= ?('[^']*')", re.MULTILINE)
 
@@ -70,6 +71,8 @@ class Move:
         self._source = _Source(source, "information_schema")
         self.checkpoint = ""
         self._created: list[str] = []
+        self._accounts = AccountCopy(source, target, self.report.notes)
+        self._sequences: set[Name] = set()
         self._columns: dict[Name, list[Column]] = {}
         self._generated: dict[Name, list[Column]] = {}
         self._keys: dict[Name, list[Column]] = {}
@@ -77,7 +80,7 @@ class Move:
         target.run("SET foreign_key_checks = 0")
 
     def run(self) -> None:
-        """Return once the source is read-only and the cluster has all of it. After a failure the new databases are dropped."""
+        """Return once the source is read-only and the cluster has all of it. A failure drops what it has created."""
         try:
             self._copy_tables()
             self._follow()
@@ -90,6 +93,7 @@ class Move:
                 self._stream.close()
                 for database in self._created:
                     self._target.run(f"DROP DATABASE {quote_name(database)}")
+                self._accounts.take_back()
             raise
 
     def _use(self, database: str) -> None:
@@ -131,7 +135,11 @@ class Move:
             self._target.run(f"ALTER DATABASE {quote_name(database)} COLLATE {theirs[0]} COMMENT {quote_for_any_mode(theirs[1])}")
 
     def _copy_sequences(self) -> None:
-        for name in self._source.named("SEQUENCE"):
+        database, names = self._source.database, self._source.named("SEQUENCE")
+        for gone in [each for each in self._sequences if each[0] == database and each[1] not in names]:
+            self._target.run(f"DROP SEQUENCE {quote_name(*gone)}")
+        self._sequences |= {(database, name) for name in names}
+        for name in names:
             self._target.run(self._source.shown("SEQUENCE", name).replace("CREATE ", "CREATE OR REPLACE ", 1))
             self._target.run(self._source.position(name))
 
@@ -208,14 +216,18 @@ class Move:
             for name in source.named("BASE TABLE"):
                 self._finish_table(name)
             views |= {f"{database}.{name}": (database, name) for name in source.named("VIEW")}
+        target.run("SET NAMES utf8mb4")
+        self._accounts.create()
         for database in self._created:
             self._use(database)
             mysql_server.bring_programs(target, source, self.report)
         failed = run_in_dependency_order({each: each for each in views}, lambda label: self._create_view(views[label]))
-        if problems := [*self.report.left_out, *[f"the view {label}: {why}" for label, why in failed.items()]]:
+        self.report.notes += [each for each in self.report.left_out if _PAST_EVENT in each]
+        refused = [each for each in self.report.left_out if _PAST_EVENT not in each]
+        if problems := [*refused, *[f"the view {label}: {why}" for label, why in failed.items()]]:
             raise InterfaceError(0, f"the cluster refused {'; '.join(problems)}")
         target.run("SET NAMES utf8mb4")
-        self.report.notes += [f"{name} exists on the cluster and was not changed" for name in copy_accounts(source.link, target)]
+        self._accounts.grant()
         self.checkpoint = value_of(self._stream, "CALL fauna.checkpoint()") or ""
         target.run(f"CALL fauna.origin({quote_for_any_mode(self.checkpoint)})")
 

@@ -15,7 +15,7 @@ from typing import Final
 import zstandard
 
 from fauna.cluster.chain import schema
-from fauna.cluster.chain.requests import LedgerConnection
+from fauna.cluster.chain.requests import AWAITS_COPY, LedgerConnection
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.peer_client import Unreachable
 from fauna.directories import sync_directory
@@ -71,7 +71,7 @@ def acquire(node: Node) -> Store:
     node.lost = start
     if _copy_from_peer(node, start):
         return acquire(node)
-    raise Waiting("the binlog does not continue from this ledger's position; waiting for a copy of another node's ledger")
+    raise Waiting(AWAITS_COPY)
 
 
 def _set_aside(node: Node, store: Store) -> None:

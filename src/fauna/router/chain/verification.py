@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final
 
-from fauna.cluster.chain.requests import NOT_RUNNING
+from fauna.cluster.chain.requests import AWAITS_COPY, NOT_RUNNING
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import error
 from fauna.router.chain.ledgers import ShardLedgers, Stop, raise_if_stopped
@@ -39,7 +39,8 @@ def _of_node(ledgers: ShardLedgers, table: str, time_us: int, stop: Stop, member
         try:
             return ledgers.at(member, "verify", table, closed_us=time_us, stop=stop)
         except Unreachable as problem:
-            if NOT_RUNNING not in str(problem) or time.monotonic() > deadline_s:
+            is_starting = NOT_RUNNING in str(problem) or AWAITS_COPY in str(problem)
+            if not is_starting or time.monotonic() > deadline_s:
                 return str(problem)
         raise_if_stopped(stop)
         time.sleep(_AGAIN_S)
