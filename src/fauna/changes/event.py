@@ -128,7 +128,7 @@ def _table_change(change: TableChange) -> dict[str, Any]:
     renamed = kind == "ALTER" and change.before is not None and _id(change.before) != _id(change.table)
     return {
         "type": kind, "id": _id(change.table), "previousId": _id(change.before) if renamed and change.before else None,
-        "table": _definition(change.after) if change.after is not None else None,
+        "table": _definition(change.after, change.before if kind == "ALTER" else None) if change.after is not None else None,
     }  # fmt: skip
 
 
@@ -136,20 +136,20 @@ def _id(table: Table) -> str:
     return f'"{table.schema}"."{table.name}"'
 
 
-def _definition(table: Table) -> dict[str, Any]:
-    key = table.primary_key
+def _definition(table: Table, before: Table | None) -> dict[str, Any]:
+    key, names = table.primary_key, {column.number: column.name for column in before.columns} if before else {}
     return {
         "defaultCharsetName": table.collation.partition("_")[0],
         "primaryKeyColumnNames": [part.column for part in key.parts] if key is not None else [],
-        "columns": [_column(column, place) for place, column in enumerate(table.declared_columns, 1)],
+        "columns": [_column(column, place, names.get(column.number)) for place, column in enumerate(table.declared_columns, 1)],
         "comment": table.comment or None,
     }  # fmt: skip
 
 
-def _column(column: Column, place: int) -> dict[str, Any]:
+def _column(column: Column, place: int, previous: str | None) -> dict[str, Any]:
     sql_type = column.sql_type
     return {
-        "name": column.name, "typeName": (column.declared or sql_type.kind.name).upper(),
+        "name": column.name, "previousName": previous, "typeName": (column.declared or sql_type.kind.name).upper(),
         "typeExpression": column.declared or type_text(sql_type),
         "charsetName": sql_type.collation.partition("_")[0] or None,
         "length": sql_type.length or None, "scale": sql_type.scale or None, "position": place,

@@ -102,6 +102,19 @@ def test_an_event_says_all_of_a_change(db: Database) -> None:
     assert events[0]["transaction"] == {"id": header.transaction, "total_order": 1, "data_collection_order": 1}
 
 
+@pytest.mark.parametrize(
+    ("actions", "previous"),
+    [("RENAME COLUMN a TO b, RENAME COLUMN b TO a", ["id", "a", "b"]), ("MODIFY b INT AFTER id", ["id", "b", "a"]),
+     ("CHANGE a b TEXT, CHANGE b a TEXT", ["id", "a", "b"]), ("DROP a, ADD a INT", ["id", "b", None])],
+)  # fmt: skip
+def test_a_renamed_column_is_told_from_a_moved_one(db: Database, actions: str, previous: list[str | None]) -> None:
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT)")
+    db.execute(f"ALTER TABLE t {actions}")
+    *_, altered = [event for event in check(db, "d.t") if event["op"] == "ddl"]
+    columns = altered["tableChanges"][0]["table"]["columns"]
+    assert [(each["name"], each["previousName"]) for each in columns] == list(zip(["id", "b", "a"], previous, strict=True))
+
+
 def test_ddl_and_the_rows_that_it_rewrites_are_events(db: Database) -> None:
     db.execute("CREATE TABLE t (id INT PRIMARY KEY, n DECIMAL(8,2), v INT AS (id + 1) VIRTUAL)")
     db.execute("INSERT INTO t (id, n) VALUES (1, 1.5), (2, NULL), (3, 9)")
