@@ -3,38 +3,37 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from fauna.catalog.schema import Table
 from fauna.ledger import refresh
 from fauna.ledger.ledger import Options
-from fauna.ledger.row_copy import source_batches
-from fauna.ledger.source import Source
+from fauna.ledger.programs import replace_programs
 from fauna.ledger.start import open_ledger
+from fauna.ledger.target import Target
 from fauna.link.address import address_of
 from fauna.settings import Settings
-from fauna.sqltypes import Row
 from tests.harness.server import Server
 from tests.ledger.pair import position_of, run, uri
 
 
-def test_a_copy_is_retried_if_another_table_had_the_name(
-    source: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+@pytest.mark.parametrize(("column", "value"), [("INT", 7), ("VARCHAR(5)", "seven")])
+def test_a_table_is_copied_later_if_another_has_taken_its_name(
+    source: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, column: str, value: object
 ) -> None:
     swaps = ["RENAME TABLE t TO x, u TO t, x TO u"]
 
-    def swapped_first(reader: Source, table: Table) -> Iterator[list[Row]]:
+    def swapped_first(target: Target, wanted: dict) -> list[str]:
         if swaps:
             run(source, swaps.pop())
-        return source_batches(reader, table)
+        return replace_programs(target, wanted)
 
-    run(source, "CREATE TABLE t (n INT UNIQUE); INSERT INTO t VALUES (1); CREATE TABLE u (n INT); INSERT INTO u VALUES (7), (7)")
+    run(source, "CREATE TABLE t (n INT UNIQUE); INSERT INTO t VALUES (1)")
+    run(source, f"CREATE TABLE u (n {column}); INSERT INTO u VALUES ('{value}'), ('{value}')")
     with closing(open_ledger(Settings(data=tmp_path / "data"), address_of(uri(source), {}), Options())) as instance:
-        monkeypatch.setattr(refresh, "source_batches", swapped_first)
+        monkeypatch.setattr(refresh, "replace_programs", swapped_first)
         run(source, "SET sql_log_bin = 0; UPDATE t SET n = 2; SET sql_log_bin = 1; UPDATE t SET n = 3")
         deadline_s = time.monotonic() + 60
         while True:
@@ -43,8 +42,7 @@ def test_a_copy_is_retried_if_another_table_had_the_name(
                 break
             assert status.state != "stopped" and time.monotonic() < deadline_s, status
             time.sleep(0.01)
-        assert "a copy failed; retrying: the rows of d.t cannot be stored" in caplog.text
-        for name, expected in (("t", [(7,), (7,)]), ("u", [(3,)])):
+        for name, expected in (("t", [(value,), (value,)]), ("u", [(3,)])):
             table = instance.storage.catalog.relation("d", name)
             sql = f"SELECT {table.columns[0].physical} FROM {table.physical}"
             assert list(instance.storage.shards[0].autocommit_query(sql, (), inline=False)) == expected

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import socket
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -52,6 +53,10 @@ SCRIPTS = {
     "programs": (PROGRAMS, "SELECT e('e')", "SELECT g('a')", "SELECT * FROM v"),
     "a redefined column with a check": (
         "CREATE TABLE t (q INT CHECK (q >= 0));; ALTER TABLE t MODIFY q BIGINT", "INSERT INTO t VALUES (-5)"
+    ),
+    "fractions in a procedure": (
+        "CREATE TABLE t (d DATETIME); CREATE PROCEDURE p() INSERT INTO t VALUES ('2020-01-01 23:59:59.7');; DO 0",
+        "CALL p()", "SELECT * FROM t",
     ),
     "the name of a check": (
         "CREATE TABLE u (a INT);; ALTER TABLE u ADD CHECK (a > 0)",
@@ -116,6 +121,31 @@ def test_the_check_names_what_hides_tables_or_prevents_a_promotion(source: Serve
 
 
 @only_mysql
+def test_transactions_that_a_dump_marks_as_purged(pair: Pair) -> None:
+    with pair.following(copies=True):
+        run(pair.source, "SET sql_log_bin = 0; CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
+        run(pair.source, "SET GLOBAL gtid_purged = '+11111111-1111-1111-1111-111111111111:1-5'")
+
+
+@only_mariadb
+def test_promotion_names_programs_that_the_account_cannot_see(source: Server) -> None:
+    rights = "SELECT, RELOAD, REPLICATION SLAVE, BINLOG MONITOR, SLAVE MONITOR"
+    run(
+        source, f"CREATE OR REPLACE USER few IDENTIFIED BY 'secret'; GRANT {rights} ON *.* TO few; SET GLOBAL completion_type = 2"
+    )
+    few = copy.copy(source)
+    few.user, few.password = "few", "secret"
+    try:
+        with faunadb.follow(few, "--promote") as ledger:
+            run(source, "CREATE DATABASE later; SET GLOBAL read_only = ON")
+            Pair(source, ledger).wait(lambda status: not status)
+            ledger.stop()
+            assert "later: left out: triggers" in "".join(ledger.output)
+    finally:
+        run(source, "SET GLOBAL read_only = OFF, GLOBAL completion_type = 0; DROP USER few")
+
+
+@only_mysql
 def test_a_generated_primary_key_that_the_source_hides(source: Server) -> None:
     shown = "SET GLOBAL show_gipk_in_create_table_and_information_schema"
     run(source, f"{shown} = OFF; SET sql_generate_invisible_primary_key = ON; CREATE TABLE g (a INT); INSERT INTO g VALUES (1)")
@@ -176,7 +206,9 @@ def test_a_restored_ledger_continues_unless_it_was_changed(
 ) -> None:
     pair.follow("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
     pair.ledger.query("CREATE OR REPLACE USER later IDENTIFIED BY 'secret'")
-    assert main(["backup", str(tmp_path / "backup"), "--uri", uri(pair.ledger)]) == 0
+    pair.ledger.stop()
+    assert main(["backup", str(tmp_path / "backup"), "--data", str(pair.ledger.directory)]) == 0
+    pair.ledger.restart()
     changes = {"rows": "INSERT INTO d.t VALUES (3)", "definitions": "CREATE VIEW d.v AS SELECT 1"}
     for name in ("same", *changes):
         assert main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / name)]) == 0

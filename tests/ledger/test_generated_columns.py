@@ -82,11 +82,10 @@ def test_promotion_waits_until_the_source_has_no_such_column(source: Server) -> 
 
 @pytest.mark.long
 def test_promotion_finds_a_value_that_was_not_logged(source: Server) -> None:
-    run(source, UTC + TABLE + EARLY.format(1))
+    run(source, "CREATE TABLE t (n INT, g CHAR(20) AS (CONCAT(n / 3)) STORED); INSERT INTO t (n) VALUES (1)")
     with followed(source, "--promote") as pair:
-        for zone in (UTC, EAST):
-            run(source, zone + "UPDATE t SET at = '2020-01-05 01:00:00'")
-            pair.catch_up()
+        pair.follow("UPDATE t SET n = 2")
+        run(source, "SET div_precision_increment = 1; UPDATE t SET n = 4")
         source.query("SET GLOBAL read_only = ON")
         try:
             assert "STORED columns of d.t" in pair.wait(lambda status: status["last_error"])["last_error"]

@@ -103,13 +103,16 @@ def run(args: argparse.Namespace) -> int:
 
 def _of_directory(args: argparse.Namespace, target: Path) -> int:
     from fauna.backup.create import take
+    from fauna.follow.ledger_mark import is_ledger
+    from fauna.ledger.start import open_stopped
     from fauna.session.instance.instance import Instance
 
     if not (args.data / "shard-0.db").exists():
         raise BackupError(f"'{args.data}' is not a data directory: it has no shard-0.db")
     secret = named_secret(args)
     progress = Progress("backup", quiet=args.json)
-    instance = Instance.open(args.data, with_key(args.data, vars(args)))
+    settings = with_key(args.data, vars(args))
+    instance = open_stopped(settings) if is_ledger(args.data) else Instance.open(args.data, settings)
     try:
         taken = take(instance.backups.source, target, secret, full=args.full, watcher=progress_watcher(progress))
     finally:

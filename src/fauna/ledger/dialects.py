@@ -28,9 +28,13 @@ def adapted_table(definition: str, version: str) -> str:
 def adapted_program(program: Program, version: str, database_collation: str) -> Program:
     collations = {"connection": program.collation, "database": program.database_collation or database_collation}
     text = with_default_collation(program.text, version, collations.get)
-    if "MariaDB" not in version:
-        text = with_json_types(text) if program.what == VIEW else with_mysql_tokens(text)
-    return program._replace(text=text)
+    if "MariaDB" in version:
+        return program._replace(text=text)
+    if program.what == VIEW:
+        return program._replace(text=with_json_types(text))
+    modes = {*program.sql_mode.split(",")} - {""}
+    modes ^= {"TIME_TRUNCATE_FRACTIONAL" if "TIME_TRUNCATE_FRACTIONAL" in modes else "TIME_ROUND_FRACTIONAL"}  # opposite defaults
+    return program._replace(text=with_mysql_tokens(text), sql_mode=",".join(sorted(modes)))
 
 
 def may_need_adaptation(statement: ast.Statement, words: str, version: str, *, is_program: bool) -> bool:

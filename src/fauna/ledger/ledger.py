@@ -21,8 +21,8 @@ from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardSt
 from fauna.ledger.applier import Applier, fingerprint
 from fauna.ledger.drift import differing
 from fauna.ledger.errors import CannotFollow, Closing, OtherGeneratedValue, RowsRefused
-from fauna.ledger.generated_columns import depends_on_zone, promotion_obstacle
-from fauna.ledger.preflight import UNLOGGED_REPLICA, reserved_databases, server_problems
+from fauna.ledger.generated_columns import promotion_obstacle, stored_generated
+from fauna.ledger.preflight import UNLOGGED_REPLICA, hidden_notes, reserved_databases, server_problems
 from fauna.ledger.programs import disable_finished_events, has_enabled_events
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
@@ -220,6 +220,8 @@ class Ledger:
             if applier.group is None:
                 self._publish()
                 if isinstance(event, Heartbeat):
+                    if self._position.lacks(self._head) and source.has_purged_after(self._position):
+                        raise Error(_CANNOT_SEND, "the source has purged transactions that it has not sent")
                     self._gtid, self._time_s = None, time.time() + source.clock_offset_s
                 return not isinstance(event, Heartbeat)
 
@@ -279,6 +281,8 @@ class Ledger:
         if found := differing(source, self._target, state) - state.stale:
             log.warning("%s will be copied again before the promotion: a definition differs from the source's", listed(found))
             state.mark_stale(found, self._target.catalog)
+        if not self._copies:  # the account may have gained the privileges to see more programs
+            state.stale |= {(database, "") for database in source.databases(state)}
         while state.stale:
             self._copy_stale(source, apply_group)
         self._compared = self._target.catalog
@@ -301,7 +305,7 @@ class Ledger:
         if self._compared is not self._target.catalog:
             self._compared = None
             return
-        unlogged = [table for table in self._target.catalog.tables() if source.omits_generated_values and depends_on_zone(table)]
+        unlogged = [table for table in self._target.catalog.tables() if source.omits_generated_values and stored_generated(table)]
         if unlogged and self._values_compared_at != state.position:
             self._values_compared_at = state.position
             state.mark_stale([(table.schema, table.name) for table in unlogged], self._target.catalog)
@@ -311,6 +315,8 @@ class Ledger:
         if state.position.lacks(source.position()):
             return
         self._warn_of_reserved(source)
+        for note in hidden_notes(source, source.databases(state)):
+            log.warning("%s", note)
         if has_enabled_events(self._target.catalog) and self._target.instance.variables.values["event_scheduler"] != "ON":
             log.warning("the events do not run here until event_scheduler is ON; stop the source's scheduler first")
         self._target.enforce_checks(True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Table
@@ -77,6 +77,11 @@ def reserved_databases(source: Source, state: State) -> list[str]:
     return [reserved_note(name) for name in sorted({row[0] for row in found if state.is_lost((row[0], row[1]))})]
 
 
+def hidden_notes(source: Source, databases: Iterable[str]) -> list[str]:
+    """Return a note for each kind of object that the account may not see in these databases."""
+    return [f"{name}: left out: {hidden}" for name in databases for hidden in hidden_objects(source.definitions(name))]
+
+
 def preflight(source: Source, target: Target, state: State, *, promotes: bool) -> Findings:
     """Check the server and every followed table, without changing either side."""
     problems, notes = list(server_problems(source, state, promotes=promotes)), reserved_databases(source, state)
@@ -93,8 +98,7 @@ def preflight(source: Source, target: Target, state: State, *, promotes: bool) -
         except Error as problem:
             if problem.errno not in CHANGED_MEANWHILE:
                 problems.append(f"the table {listed([name])} cannot be read: {problem.message}")
-    for database in source.databases(state):
-        notes += [f"{database}: left out: {hidden}" for hidden in hidden_objects(source.definitions(database))]
+    notes += hidden_notes(source, source.databases(state))
     if locked := [name for name, listing in tables.items() if listing.needs_lock]:
         notes.append(f"all writes on the source wait while tables without transactions are copied: {listed(locked)}")
     return Findings(problems, notes)

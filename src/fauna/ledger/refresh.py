@@ -18,6 +18,7 @@ from fauna.importing.definitions import make
 from fauna.ledger.corrections import correct, correctable
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, is_same, qualified, sequences_first
 from fauna.ledger.errors import CannotFollow, RowsRefused
+from fauna.ledger.preflight import hidden_notes
 from fauna.ledger.programs import read_programs, replace_programs
 from fauna.ledger.row_copy import copy_rows, source_batches
 from fauna.ledger.source import Source
@@ -40,6 +41,7 @@ class Refresh:
         self._databases = source.databases(state)
         self._tables = {name: each for name, each in source.tables(state).items() if name[0] in self._databases}
         self._postponed: set[Name] = set()
+        self._translator = Translator(source, target, state)
         self._progress = Progress("follow")
 
     def run(self, *, is_patient: bool) -> bool:
@@ -60,7 +62,7 @@ class Refresh:
         names = sorted(definitions, key=lambda name: not self._tables[name].needs_lock)
         for done, name in enumerate(names):
             with self._unless_changed(name):
-                self._copy(name, done / len(names))
+                self._copy(name, definitions[name], done / len(names))
         self._progress.end()
         self._source.end_snapshot()
         horizon, copied = self._source.position(), state.stale
@@ -108,11 +110,11 @@ class Refresh:
         return name in self._tables and self._tables[name].kind == "VIEW"
 
     def _read_definitions(self) -> dict[Name, Definition]:
-        translator, found = Translator(self._source, self._target, self._state), {}
+        found = {}
         for name in sequences_first(self._tables):
             if name in self._state.stale:
                 with self._unless_changed(name):
-                    found[name] = translator.read(name, self._tables[name])
+                    found[name] = self._translator.read(name, self._tables[name])
         return found
 
     def _define(self, definitions: dict[Name, Definition]) -> None:
@@ -153,18 +155,23 @@ class Refresh:
             if (database, "") in self._state.stale:
                 views = [name[1] for name in self._tables if name[0] == database and self._is_view(name)]
                 with self._unless_changed((database, "")):
+                    for note in hidden_notes(self._source, [database]) if self._has_readers else ():
+                        log.warning("%s", note)
                     wanted[database] = read_programs(self._source, database, collation, views, left_out)
         for note in left_out + replace_programs(self._target, wanted):
             log.warning("left out or changed: %s", note)
 
-    def _copy(self, name: Name, done: float) -> None:
+    def _copy(self, name: Name, definition: Definition, done: float) -> None:
         source, target, relation = self._source, self._target, self._target.catalog.relation(*name)
         if not self._tables[name].needs_lock:
             source.unlock()
         elif not source.is_locked:
             self._postponed.add(name)
             return
-        if isinstance(relation, Sequence):
+        source.rows(f"SELECT 1 FROM {qualified(name)} LIMIT 0")  # its metadata lock keeps the definition until the copy ends
+        if not is_same(definition.relation, self._translator.read(name, self._tables[name]).relation):
+            self._postponed.add(name)
+        elif isinstance(relation, Sequence):
             ((following, cycles),) = source.rows(f"SELECT next_not_cached_value, cycle_count FROM {qualified(name)}")
             set_sequence(target.writer, relation, min(int(following), INT64_MAX), int(cycles))
         elif isinstance(relation, Table):

@@ -79,6 +79,7 @@ class Source:
             self.is_mariadb = "MariaDB" in self.version
             self.link.run(
                 f"{_PATIENT}, sql_mode = '', time_zone = '+00:00', autocommit = 1, sql_quote_show_create = 1, "
+                "completion_type = 0, "
                 f"sql_select_limit = {(1 << 64) - 1}, sql_big_selects = 1, lock_wait_timeout = {_LOCK_WAIT_S}, "
                 f"{'max_statement_time' if self.is_mariadb else 'max_execution_time'} = 0"
             )
@@ -123,6 +124,10 @@ class Source:
 
     def position(self) -> Position:
         return Position.parse(self.value(f"SELECT @@global.{'gtid_binlog_pos' if self.is_mariadb else 'gtid_executed'}"))
+
+    def has_purged_after(self, position: Position) -> bool:
+        """Return whether MySQL has transactions that are in no binlog, as after loading a dump that sets gtid_purged."""
+        return not self.is_mariadb and bool(position.lacks(Position.parse(self.value("SELECT @@global.gtid_purged"))))
 
     def is_replicating(self) -> bool:
         """Return whether the source itself applies another server's changes."""

@@ -64,7 +64,7 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
             )
         for note in check(address, options):
             log.warning("%s", note)
-    instance = _open(settings, shown(address))
+    instance = open_stopped(settings, shown(address))
     try:
         instance.ledger = ledger = Ledger(instance, address, options)
         ledger.start()
@@ -99,7 +99,8 @@ def _is_local_entry(change: Change) -> bool:
     return kind == ACCOUNT or is_reserved(str(schema))
 
 
-def _open(settings: Settings, source: str = "") -> Instance:
+def open_stopped(settings: Settings, source: str = "") -> Instance:
+    """Open a ledger without following. With the address of a `source`, the directory becomes a ledger's."""
     directory = open_directory(settings.data, settings.key)
     try:
         if source:
@@ -112,7 +113,7 @@ def _open(settings: Settings, source: str = "") -> Instance:
 
 def promote(settings: Settings) -> None:
     """Permanently turn a ledger into an independent database. Raise StartError if its tables are not at one position."""
-    with closing(_open(settings)) as instance:
+    with closing(open_stopped(settings)) as instance:
         state = load_state(instance.storage.shards[0])
         if not state.is_consistent:
             raise StartError(
