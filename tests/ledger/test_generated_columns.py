@@ -81,11 +81,12 @@ def test_promotion_waits_until_the_source_has_no_such_column(source: Server) -> 
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("running_source", ["mariadb", "mariadb118"], indirect=True)
 def test_promotion_finds_a_value_that_was_not_logged(source: Server) -> None:
-    run(source, "CREATE TABLE t (n INT, g CHAR(20) AS (CONCAT(n / 3)) STORED); INSERT INTO t (n) VALUES (1)")
+    run(source, "CREATE TABLE t (n INT, g CHAR(9) AS (REGEXP_REPLACE(n, '(4)', '$1')) STORED); INSERT INTO t (n) VALUES (1)")
     with followed(source, "--promote") as pair:
         pair.follow("UPDATE t SET n = 2")
-        run(source, "SET div_precision_increment = 1; UPDATE t SET n = 4")
+        run(source, "UPDATE t SET n = 4")
         source.query("SET GLOBAL read_only = ON")
         try:
             assert "STORED columns of d.t" in pair.wait(lambda status: status["last_error"])["last_error"]
