@@ -156,3 +156,22 @@ def test_a_backup_restores_the_state_of_any_moment(cluster, client, tmp_path):
             assert {name: rows(new, f"SELECT * FROM {name}") for name in _BANK} == state
             run(new, "INSERT INTO transfers (serial, source, target, amount) VALUES (0, 1, 2, 0)")
             until(lambda: problems(new) == [], "the new chain is incomplete")
+
+
+def test_a_whole_second_is_restored_to_its_end(cluster, client, tmp_path):
+    take = ["backup", str(tmp_path / "backup"), "--data", str(cluster.directory)]
+
+    def await_next_second() -> None:
+        second = run(client, "SELECT NOW()")
+        until(lambda: run(client, "SELECT NOW()") > second, "the clock stands still")
+
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)")
+    assert main(take) == 0
+    for number in (1, 2):
+        await_next_second()
+        run(client, f"INSERT INTO t VALUES ({number})")
+    [(second,)] = run(client, "SELECT DATE_FORMAT(MIN(row_start), '%Y-%m-%d %T') FROM t FOR SYSTEM_TIME ALL")
+    assert main(take) == 0
+    options = "--coordinator", "etcd", "--nodes", "2", "--from-backup", take[1], "--to-time", second
+    with running(tmp_path / "new", cluster.shards, *options) as restored, restored.connect() as new:
+        assert run(new, "SELECT * FROM shop.t") == [(1,)]

@@ -51,6 +51,8 @@ def restore(
     """
     backup, key = read(source, secret)
     count, point = shards_at(source, backup, at_us), backup.point_at(at_us)
+    if at_us is not None and not at_us % 1_000_000 and _runs_to_moment(backup, at_us, 0):
+        at_us += 999_999
     if shard is None and count == 1:
         shard = 0
     if shard is None or not 0 <= shard < count:
