@@ -46,7 +46,7 @@ def test_it_needs_one_connection_and_no_worker_thread(tmp_path: Path, monkeypatc
 
 def test_a_request_waits_for_a_ledger_that_is_starting(monkeypatch: pytest.MonkeyPatch) -> None:
     node = Node("a", "cluster", 0, ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
-    store = SimpleNamespace(committed=(SimpleNamespace(closed_us=1), SimpleNamespace(version=1)))
+    store = SimpleNamespace(committed=(SimpleNamespace(closed_us=1), SimpleNamespace(version=1)), prune_rebuilt=lambda: None)
 
     def seal(_: float) -> bool:
         monkeypatch.setattr(node, "store", store)

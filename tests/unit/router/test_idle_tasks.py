@@ -64,7 +64,7 @@ def test_ledgers_are_watched_only_after_a_use_of_the_chain(monkeypatch: pytest.M
             bridge=SimpleNamespace(loop=asyncio.get_running_loop()), in_thread=lambda work: counted(polls, work),
         )  # fmt: skip
         monkeypatch.setattr(services.ChainServices, "__init__", lambda *_: None)
-        instance: Any = SimpleNamespace(storage=SimpleNamespace(clock=None))
+        instance: Any = SimpleNamespace(storage=SimpleNamespace(clock=None, growth=SimpleNamespace(is_awaited=False)))
         chain: Any = services.ClusterChain(instance, groups, None)
         chain.changes = SimpleNamespace(readers=())
         watching = asyncio.create_task(chain.watch())
