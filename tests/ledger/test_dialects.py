@@ -14,7 +14,7 @@ import pytest
 from fauna.cli import main
 from tests.harness import faunadb
 from tests.harness.server import Server
-from tests.ledger.pair import Pair, ask, followed, run, uri
+from tests.ledger.pair import Pair, ask, followed, reset, run, start_source, uri
 
 only_mysql = pytest.mark.parametrize("running_source", [pytest.param("mysql84", marks=pytest.mark.long)], indirect=True)
 only_mariadb = pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
@@ -118,6 +118,29 @@ def test_the_check_names_what_hides_tables_or_prevents_a_promotion(source: Serve
         assert (main([*check, "--ignore", "d.*"]), main(check)) == (0, 1) and "database d is revoked" in capsys.readouterr().err
     finally:
         run(source, "DROP USER few; SET GLOBAL partial_revokes = OFF")
+
+
+@only_mysql
+def test_an_alter_that_zeroes_an_invalid_date(pair: Pair) -> None:
+    pair.follow("CREATE TABLE t (a INT, d DATE); SET sql_mode = ALLOW_INVALID_DATES; INSERT t VALUES (1, '2020-02-31')")
+    pair.follow("SET sql_mode = ''; ALTER TABLE t MODIFY a BIGINT", copies=True)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["mariadb", "mysql84"])
+def test_ddl_in_the_system_time_zone_of_the_source(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TZ", "America/New_York")
+    with start_source(name, "--default-time-zone=SYSTEM") as source:
+        monkeypatch.setenv("TZ", "UTC")
+        reset(source)
+        with followed(source) as pair:
+            bounds = "PARTITION a VALUES LESS THAN (UNIX_TIMESTAMP('2020-01-02'))"
+            run(source, f"CREATE TABLE u (ts TIMESTAMP) PARTITION BY RANGE (UNIX_TIMESTAMP(ts)) ({bounds})")
+            pair.catch_up()
+            run(source, "CREATE TABLE t (ts TIMESTAMP DEFAULT '2020-06-01 12:00:00')")
+            pair.catch_up()
+            assert "1577941200" in pair.ledger.query("SHOW CREATE TABLE d.u")[0][1]
+            assert "16:00:00" in pair.ledger.query("SHOW CREATE TABLE d.t", init_command="SET time_zone = '+00:00'")[0][1]
 
 
 @only_mysql

@@ -46,6 +46,7 @@ _SKIPPED: Final = re.compile(
 )
 _TEMPORARY_WITH_ROWS: Final = re.compile(r"CREATE (?:OR REPLACE )?TEMPORARY TABLE\b.*\b(?:SELECT|VALUES)\b")
 _DEFAULT_COLLATION: Final = re.compile(r"\b(?:COLLATE|CHARSET|CHAR(?:ACTER)? SET) ?=? ?DEFAULT\b")
+_LOCAL_TIME: Final = re.compile(r"\bUNIX_TIMESTAMP\b|(?:\bTIMESTAMP\b[^,]*|\bSET )DEFAULT '")
 _DDL: Final = re.compile(r"(?:CREATE|ALTER|DROP|RENAME|TRUNCATE|REPAIR)\b")
 _MAY_BE_GENERATED: Final = re.compile(r"(?:CREATE|CREATE OR REPLACE|DROP|TRUNCATE) (?:TABLE|SEQUENCE)\b")
 _OF_DATABASES: Final = (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)
@@ -307,7 +308,9 @@ def _parents(relation: Relation | None) -> list[Name]:
 
 
 def _depends(query: Query, words: str) -> bool:
-    """Return whether a statement depends on behaviour that FaunaDB lacks: implicit TIMESTAMP defaults, or history rows."""
+    """Return whether a statement depends on the source's zone, on implicit TIMESTAMP defaults, or on history rows."""
+    if query.time_zone == "SYSTEM" and _LOCAL_TIME.search(words):
+        return True
     return "SYSTEM VERSIONING" in words or not query.explicit_defaults and "TIMESTAMP" in words
 
 
