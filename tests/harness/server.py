@@ -30,7 +30,9 @@ class NotAvailable(Exception):
 
 
 # Below the ports that Linux gives to who asks for any: none of them is taken between its choice and its server's start.
-_PORTS = range(10_000, 32_768)
+# Each xdist worker has its own ports, because two workers could otherwise choose the same one before either server listens.
+_WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+_PORTS = range(10_000 + _WORKER, 32_768, int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1")))
 _next_port = itertools.count(random.SystemRandom().randrange(len(_PORTS)))
 
 
