@@ -223,13 +223,14 @@ class Applier:
             target.context.foreign_key_checks = cascades and isinstance(writer, TableWriter) and enforces_keys(writer.relation)
             writer.apply(target.writer, event, may_be_reordered=not self._is_mariadb and len(self._written) > 1)
             if isinstance(writer, TableWriter) and writer.lacks_derived(event) and depends_on_zone(writer.relation):
-                self._compare_from_time_to_time(name)
+                self._request_periodic_copy(name)
         except (Mismatch, LayoutMismatch) as problem:
             self._mark_stale({name}, str(problem))
         except EngineError as problem:
             raise CannotFollow(f"a row of {listed([name])} cannot be stored: {problem}") from None
 
-    def _compare_from_time_to_time(self, name: Name) -> None:
+    def _request_periodic_copy(self, name: Name) -> None:
+        """Raise Mismatch, which causes a copy of the table, at most once in `_COMPARE_EVERY_S`."""
         if time.monotonic() >= (self._next_comparison_s.get(name) or 0):
             self._next_comparison_s.put(name, time.monotonic() + _COMPARE_EVERY_S)
             raise Mismatch("the source has not logged generated values that may depend on the time zone")

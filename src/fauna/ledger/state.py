@@ -15,7 +15,7 @@ from fauna.shard.shard import Shard, Statements, locked
 Name = tuple[str, str]
 """A database and a table. An empty table name stands for the database's own definition, its views and its stored programs."""
 STATE_TABLE: Final = "ledger_state"
-_CREATE: Final = "CREATE TABLE ledger_state (id INTEGER PRIMARY KEY, document TEXT NOT NULL) STRICT"
+_CREATE: Final = f"CREATE TABLE {STATE_TABLE} (id INTEGER PRIMARY KEY, document TEXT NOT NULL) STRICT"
 _POSITIONS: Final = ("position", "resume", "horizon", "previous", "compared_at")
 
 

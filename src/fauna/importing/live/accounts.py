@@ -40,7 +40,7 @@ class AccountCopy:
         self._created: dict[str, bool] = {}  # whether each is a role
 
     def create(self) -> None:
-        """Create them. A definer without a host names a role only if that exists."""
+        """Create the missing accounts and roles. A role must exist before a program can name it as its definer."""
         theirs, ours = _grantees(self._source), _grantees(self._target)
         theirs.pop(quote_name("PUBLIC"), None)
         self._notes += [f"{name} exists on the cluster and was not changed" for name in theirs if name in ours]
@@ -65,7 +65,8 @@ class AccountCopy:
             parts = _single_grants(statement)
             if len(parts) < 2:
                 self._notes.append(f"not copied, because its object does not exist: {statement}")
-            for part in parts if len(parts) > 1 else ():
+                return
+            for part in parts:
                 self._grant(part)
 
     def take_back(self) -> None:
