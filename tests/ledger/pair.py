@@ -91,7 +91,9 @@ class Pair:
 
     def catch_up(self) -> dict[str, str]:
         wanted = position_of(self.source)
-        return self.wait(lambda status: status["state"] == "following" and not Position.parse(status["position"]).lacks(wanted))
+        return self.wait(
+            lambda now: now["state"] == "following" and not now["stale"] and not Position.parse(now["position"]).lacks(wanted)
+        )
 
     def stopped(self) -> str:
         return self.wait(lambda status: status["state"] == "stopped")["last_error"]

@@ -224,6 +224,69 @@ def test_promotion_finds_definitions_that_the_binlog_lacks(source: Server) -> No
 
 
 @only_mariadb
+def test_promotion_finds_other_expressions_and_partition_bounds(source: Server) -> None:
+    ranges = "PARTITION BY RANGE (n) (PARTITION a VALUES LESS THAN ({}))"
+    run(source, f"CREATE TABLE p (n INT) {ranges.format(5)}; INSERT INTO p VALUES (1), (2)")
+    run(source, "CREATE TABLE t (n INT DEFAULT (1 + RAND() * 0), v INT AS (n + 1), CONSTRAINT c CHECK (n < 5))")
+    with followed(source) as pair:
+        pair.follow("DELETE FROM p WHERE n = 2")
+        pair.ledger.stop()
+        run(
+            source,
+            f"""SET sql_log_bin = 0; ALTER TABLE p {ranges.format(9)}; ALTER TABLE t DROP CONSTRAINT c;
+            ALTER TABLE t MODIFY n INT DEFAULT (7 + RAND() * 0), MODIFY v INT AS (n + 2), ADD CONSTRAINT c CHECK (n < 9);
+            SET GLOBAL read_only = ON""",
+        )
+        try:
+            with faunadb.follow(source, "--promote", data=pair.ledger.directory) as ledger:
+                Pair(source, ledger).wait(lambda status: not status)
+                assert outcome(ledger, "INSERT INTO t () VALUES () RETURNING n, v") == ((7, 9),)
+                assert outcome(ledger, "INSERT INTO p VALUES (7) RETURNING n") == ((7,),)
+                assert outcome(ledger, "SELECT n FROM p FOR SYSTEM_TIME ALL ORDER BY n") == ((1,), (2,), (7,))
+        finally:
+            source.query("SET GLOBAL read_only = OFF")
+
+
+@pytest.mark.parametrize("running_source", [pytest.param("mariadb118", marks=pytest.mark.long)], indirect=True)
+@pytest.mark.parametrize("zone", ["+00:00", "+02:00", "-11:00"])
+def test_timestamps_after_2038(pair: Pair, zone: str) -> None:
+    pair.follow(
+        """CREATE TABLE t (at TIMESTAMP PRIMARY KEY, other TIMESTAMP NULL); SET time_zone = '+00:00';
+        INSERT INTO t (at) VALUES ('2030-01-01'), ('2040-01-01'), ('2106-02-07 06:28:15'); UPDATE t SET other = at"""
+    )
+    times = ["2040-01-01", "2040-01-01 02:00:00", "2039-12-31 13:00:00", "2106-02-07 08:28:15", "2106-02-06 19:28:15"]
+    queries = [
+        "SELECT at, UNIX_TIMESTAMP(at), at + INTERVAL 1 DAY FROM t UNION ALL SELECT MAX(at), 0, NULL FROM t ORDER BY 1, 2",
+        "SELECT * FROM (SELECT DISTINCT COALESCE(other, at) x FROM t) d JOIN t ON at = x ORDER BY 1",
+        *[f"SELECT at FROM t WHERE {c} {op} '{t}' ORDER BY 1" for c in ("at", "other") for op in ("=", "<", ">=") for t in times],
+    ]
+    for sql in queries:
+        ours, theirs = [
+            each.query(sql, database="d", init_command=f"SET time_zone = '{zone}'") for each in (pair.ledger, pair.source)
+        ]
+        assert ours == theirs, sql
+
+
+@only_mariadb
+def test_a_restore_names_the_tables_that_were_stale(pair: Pair, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    pair.follow("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
+    run(pair.source, "SET sql_log_bin = 0; UPDATE t SET n = 2")
+    pair.follow("UPDATE t SET n = 3", copies=True)
+    ((height,),) = pair.ledger.query("SELECT MAX(height) FROM fauna.blocks")
+    pair.ledger.stop()
+    assert main(["backup", str(tmp_path / "backup"), "--data", str(pair.ledger.directory)]) == 0
+    seen = set()
+    for block in range(height - 3, height + 1):
+        data = str(tmp_path / str(block))
+        capsys.readouterr()
+        assert main(["restore", str(tmp_path / "backup"), "--data", data, "--to-block", f"0:{block}"]) == 0
+        is_warned = "had not finished copying d.t" in capsys.readouterr().err
+        assert main(["sql", "--path", data, "-e", "SELECT CONCAT('n=', n) FROM d.t"]) == 0
+        seen.add((is_warned, "n=3" in capsys.readouterr().out))
+    assert seen == {(False, False), (True, False), (False, True)}
+
+
+@only_mariadb
 def test_a_restored_ledger_continues_unless_it_was_changed(
     pair: Pair, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

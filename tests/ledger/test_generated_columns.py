@@ -54,6 +54,16 @@ def test_a_value_from_another_time_zone_is_kept_with_the_history(pair: Pair, wri
     assert is_generated(pair, "u")
 
 
+def test_a_value_from_another_time_zone_is_found_after_equal_ones(pair: Pair) -> None:
+    omits_updates = pair.source.name == "mariadb118"
+    pair.follow(UTC + TABLE + EARLY.format(1))
+    pair.follow(UTC + "UPDATE t SET n = 2; UPDATE t SET n = 3; UPDATE t SET n = 4", copies=omits_updates)
+    assert pair.ledger.query("SELECT n FROM d.t FOR SYSTEM_TIME ALL ORDER BY n")[-4:] == ((1,), (2,), (3,), (4,))
+    assert is_generated(pair)
+    pair.follow(EAST + "UPDATE t SET at = '2020-01-03 03:00:00'", copies=True)
+    assert not is_generated(pair)
+
+
 def test_rows_that_differ_only_in_a_generated_value(pair: Pair) -> None:
     insert = "INSERT INTO t (at) VALUES (FROM_UNIXTIME(1577901600));"
     pair.follow("CREATE TABLE t (at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED);" + UTC + insert + EAST + insert, copies=True)

@@ -9,7 +9,7 @@ from typing import Final
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import text_of
 from fauna.sql.convert import StoreLabel, store_conversion
-from fauna.sql.convert.timestamp import timestamp_to_utc
+from fauna.sql.convert.timestamp import STORED_MAX, timestamp_to_utc
 from fauna.sql.runtime.declared import TEXTUAL, compared
 from fauna.sqltypes import BYTES, CHARS, INTEGERS, Kind, SqlType, Stored, datetime_type, time_type
 
@@ -36,7 +36,7 @@ def stored_key_part(source: SqlType, value: Stored, table: Table, column: Column
     if exact is not None and converted(value, source, exact) != converted(stored, target, exact):
         return None  # cutting the time or its fraction would name another row
     if target.kind is Kind.TIMESTAMP:
-        return timestamp_to_utc(str(stored), zone)
+        return timestamp_to_utc(str(stored), zone, STORED_MAX)
     if (target.kind in INTEGERS or target.kind is Kind.DECIMAL) and source.kind not in BYTES:
         return stored if _number(value, source) == _number(stored, target) else None  # rounding would name another row
     return stored

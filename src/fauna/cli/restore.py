@@ -72,6 +72,7 @@ def run(args: argparse.Namespace) -> int:
     from fauna.access.accounts import new_password
     from fauna.backup.cluster.manifest import is_of_cluster
     from fauna.backup.restore import restore
+    from fauna.ledger.start import restore_warnings
     from fauna.session.instance.instance import Instance
 
     until = _until(args)
@@ -82,7 +83,7 @@ def run(args: argparse.Namespace) -> int:
     if args.shard is not None:
         print("faunadb restore: --shard applies only to a cluster backup", file=sys.stderr)
         return 2
-    made = ""
+    made, warnings = "", list[str]()
     settings = with_key(args.data, vars(args))
 
     def finish(directory: Path) -> None:
@@ -90,6 +91,7 @@ def run(args: argparse.Namespace) -> int:
         nonlocal made
         instance = Instance.open(directory, replace(settings, data=directory))
         try:
+            warnings.extend(restore_warnings(instance))
             if args.reset_root_password:
                 password = password_from(ROOT_PASSWORD)
                 if not password:
@@ -113,11 +115,13 @@ def run(args: argparse.Namespace) -> int:
     finally:
         progress.end()
     seconds = time.monotonic() - began
+    for warning in warnings:
+        print(f"faunadb restore: warning: {warning}", file=sys.stderr)
     if args.json:
         found = {
             "data": str(args.data), "at": shown_utc(restored.time_us), "time_us": restored.time_us,
             "heights": list(restored.heights), "changes_applied": restored.changes, "prepared_dropped": restored.prepared,
-            "seconds": round(seconds, 3),
+            "seconds": round(seconds, 3), "warnings": warnings,
         }  # fmt: skip
         if restored.shredded is not None:
             found |= {"shredded_keys": len(restored.shredded.keys), "shredded_as_of": shown_utc(restored.shredded.as_of_us)}

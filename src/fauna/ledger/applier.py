@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import pickle
 import re
-import time
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
@@ -35,7 +34,6 @@ log = logging.getLogger(__name__)
 _TABLES_CACHED: Final = 1024
 _PREPARED_MAX: Final = 1000  # each has an open file
 _UNSAVED_MAX: Final = 1000  # groups that changed nothing here
-_COMPARE_EVERY_S: Final = 3600
 _CONTROL: Final = re.compile(rb"(BEGIN$|COMMIT$|ROLLBACK$|SAVEPOINT|ROLLBACK TO|XA (?:START|END|COMMIT|ROLLBACK)) ?(.*)", re.S)
 
 
@@ -67,7 +65,6 @@ class Applier:
         self._unsaved = 0
         self._written: set[Name] = set()  # by the open group
         self._writers: BoundedCache[TableMap, TableWriter | SequenceWriter] = BoundedCache(_TABLES_CACHED)
-        self._next_comparison_s: BoundedCache[Name, float] = BoundedCache(_TABLES_CACHED)
         self._misfits: BoundedCache[TableMap, Table | Sequence] = BoundedCache(_TABLES_CACHED)
 
     def apply(self, event: Event) -> None:
@@ -223,17 +220,11 @@ class Applier:
             target.context.foreign_key_checks = cascades and isinstance(writer, TableWriter) and enforces_keys(writer.relation)
             writer.apply(target.writer, event, may_be_reordered=not self._is_mariadb and len(self._written) > 1)
             if isinstance(writer, TableWriter) and writer.lacks_derived(event) and depends_on_zone(writer.relation):
-                self._request_periodic_copy(name)
+                self._state.unverified |= {name}
         except (Mismatch, LayoutMismatch) as problem:
             self._mark_stale({name}, str(problem))
         except EngineError as problem:
             raise CannotFollow(f"a row of {listed([name])} cannot be stored: {problem}") from None
-
-    def _request_periodic_copy(self, name: Name) -> None:
-        """Raise Mismatch, which causes a copy of the table, at most once in `_COMPARE_EVERY_S`."""
-        if time.monotonic() >= (self._next_comparison_s.get(name) or 0):
-            self._next_comparison_s.put(name, time.monotonic() + _COMPARE_EVERY_S)
-            raise Mismatch("the source has not logged generated values that may depend on the time zone")
 
     def _writer_of(self, name: Name, logged: TableMap) -> TableWriter | SequenceWriter:
         catalog = self._target.catalog

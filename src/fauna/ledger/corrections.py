@@ -1,10 +1,14 @@
-"""The ALTER TABLE statements that give a table the source's constraints, column attributes and engine, and keep its history."""
+"""The ALTER TABLE statements that give a table the source's constraints, column attributes, partitions and engine.
+
+The table keeps its history.
+"""
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Iterator
 
+from fauna.catalog import partitions
 from fauna.catalog.foreign_keys import definition_text
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Check, Table
@@ -40,12 +44,14 @@ def correct(target: Target, wanted: dict[Name, Table]) -> None:
     """Alter the tables. One that refuses a change, such as a unique key over stale rows, still differs afterwards."""
     # A foreign key's name may move to another table, and a new key replaces the index that was generated for an earlier one.
     for step in (
+        _remove_partitioning,
         _drop_foreign_keys,
         _drop_checks,
         _change_columns_and_indexes,
         _add_foreign_keys,
         _add_checks,
         _change_columns_and_indexes,
+        _add_partitioning,
     ):
         for name, theirs in wanted.items():
             ours = target.catalog.relation(*name)
@@ -56,6 +62,16 @@ def correct(target: Target, wanted: dict[Name, Table]) -> None:
                     target.run(f"ALTER TABLE {qualified(name)} {actions}")
                 except Error as problem:
                     log.info("correcting the definition of %s failed with error %d", listed([name]), problem.errno)
+
+
+def _remove_partitioning(ours: Table, theirs: Table) -> Iterator[str]:
+    if ours.partitioning not in (None, theirs.partitioning):
+        yield "REMOVE PARTITIONING"
+
+
+def _add_partitioning(ours: Table, theirs: Table) -> Iterator[str]:
+    if theirs.partitioning is not None and ours.partitioning is None:
+        yield partitions.clause(theirs.partitioning)
 
 
 def _drop_foreign_keys(ours: Table, theirs: Table) -> Iterator[str]:

@@ -195,7 +195,7 @@ def _essentials(relation: Relation | None) -> object:
         return replace(relation, id=0) if isinstance(relation, Sequence) else relation
     columns, checks = [attributes_of(each) for each in relation.columns], set(map(identity_of, relation.checks))
     keys = set(indexes_of(relation)), set(foreign_keys_of(relation)), enforces_keys(relation)
-    return _layout(relation), columns, checks, keys
+    return _layout(relation), columns, checks, keys, relation.partitioning
 
 
 def identity_of(check: Check) -> tuple[str, str]:
@@ -221,4 +221,4 @@ def _layout(table: Table) -> object:
          bool(each.generated) and not each.stored, each.invisible)
         for each in table.columns
     ]  # fmt: skip
-    return columns, table.collation, table.partitioning
+    return columns, table.collation

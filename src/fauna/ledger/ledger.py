@@ -39,6 +39,8 @@ _SILENT_S: Final = 3.0  # without a heartbeat, after which the lag counts as unk
 _CATCH_UP_MAX_S: Final = 5.0  # of a round, after which the source's snapshot would have to wait too long
 _CATCH_UP_ROUNDS_MAX: Final = 5
 _REFUSALS_MAX: Final = 3
+_VERIFY_PAUSE_MIN_S: Final = 1.0
+_VERIFY_PAUSE_FACTOR: Final = 20  # times the last comparison's duration, which limits the load on the source
 _DEFERRALS_MAX: Final = 5  # of a copy that would drop a table
 _CANNOT_SEND, _UNKNOWN_ERROR = 1236, 1105
 _PURGED: Final = re.compile(r"purged|too old")
@@ -81,6 +83,7 @@ class Ledger:
         self._gtid: Gtid | None = None  # of the latest group that has begun
         self._copies = self._deferrals = self._refusals = 0
         self._is_promoted = False
+        self._verify_at_s = 0.0
         self._values_compared_at: Position | None = None  # of generated values that the source may not have logged
         self._compared: Catalog | None = None  # the catalog that has matched the source's definitions
         self._closing, self._readable = threading.Event(), threading.Event()
@@ -109,7 +112,7 @@ class Ledger:
             phase = CONNECTING
         behind = position.lacks(self._head) or int(gtid is not None and gtid not in position)
         now_s = time.time() + (source.clock_offset_s if source is not None else 0)
-        stale = "*" if state.copies_all else listed(state.stale)
+        stale = "*" if state.copies_all else listed(state.stale | state.unverified)
         errors = ((0, ""), self._error) if phase == STOPPED else (self._error, (0, ""))
         return Status(
             phase, self._address, (ShardStatus(0, height, shard.time_us, height + behind),),
@@ -183,11 +186,18 @@ class Ledger:
         _must_be_same_source(source, state)
         self._polled_s = 0.0
         with closing(Applier(source, self._target, state)) as applier, closing(source.events(applier.read)) as events:
+
+            def catch_up(position: Position) -> None:
+                while state.position.lacks(position):
+                    self._apply_group(source, applier, events)
+
             while not self._is_promoted:
                 if state.stale:
-                    self._copy_stale(source, lambda: self._apply_group(source, applier, events))
+                    self._copy_stale(source, catch_up)
+                elif state.unverified and time.monotonic() >= self._verify_at_s:
+                    self._verify_generated_values(source, catch_up)
                 elif self._options.promote and self._compared is None:  # early, so that corrections delay no writes
-                    self._compare_definitions(source, lambda: self._apply_group(source, applier, events))
+                    self._compare_definitions(source, catch_up)
                 elif not self._apply_group(source, applier, events) and self._options.promote:
                     self._promote_if_finished(source)
 
@@ -238,31 +248,35 @@ class Ledger:
         if not state.is_incomplete and not self._readable.is_set():
             self._readable.set()
 
-    def _copy_stale(self, source: Source, apply_group: Callable[[], bool]) -> None:
-        """Bring the other tables to the position of a new snapshot, and copy the stale ones from it."""
+    def _copy_stale(self, source: Source, catch_up: Callable[[Position], None], also: frozenset[Name] = frozenset()) -> None:
+        """Bring the other tables to the position of a new snapshot, and copy the stale ones from it.
 
-        def catch_up(position: Position) -> None:
-            while self._state.position.lacks(position):
-                apply_group()
-
+        also  tables that are followed up to the snapshot, so that their history lacks nothing, and then copied too"""
         self._phase = COPYING
         for _ in range(_CATCH_UP_ROUNDS_MAX):
             began_s = time.monotonic()
             catch_up(source.position())
             if time.monotonic() - began_s < _CATCH_UP_MAX_S:
                 break
-        position = self._begin_snapshot(source)
+        position = self._begin_snapshot(source, also)
         catch_up(position)
         if position.lacks(self._state.position):  # a server sends a transaction shortly before it is visible
             source.end_snapshot()
         else:
+            self._state.mark_stale(also, self._target.catalog)
             self._refresh(source)
         if self._state.stale:
             self._pause()
 
-    def _begin_snapshot(self, source: Source) -> Position:
-        state = self._state
-        copied = [listing for name, listing in source.tables(state).items() if state.copies_all or name in state.stale]
+    def _verify_generated_values(self, source: Source, catch_up: Callable[[Position], None]) -> None:
+        began_s = time.monotonic()
+        self._copy_stale(source, catch_up, self._state.unverified)
+        ended_s = time.monotonic()
+        self._verify_at_s = ended_s + max(_VERIFY_PAUSE_MIN_S, _VERIFY_PAUSE_FACTOR * (ended_s - began_s))
+
+    def _begin_snapshot(self, source: Source, also: frozenset[Name] = frozenset()) -> Position:
+        state, names = self._state, self._state.stale | also
+        copied = [listing for name, listing in source.tables(state).items() if state.copies_all or name in names]
         return source.begin_snapshot(keep_lock=any(listing.needs_lock for listing in copied))
 
     def _refresh(self, source: Source) -> None:
@@ -273,18 +287,17 @@ class Ledger:
             self._deferrals += 1
         self._publish()
 
-    def _compare_definitions(self, source: Source, apply_group: Callable[[], bool]) -> None:
+    def _compare_definitions(self, source: Source, catch_up: Callable[[Position], None]) -> None:
         """Copy the objects whose definitions differ from the source's."""
-        state, position = self._state, source.position()
-        while state.position.lacks(position):
-            apply_group()
+        state = self._state
+        catch_up(source.position())
         if found := differing(source, self._target, state) - state.stale:
             log.warning("%s will be copied again before the promotion: a definition differs from the source's", listed(found))
             state.mark_stale(found, self._target.catalog)
         if not self._copies:  # the account may have gained the privileges to see more programs
             state.stale |= {(database, "") for database in source.databases(state)}
         while state.stale:
-            self._copy_stale(source, apply_group)
+            self._copy_stale(source, catch_up)
         self._compared = self._target.catalog
 
     def _copy_unlogged(self, source: Source) -> None:
@@ -298,12 +311,12 @@ class Ledger:
 
     def _promote_if_finished(self, source: Source) -> None:
         state = self._state
+        if self._compared is not self._target.catalog:
+            self._compared = None
+            return
         if not state.is_consistent or state.uncomputed or source.value("SELECT @@global.read_only") in ("0", "OFF"):
             return
         if source.rows("XA RECOVER") or source.is_replicating() or state.position.lacks(source.position()):
-            return
-        if self._compared is not self._target.catalog:
-            self._compared = None
             return
         unlogged = [table for table in self._target.catalog.tables() if source.omits_generated_values and stored_generated(table)]
         if unlogged and self._values_compared_at != state.position:

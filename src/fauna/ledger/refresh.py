@@ -67,7 +67,7 @@ class Refresh:
         self._source.end_snapshot()
         horizon, copied = self._source.position(), state.stale
         state.horizon = horizon if state.position.lacks(horizon) else None
-        state.stale = frozenset()
+        state.stale, state.unverified = frozenset(), state.unverified - copied
         state.mark_stale(self._postponed, target.catalog)
         state.is_incomplete &= bool(state.stale)
         self._commit()

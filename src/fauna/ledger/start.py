@@ -78,16 +78,20 @@ def open_ledger(settings: Settings, address: Address, options: Options) -> Insta
 
 
 def _is_restored_ledger(settings: Settings) -> bool:
-    """Return whether a database has the rows and definitions of a ledger's last commit."""
     with closing(Instance(open_directory(settings.data, settings.key), settings)) as instance:
-        shard = instance.storage.shards[0]
-        if instance.chain is None or len(instance.storage.shards) > 1 or not has_state(shard):
-            return False
-        audit = {table.physical for table in instance.storage.catalog.tables() if is_reserved(table.schema)}
-        for height in range(shard.height, 0, -1):
-            tables = {change.table for change, _ in shard.chain.changes_of(height) if not _is_local_entry(change)} - audit
-            if STATE_TABLE in tables or any(map(_FOLLOWED.fullmatch, tables)):
-                return STATE_TABLE in tables
+        return _ends_as_ledger(instance)
+
+
+def _ends_as_ledger(instance: Instance) -> bool:
+    """Return whether a database has the rows and definitions of a ledger's last commit."""
+    shard = instance.storage.shards[0]
+    if instance.chain is None or len(instance.storage.shards) > 1 or not has_state(shard):
+        return False
+    audit = {table.physical for table in instance.storage.catalog.tables() if is_reserved(table.schema)}
+    for height in range(shard.height, 0, -1):
+        tables = {change.table for change, _ in shard.chain.changes_of(height) if not _is_local_entry(change)} - audit
+        if STATE_TABLE in tables or any(map(_FOLLOWED.fullmatch, tables)):
+            return STATE_TABLE in tables
     return False
 
 
@@ -119,8 +123,11 @@ def promote(settings: Settings) -> None:
             raise StartError(
                 f"the copy of {listed(state.stale) or 'the source'} is not complete", "run faunadb follow to resume it"
             )
-        if state.uncomputed:
-            log.warning(
-                "the STORED generated columns of %s are ordinary columns here; writes do not set them", listed(state.uncomputed)
-            )
+        for caveat in state.caveats():
+            log.warning("%s", caveat)
         instance.promote_ledger()
+
+
+def restore_warnings(instance: Instance) -> list[str]:
+    """Describe how the restored backup of a ledger may differ from its source. Other databases have no such warnings."""
+    return list(load_state(instance.storage.shards[0]).caveats()) if _ends_as_ledger(instance) else []

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Final
@@ -32,6 +32,7 @@ class State:
     stale          the objects that must be copied again
     compared       the tables whose definitions matched the source's at `compared_at`, until that position is reached; DDL up to
                    there may have hidden a difference
+    unverified     the tables with STORED values that the source has not logged, and that no copy has compared since
     uncomputed     by table, the STORED generated columns that are ordinary columns here; see `generated_columns`
     ignored        patterns for the `database.table` names that are not followed
     """
@@ -47,6 +48,7 @@ class State:
     ignored: tuple[str, ...] = ()
     compared: frozenset[Name] = frozenset()
     compared_at: Position | None = None
+    unverified: frozenset[Name] = frozenset()
     uncomputed: dict[Name, list[str]] = field(default_factory=dict)
 
     @property
@@ -57,6 +59,21 @@ class State:
     def is_consistent(self) -> bool:
         """Whether all tables are known to be those of the source at `position`."""
         return not self.needs_copy and self.horizon is None
+
+    @property
+    def doubtful(self) -> frozenset[Name]:
+        """The objects on which DDL may have another effect than on the source."""
+        return self.stale.union(self.compared, self.unverified, self.uncomputed)
+
+    def caveats(self) -> Iterator[str]:
+        """Describe how the tables may differ from the source's, for a database that does not go on following."""
+        if not self.is_consistent:
+            tables = listed(self.stale) if self.stale and not self.copies_all else "the tables"
+            yield f"the ledger had not finished copying {tables}, so their rows may differ from the source's at that time"
+        if self.unverified:
+            yield f"the STORED generated values of {listed(self.unverified)} have not been compared with the source's"
+        if self.uncomputed:
+            yield f"the STORED generated columns of {listed(self.uncomputed)} are ordinary columns here; writes do not set them"
 
     def follows(self, name: Name) -> bool:
         return not is_reserved(name[0]) and not self._is_ignored(name)
@@ -89,6 +106,7 @@ class State:
         others = {
             "last": self.last, "copies_all": self.copies_all, "is_incomplete": self.is_incomplete, "stale": sorted(self.stale),
             "ignored": self.ignored, "compared": sorted(self.compared), "uncomputed": sorted(self.uncomputed.items()),
+            "unverified": sorted(self.unverified),
         }  # fmt: skip
         return json.dumps(positions | {name: value for name, value in others.items() if value})
 
@@ -109,7 +127,7 @@ def load_state(shard: Shard) -> State:
     ((document,),) = shard.autocommit_query("SELECT document FROM ledger_state", (), inline=False)
     stored = json.loads(str(document))
     stored |= {name: Position.parse(stored[name]) for name in _POSITIONS if name in stored}
-    stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared")}
+    stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared", "unverified")}
     stored["uncomputed"] = {tuple(name): columns for name, columns in stored.get("uncomputed", ())}
     stored["ignored"] = tuple(stored.get("ignored", ()))
     return State(**stored)

@@ -98,7 +98,7 @@ class StatementApplier:
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
         is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
         is_inexact = is_inexact or self._reads_differently(query, words) or self._is_ambiguous(statement, query.database, words)
-        is_inexact = is_inexact or bool(names & (self._state.stale | self._state.compared | set(self._state.uncomputed)))
+        is_inexact = is_inexact or not names.isdisjoint(self._state.doubtful)
         is_inexact = is_inexact or may_be_lossy(logged, statement, in_group=in_group)
         is_program = not isinstance(statement, (*_OF_TABLES, *_OF_DATABASES))
         is_inexact = is_inexact or may_need_adaptation(statement, words, self._source.version, is_program=is_program)

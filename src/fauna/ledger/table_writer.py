@@ -20,7 +20,11 @@ from fauna.shard.shard import Into, Statements, Written
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
 
 _BULK_ROWS_MIN: Final = 16
-_VIOLATIONS: Final = {UniqueViolation: "a unique key", NotNullViolation: "NOT NULL", RaisedByTrigger: "a foreign key"}
+_VIOLATIONS: Final = {
+    UniqueViolation: "a unique key",
+    NotNullViolation: "NOT NULL",
+    RaisedByTrigger: "a foreign key or the partition bounds",
+}
 
 
 def source_columns(table: Table) -> list[Column]:

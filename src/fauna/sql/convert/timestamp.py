@@ -26,6 +26,8 @@ from fauna.sqltypes import Kind, SqlType, Stored, datetime_type
 
 TIMESTAMP_MIN: Final = "1970-01-01 00:00:01"
 TIMESTAMP_MAX: Final = "2038-01-19 03:14:07"
+STORED_MAX: Final = "2106-02-07 06:28:15"
+"""The latest value that a column can hold. No statement writes one after TIMESTAMP_MAX, but a ledger of MariaDB 11 does."""
 OFFSET_HOURS_MAX: Final = 14
 OWN_SYSTEM_ZONE: Final = "SYSTEM OF THE QUERY NODE"
 """The name of the system's zone where the data nodes have another. MariaDB rejects it, like any named zone."""
@@ -145,8 +147,8 @@ def _offset_in_local_hour(tz_name: str, hour: str) -> datetime.timedelta | None:
     return offsets.pop() if len(offsets) == 1 else None
 
 
-def timestamp_to_utc(text: str, tz_name: str) -> str | None:
-    """Return a session's local time in UTC; None when it is outside of what a TIMESTAMP holds."""
+def timestamp_to_utc(text: str, tz_name: str, latest: str = TIMESTAMP_MAX) -> str | None:
+    """Return a session's local time in UTC; None when it is outside the range of TIMESTAMP, which ends at `latest`."""
     if is_zero(text):
         return text
     if not is_utc(tz_name):
@@ -158,7 +160,7 @@ def timestamp_to_utc(text: str, tz_name: str) -> str | None:
                 text = _to_utc(text[:19], zone(tz_name)) + text[19:]
         except (ValueError, OverflowError):
             return None
-    return text if TIMESTAMP_MIN <= text[:19] <= TIMESTAMP_MAX else None
+    return text if TIMESTAMP_MIN <= text[:19] <= latest else None
 
 
 def plain_utc(tz_name: str, text: str) -> str | None:
@@ -225,7 +227,7 @@ def as_local_time(sql_type: SqlType, value: Stored, tz_name: str) -> tuple[SqlTy
 
 def instant_of_shown(tz_name: str, value: Stored) -> Stored:
     """Return the UTC value of a TIMESTAMP in the session's zone."""
-    return timestamp_to_utc(value, tz_name) or value if isinstance(value, str) else value
+    return timestamp_to_utc(value, tz_name, STORED_MAX) or value if isinstance(value, str) else value
 
 
 @lru_cache(maxsize=256)

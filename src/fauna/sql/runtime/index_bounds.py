@@ -77,7 +77,7 @@ def number_bound(value: Any, value_scale: int, scale: int, form: NumberForm, sid
 
 def instant_bound(local: Any, zone_name: str, side: int) -> Stored:
     """Return the earliest or latest UTC reading of a local time.  The two differ only where clocks skip or repeat it."""
-    if not isinstance(local, str) or not "1969" <= local < "2039":
+    if not isinstance(local, str) or not "1969" <= local < "2107":
         return local  # type: ignore[no-any-return]  # NULL, zero, or on one side of all instants in any zone
     try:
         moment, fraction = datetime.datetime.fromisoformat(local[:19]), local[19:]
