@@ -37,6 +37,16 @@ def test_a_restore_in_another_zone_is_refused(shards, monkeypatch, tmp_path, cap
 
 
 @pytest.mark.long
+def test_the_check_of_the_zone_works_while_the_table_is_locked(monkeypatch):
+    monkeypatch.setenv("TZ", BERLIN)
+    with started(1, 2) as cluster, cluster.connect() as client:
+        run(client, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, ts TIMESTAMP NULL)")
+        run(client, f"INSERT INTO t VALUES (1, '{NOON}')", "ALTER TABLE t ADD added DATETIME DEFAULT SYSDATE()")
+        run(client, "LOCK TABLES t WRITE", "ALTER TABLE t MODIFY ts DATETIME", "UNLOCK TABLES")
+        assert run(client, "SELECT CAST(ts AS CHAR), ABS(TIMESTAMPDIFF(MINUTE, added, NOW())) < 10 FROM t") == [(NOON, 1)]
+
+
+@pytest.mark.long
 def test_a_replica_in_another_zone_copies_the_converted_rows(monkeypatch):
     with three_nodes() as nodes:
         replica = min(nodes.running.keys() - {nodes.open(members=3)})

@@ -191,6 +191,7 @@ class ChangeReader:
         self._pending_events: Iterator[PendingEvent] | None = None
         self._pending_us = 0
         self._has_more = True
+        self._must_ask = False  # the shards, whose last known times may be old
         self._visible = visible
         try:
             self._open_chains()
@@ -260,6 +261,10 @@ class ChangeReader:
     def position(self) -> str:
         """Return the current position, which includes filtered events. A stream opened there continues where this one is."""
         return str(self._at)
+
+    def include_acknowledged(self) -> None:
+        """Make `fetch` reach every commit that has been acknowledged by now. A cluster otherwise learns of them with a delay."""
+        self._must_ask = not self._source.has_one_clock
 
     def fetch(self, limit: int) -> Sequence[ChangeEvent]:
         """Return the next durable events in order: at most `limit`, and fewer if they are large.
@@ -367,7 +372,7 @@ class ChangeReader:
         return min(times, default=None)
 
     def _has_new_commits(self) -> bool:
-        return any(shard.time_us > self._settled_us for shard in self._source.shards())
+        return self._must_ask or any(shard.time_us > self._settled_us for shard in self._source.shards())
 
     def _settle(self) -> None:
         """Wait until all commits up to now are visible and durable."""
@@ -380,7 +385,7 @@ class ChangeReader:
         for chain in self._chains:
             if chain.shard.time_us > self._settled_us:
                 chain.shard.sync()
-        self._settled_us = now
+        self._settled_us, self._must_ask = now, False
 
     def _open_chains(self) -> None:
         """Open the chains of all shards, including new ones, whose blocks from before they joined hold only copies."""

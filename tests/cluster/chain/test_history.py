@@ -392,6 +392,23 @@ def test_a_delete_in_another_time_zone_raises_no_alarm(client):
     assert "zoned" not in str(run(client, "DELETE FROM zoned WHERE id = 1", "CALL fauna.verify()"))
 
 
+def test_a_dry_run_shows_a_conflicting_row_that_has_moved_or_was_respelled(client):
+    run(client, "CREATE TABLE t (id CHAR(1) PRIMARY KEY, k INT NOT NULL) PARTITION BY KEY (k)")
+    [(name,)] = run(client, "INSERT INTO t VALUES ('b', 0)", "SELECT @@last_commit")
+    for id_, k in [("B", 0), *[("b", k) for k in range(1, 7)]]:
+        shown = run(client, f"UPDATE t SET id = '{id_}', k = {k}", f"FLASHBACK TRANSACTION '{name}' DRY RUN")
+        assert [json.loads(row[5]) for row in shown if row[0] == "conflict"] == [{"id": id_, "k": k}]
+
+
+def test_an_open_stream_returns_every_acknowledged_commit(cluster, client):
+    [(position, _)] = run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "CALL fauna.changes('now', 9, 0)")
+    with cluster.connect() as other:
+        for number in range(8):
+            run(other, f"INSERT INTO shop.t VALUES ({number})")
+            [(position, event)] = run(client, f"CALL fauna.changes('{position}', 9, 0)")
+            assert json.loads(event)["after"] == {"id": number}
+
+
 def test_flashback_finds_a_key_that_was_reused_under_another_shard_key(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, k INT NOT NULL) PARTITION BY KEY (k)", "INSERT INTO t VALUES (1, 0)")
     [(name,)] = run(client, "DELETE FROM t", "SELECT @@last_commit")

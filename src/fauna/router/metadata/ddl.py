@@ -21,7 +21,7 @@ from fauna.ddl.mariadb.plan import Change, rename_refusal, server_plan
 from fauna.ddl.mariadb.script import Name, Script
 from fauna.ddl.mariadb.secrets import must_keep_secrets
 from fauna.ddl.mariadb.shards import Alteration, alteration_of, must_close, on_each_shard
-from fauna.ddl.mariadb.system_zone import checked_system_zone
+from fauna.ddl.mariadb.system_zone import checked_system_zone, replicated_check
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
@@ -242,6 +242,13 @@ class ClusterDdl:
 
     # ── running ──
 
+    def _after_zone_check(self, script: Script) -> Script:
+        """Run the script's check of the time zone on another connection, since LOCK TABLES forbids it; return the rest."""
+        check = [step for step in script.prepare if step in replicated_check()]
+        for step in check:
+            self._ask(step.text)
+        return replace(script, prepare=tuple([step for step in script.prepare if step not in check]))
+
     def _run(self, session: State, statement: ast.Statement, runner: Runner, work: _Work) -> DdlPlan:
         intent = work.intent
         if intent.script.is_empty and not intent.entries:
@@ -250,6 +257,8 @@ class ClusterDdl:
         settings = _settings(session, statement, intent.script.time_zone) | {"lock_wait_timeout": str(wait_s)}
         has_locks = session.remote is not None and session.remote.holds_table_locks
         exclusion: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+        if has_locks or work.locked:
+            intent = replace(intent, script=self._after_zone_check(intent.script))
         if has_locks:
             self._intents.must_hold_tables(runner, work.seen, intent)
         elif work.seen.catalog.slots.shards == 1:  # with several shards, `apply` closes the tables

@@ -55,7 +55,7 @@ class OpenStream:
     """A session's position in the change stream, kept between calls and while a call waits."""
 
     def __init__(self, reader: ChangeReader, begin: str | None, tables: Sequence[str]) -> None:
-        self._reader = reader
+        self.reader = reader
         self._begin = begin
         self._tables = tables
         self._ticket: TimedWait | None = None
@@ -70,31 +70,31 @@ class OpenStream:
         ticket, self._ticket = self._ticket, None
         if ticket is None:
             self._deadline_s = time.monotonic() + wait_ms / 1000
-            self._reader.requested = self._begin or self._reader.requested
+            self.reader.requested = self._begin or self.reader.requested
         else:
             ticket.complete()
             ticket.check()
         while True:
-            events = self._reader.fetch(limit)
+            events = self.reader.fetch(limit)
             if events:
                 self._begin = events[-1].position
                 return [(event.position, event.json) for event in events]
             reason = session.watch.stop_reason()
             if reason is not None:
                 raise reason
-            if self._reader.is_behind:
+            if self.reader.is_behind:
                 continue
             if time.monotonic() >= self._deadline_s:
-                self._begin = self._reader.position
+                self._begin = self.reader.position
                 return [(self._begin, None)]
-            self._ticket = ticket = self._reader.next_commit(self._deadline_s)
+            self._ticket = ticket = self.reader.next_commit(self._deadline_s)
             session.watch.stop_waiting = ticket.interrupt
             raise MustWait(ticket)
 
     def close(self) -> None:
         if self._ticket is not None:
             self._ticket.complete()
-        self._reader.close()
+        self.reader.close()
 
 
 def changes(session: State, args: Args) -> Result:
@@ -116,6 +116,8 @@ def changes(session: State, args: Args) -> Result:
             raise unsupported("fauna.changes in a database without a chain (the commit history that --chain on keeps)")
         reader = chain.changes.open(begin, tables, visible=RowVisibility(session).visible_part)
         session.calls.stream = stream = OpenStream(reader, begin, tables)
+    elif not wait_ms:
+        stream.reader.include_acknowledged()
     try:
         rows = stream.read(session, limit, wait_ms)
     except MustWait:

@@ -83,13 +83,16 @@ class ShardRows:
 
     def current(self, row: Row) -> Row | None:
         """Lock and return the row that has exactly this row's key."""
+        found = self.with_equal_key(row)
+        return found if found is not None and self.key(found) == self.key(row) else None
+
+    def with_equal_key(self, row: Row) -> Row | None:
+        """Lock and return the row whose key equals this row's in its collation."""
         layout, lock = self._layout, self._branch.before_scan(EXCLUSIVE)
         query = f"SELECT {layout.selected(self._fetched)} FROM {layout.name} WHERE {layout.row_condition(self.key(row))} LIMIT 1"
         for raw in self._branch.fetch(layout, query + lock):
             pairs = zip(self._fetched, raw, strict=True)
-            found = self._row(self._fetched, [None if each is None else layout.codecs[at].decode(each) for at, each in pairs])
-            if self.key(found) == self.key(row):
-                return found
+            return self._row(self._fetched, [None if each is None else layout.codecs[at].decode(each) for at, each in pairs])
         return None
 
     def differences(self, versions: Iterable[Row]) -> Iterator[Change]:

@@ -67,7 +67,7 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         conflicts = [undo for undo in distinct if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
-        preview = previewed(statement.mode, (_difference(own, undo) for undo in reversed(distinct)))
+        preview = previewed(statement.mode, (_difference(session, own, undo) for undo in reversed(distinct)))
         if conflicts:
             return finish(session, 0, preview)
         for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
@@ -157,8 +157,20 @@ def _holder(session: State, transaction: Transaction, undo: Undo) -> tuple[int, 
     return None
 
 
-def _difference(transaction: Transaction, undo: Undo) -> Difference:
-    return Difference(undo.table, undo.columns, undo.key, _row(transaction, undo), encoded(undo.wanted), encoded(undo.expected))
+def _difference(session: State, transaction: Transaction, undo: Undo) -> Difference:
+    current = _row(transaction, undo)
+    if not current and undo.remote is not None and undo.expected is not None:
+        current = encoded(_displaced(session, transaction, undo, undo.expected))
+    return Difference(undo.table, undo.columns, undo.key, current, encoded(undo.wanted), encoded(undo.expected))
+
+
+def _displaced(session: State, transaction: Transaction, undo: Undo, row: Row) -> Row | None:
+    """Find a cluster's row that has since moved to another shard, or whose key is now spelled differently."""
+    from fauna.session.flashback.shard_rows import ShardRows
+
+    shards = distinct_shards(session, undo.table)
+    found = (ShardRows(transaction, shard, undo.table, undo.columns).with_equal_key(row) for shard in shards)
+    return next(filter(None, found), None)
 
 
 def _undone(session: State, name: str) -> list[Undo]:
