@@ -999,6 +999,7 @@ _UNCATCHABLE: Final = frozenset({
     "SNAPSHOT_LACKS_SHARD",
 })  # fmt: skip
 
+NO_SUCH_TABLE: Final = CONDITIONS["NO_SUCH_TABLE"][0]
 STOPPED: Final = frozenset({1205, 1317, 1969})
 """The error numbers of a statement that was interrupted, or that waited or ran for too long."""
 

@@ -49,13 +49,14 @@ class Query:
     default_collation_ids: dict[int, int] | None = None
     is_session_specific: bool = False  # it may have used a temporary table
     has_effect: bool = True
+    is_mariadb: bool = True
 
 
 def read_query(body: bytes, is_mariadb: bool) -> Query:
     cursor = Cursor(body, 8)
     database_bytes, errno = cursor.number(1), cursor.number(2)
     settings = Cursor(cursor.take(cursor.number(2)))
-    query = Query(cursor.take(database_bytes + 1)[:-1].decode(), cursor.rest(), not errno)
+    query = Query(cursor.take(database_bytes + 1)[:-1].decode(), cursor.rest(), not errno, is_mariadb=is_mariadb)
     while settings.has_more and query.text != b"BEGIN":
         _read_setting(settings, query, is_mariadb)
     return query

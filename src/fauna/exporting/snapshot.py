@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.errors import error
+from fauna.errors import NO_SUCH_TABLE, error
 from fauna.exporting.portable import portable_table
 from fauna.link.exact_definition import STRING, DefinitionValues, decoded, exact_table, misprinted_literals
 from fauna.link.exceptions import Error, InterfaceError, from_sql_error
@@ -34,7 +34,7 @@ _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
 NOT_SUPPORTED: Final = 1235
 _DENIED: Final = frozenset({1142, 1143, 1227, 1305, 1370})  # MariaDB denies that a hidden routine exists
 _LOCK_ATTEMPTS: Final = 10
-_NO_SUCH_TABLE, _LOCK_TIMEOUT, _DEADLOCK = 1146, 1205, 1213
+_LOCK_TIMEOUT, _DEADLOCK = 1205, 1213
 _COLUMN_LINE: Final = re.compile(r"^ +`_+` ", re.MULTILINE)
 _BYPASSES_POLICIES: Final = re.compile(r"GRANT ALL PRIVILEGES ON \*\.\* .* WITH GRANT OPTION")
 _DEFINER: Final = re.compile(
@@ -189,7 +189,7 @@ class Snapshot:
             for name in {engines[name]: name for name in locked if engines[name]}.values():
                 self._reads(name, 1)  # each engine takes its snapshot at its first read
         except Error as problem:
-            if problem.errno not in (_NO_SUCH_TABLE, _DEADLOCK):
+            if problem.errno not in (NO_SUCH_TABLE, _DEADLOCK):
                 raise
             return False
         return self._engines(tables) == engines
@@ -209,7 +209,7 @@ class Snapshot:
         try:
             self.link.run(f"SELECT 1 FROM {quote_name(table)} LIMIT {count}")
         except Error as problem:
-            if not self.link.open or problem.errno in (_NO_SUCH_TABLE, _LOCK_TIMEOUT, _DEADLOCK):
+            if not self.link.open or problem.errno in (NO_SUCH_TABLE, _LOCK_TIMEOUT, _DEADLOCK):
                 raise
             return False
         return True

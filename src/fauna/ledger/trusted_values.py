@@ -54,7 +54,7 @@ def survives_copy(query: Query, table: Table) -> bool:
     if engine not in _ENGINES or not has_common_modes(query) or stored_generated(table):
         return False
     is_strict = engine == "innodb" and bool(modes & _STRICT_MODES)  # the statement then fails instead of zeroing a date
-    may_zero = modes & _DATE_MODES or "TIME_ROUND_FRACTIONAL" in modes  # MySQL's statements have it, and zero invalid dates
+    may_zero = modes & _DATE_MODES or not query.is_mariadb  # MySQL zeroes invalid dates in every mode
     if may_zero and not is_strict and any(column.sql_type.kind in _DATES for column in table.columns):
         return False
     return all(member and member == member.strip() for column in table.columns for member in column.sql_type.members)

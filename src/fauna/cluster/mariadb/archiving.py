@@ -16,6 +16,7 @@ from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.sql import ServerFailed
 from fauna.cluster.proxy.server_login import USER
+from fauna.errors import NO_SUCH_TABLE
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
 from fauna.link.server_link import ServerLink
@@ -24,7 +25,6 @@ ANSWER_S_MAX: Final = 30.0
 _BEHIND_S_MAX: Final = 10.0
 _READ_S_MAX: Final = 10
 _SEARCH_S_MAX: Final = 2.0
-_NO_SUCH_TABLE: Final = 1146
 _WRITTEN_WHEN_IDLE: Final = frozenset({(SHARED, "pulse"), (SHARED, "chain_clock")})
 
 
@@ -41,7 +41,7 @@ def close_time(server: Server, time_us: int) -> None:
             for statement in ("SET autocommit = 1", tick(time_us), tick(time_us)):
                 link.run(statement)
     except Error as problem:
-        if problem.errno != _NO_SUCH_TABLE:
+        if problem.errno != NO_SUCH_TABLE:
             raise ServerFailed(f"the commit time could not be closed: {problem}") from None
 
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from fauna.client.statements import Piece
+from fauna.errors import NO_SUCH_TABLE
 from fauna.exporting.snapshot import NOT_SUPPORTED
 from fauna.importing.definitions import (
     CHECK_FAILED,
@@ -28,7 +29,6 @@ _DATA_TRUNCATED: Final = 1265
 _LOST_MEMBER: Final = "the dump may have ? for an emoji in an ENUM or SET member; import from the running server instead"
 # The errors that text in another encoding causes.  After any other, bytes that are not UTF-8 are probably a binary value.
 _TEXT_ERRORS: Final = frozenset({SYNTAX_ERROR, 1067, _DATA_TRUNCATED, 1300, 1366, 1977})
-NO_SUCH_TABLE: Final = 1146
 
 
 @dataclass(slots=True)

@@ -19,6 +19,7 @@ from fauna.cluster.chain.requests import AWAITS_COPY, LedgerConnection
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.peer_client import Unreachable
 from fauna.directories import sync_directory
+from fauna.errors import NO_SUCH_TABLE
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.node.node import Node, connect, value_of
 from fauna.ledger.node.store import FORMAT, Store
@@ -27,7 +28,6 @@ from fauna.link.exceptions import Error
 log = logging.getLogger(__name__)
 DIRECTORY: Final = Path("ledger")
 _INCOMING: Final = Path("ledger.incoming")
-_NO_SUCH_TABLE: Final = 1146
 _FIRST_EVENTS: Final = 10
 _GTID: Final = re.compile(rb"\d+-\d+-\d+")
 _RESERVED_BYTES: Final = 256 << 20
@@ -42,7 +42,7 @@ def chain_start() -> str:
         try:
             start = value_of(link, f"SELECT start FROM {schema.CATALOG}")
         except Error as problem:
-            if problem.errno != _NO_SUCH_TABLE:
+            if problem.errno != NO_SUCH_TABLE:
                 raise
             start = ""
     if not start:

@@ -13,11 +13,9 @@ from fauna.chain.checkpoint import Checkpoint
 from fauna.chain.checkpoints import Checkpoints, kept_max
 from fauna.chain.source import ChainSource
 from fauna.cluster.chain.schema import CHECKPOINTS, CHECKPOINTS_DEFINITION, SIGNING_KEY
-from fauna.errors import SqlError
+from fauna.errors import NO_SUCH_TABLE, SqlError
 from fauna.router.shards.groups import ShardGroups
 from fauna.rowstore.server import Effect, RawRow, ask
-
-_NO_SUCH_TABLE = 1146
 
 
 class ClusterCheckpoints(Checkpoints):
@@ -50,7 +48,7 @@ class ClusterCheckpoints(Checkpoints):
         try:
             texts = [row[0] or b"" for row in self._run(f"SELECT document FROM {CHECKPOINTS} LOCK IN SHARE MODE")]
         except SqlError as problem:
-            if problem.errno != _NO_SUCH_TABLE:
+            if problem.errno != NO_SUCH_TABLE:
                 raise
             texts = []
         self._verified = {text: self._verified.get(text) or self._valid(text) for text in texts}

@@ -19,7 +19,7 @@ from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite import store
 from fauna.cluster.chain import schema
 from fauna.cluster.chain.stamp import CommitStamp
-from fauna.errors import FaunaError, SqlError
+from fauna.errors import NO_SUCH_TABLE, FaunaError, SqlError
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.shards.groups import ShardGroup, ShardGroups
 from fauna.rowstore.server import COMMIT, Effect, Server, ask
@@ -27,7 +27,6 @@ from fauna.session.state import State
 
 log = logging.getLogger("fauna")
 _STATE: Final = f"SELECT digest, phase FROM {schema.CATALOG}"
-_NO_SUCH_TABLE: Final = 1146
 
 
 class Publisher:
@@ -62,7 +61,7 @@ class Publisher:
                 if list(await group.control.ask(_STATE)) != [(digest, "")]:
                     return True
             except (BackendClosed, FaunaError) as problem:
-                if isinstance(problem, SqlError) and problem.errno == _NO_SUCH_TABLE:
+                if isinstance(problem, SqlError) and problem.errno == NO_SUCH_TABLE:
                     return True
         return False
 
@@ -120,7 +119,7 @@ def _state_of(server: Server) -> list[str]:
     try:
         return [(value or b"").decode() for row in ask(server, f"{_STATE} LOCK IN SHARE MODE")[0].rows for value in row]
     except SqlError as problem:
-        if problem.errno != _NO_SUCH_TABLE:
+        if problem.errno != NO_SUCH_TABLE:
             raise
         return []
 

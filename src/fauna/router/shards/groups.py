@@ -16,7 +16,7 @@ from fauna import background
 from fauna.catalog.mariadb import SHARED
 from fauna.cluster.topology import SHARDS_MAX, shard_count
 from fauna.coordinator.protocol import Coordinator
-from fauna.errors import FaunaError, SqlError, error
+from fauna.errors import NO_SUCH_TABLE, FaunaError, SqlError, error
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
@@ -32,7 +32,6 @@ from fauna.router.row_link import Link, Target
 from fauna.rowstore.shards import schema
 from fauna.rowstore.shards.connections import Coordination
 from fauna.rowstore.xa.mode import GENERATION_IF_ON
-from fauna.rowstore.xa.records import NO_SUCH_TABLE
 from fauna.session.instance.instance import Instance
 from fauna.session.instance.process_list import Sessions
 

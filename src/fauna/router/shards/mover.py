@@ -24,7 +24,7 @@ from typing import Final, NamedTuple
 from fauna.catalog.mariadb import SHARED
 from fauna.catalog.slot_map import SlotMap
 from fauna.ddl.mariadb.shards import for_several_shards
-from fauna.errors import FaunaError, SqlError, error
+from fauna.errors import NO_SUCH_TABLE, FaunaError, SqlError, error
 from fauna.resharding import goal as goals
 from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Progress
@@ -45,7 +45,6 @@ _STATE: Final = f"{SHARED}.resharding"
 _CREATE: Final = (
     f"CREATE TABLE IF NOT EXISTS {_STATE} (id INT PRIMARY KEY, token BIGINT, goal LONGTEXT, progress TEXT, began DOUBLE)"
 )
-_NO_SUCH_TABLE: Final = 1146
 _UNSUPPORTED: Final = 1235
 _STATE_AFTER_ERROR: Final = {LOCK_WAIT_TIMEOUT: "waiting", _UNSUPPORTED: "stopped"}
 _POLL_INTERVAL_S: Final = 1.0
@@ -125,7 +124,7 @@ class ClusterMover:
         try:
             rows = self._ask(query, effect=Effect.READS)[0].rows
         except SqlError as problem:
-            if problem.errno != _NO_SUCH_TABLE:
+            if problem.errno != NO_SUCH_TABLE:
                 raise
             rows = ()
         for token, goal, saved, seconds in rows:

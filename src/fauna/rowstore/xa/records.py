@@ -6,15 +6,13 @@ import json
 from collections.abc import Collection
 from enum import Enum
 from hashlib import blake2b
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from fauna.errors import SqlError
+from fauna.errors import NO_SUCH_TABLE, SqlError
 from fauna.parser.ast import Xid
 from fauna.rowstore.server import Effect, Reply, ask
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.schema import XA_RECORDS
-
-NO_SUCH_TABLE: Final = 1146
 
 
 class Phase(Enum):
