@@ -267,6 +267,31 @@ def test_timestamps_after_2038(pair: Pair, zone: str) -> None:
         assert ours == theirs, sql
 
 
+@pytest.mark.parametrize(
+    "script",
+    ["SET sql_log_bin = 0; UPDATE a SET note = 1; SET sql_log_bin = 1",
+     "ALTER TABLE a ADD r DOUBLE DEFAULT (RAND())", "DROP TABLE b; CREATE TABLE b SELECT 100 - n AS n FROM a"],
+)  # fmt: skip
+def test_no_instant_of_the_history_has_a_wrong_sum(source: Server, script: str) -> None:
+    transfer = "BEGIN; UPDATE a SET n = n - 1; UPDATE b SET n = n + 1; COMMIT;"
+    run(source, "CREATE TABLE a (n INT, note INT); CREATE TABLE b (n INT); INSERT a (n) VALUES (100); INSERT b VALUES (0)")
+
+    def sums(server: Server) -> list[object]:
+        total = "SELECT (SELECT n FROM a FOR SYSTEM_TIME AS OF '{0}') + (SELECT n FROM b FOR SYSTEM_TIME AS OF '{0}')"
+        return [outcome(server, total.format(time)) for (time,) in server.query("SELECT time FROM fauna.blocks ORDER BY height")]
+
+    with followed(source) as pair:
+        pair.follow(transfer)
+        run(source, f"{script}; {transfer * 5}")
+        pair.must_be_equal()
+        pair.follow(transfer)
+        found = sums(pair.ledger)
+        assert set(found) == {((100,),), 1525, 1146} and found[-2:] == [((100,),)] * 2
+        pair.ledger.stop()
+        with faunadb.start("--promote", data=pair.ledger.directory) as server:
+            assert sums(server)[: len(found)] == found
+
+
 @only_mariadb
 def test_a_restore_names_the_tables_that_were_stale(pair: Pair, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     pair.follow("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
@@ -281,7 +306,7 @@ def test_a_restore_names_the_tables_that_were_stale(pair: Pair, tmp_path: Path, 
         capsys.readouterr()
         assert main(["restore", str(tmp_path / "backup"), "--data", data, "--to-block", f"0:{block}"]) == 0
         is_warned = "had not finished copying d.t" in capsys.readouterr().err
-        assert main(["sql", "--path", data, "-e", "SELECT CONCAT('n=', n) FROM d.t"]) == 0
+        assert main(["sql", "--path", data, "-e", "SELECT CONCAT('n=', n) FROM d.t FOR SYSTEM_TIME AS OF NOW(6)"]) == 0
         seen.add((is_warned, "n=3" in capsys.readouterr().out))
     assert seen == {(False, False), (True, False), (False, True)}
 

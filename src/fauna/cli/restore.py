@@ -72,7 +72,7 @@ def run(args: argparse.Namespace) -> int:
     from fauna.access.accounts import new_password
     from fauna.backup.cluster.manifest import is_of_cluster
     from fauna.backup.restore import restore
-    from fauna.ledger.start import restore_warnings
+    from fauna.ledger.start import finish_restore
     from fauna.session.instance.instance import Instance
 
     until = _until(args)
@@ -91,7 +91,7 @@ def run(args: argparse.Namespace) -> int:
         nonlocal made
         instance = Instance.open(directory, replace(settings, data=directory))
         try:
-            warnings.extend(restore_warnings(instance))
+            warnings.extend(finish_restore(instance))
             if args.reset_root_password:
                 password = password_from(ROOT_PASSWORD)
                 if not password:

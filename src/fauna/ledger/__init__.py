@@ -11,6 +11,7 @@
     refresh.py       the copy of stale objects: definitions.py, lost_members.py, corrections.py, row_copy.py and programs.py
     dialects.py      definitions from MySQL and MariaDB 11; drift.py: the comparison of all definitions before a promotion
     generated_columns.py  STORED columns whose values differ from those that FaunaDB computes
+    gaps.py          the periods in which a table's history is not exact
     target.py        the local database
 
 Invariants
@@ -22,6 +23,6 @@ Invariants
 
 Known limits
     - A ledger has one shard. A block has the time at which the ledger applied it, and no author.
-    - A stale table keeps its old rows until it is copied, also in its history.
+    - A stale table keeps its old rows until it is copied.
     - A change that bypasses the binlog is found only when a logged change meets the same row.
 """

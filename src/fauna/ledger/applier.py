@@ -15,7 +15,7 @@ from fauna.binlog.query import Query
 from fauna.binlog.rows import LayoutMismatch
 from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.schema import Sequence, Table
+from fauna.catalog.schema import Catalog, Sequence, Table
 from fauna.ledger.errors import CannotFollow, Mismatch
 from fauna.ledger.generated_columns import depends_on_zone
 from fauna.ledger.inner_statements import SETS_SAVEPOINT, SWITCHES_CHECKS
@@ -122,19 +122,19 @@ class Applier:
         if self._xa is not None:
             self._replay(self._xa)
         self._advance()
-        if self._target.in_transaction or self._unsaved >= _UNSAVED_MAX:
+        ends_gap = self._target.gaps.has_open and not self._state.stale  # of a CREATE TABLE … SELECT without rows
+        if self._target.in_transaction or ends_gap or self._unsaved >= _UNSAVED_MAX:
             self._commit()
 
     def _commit(self) -> None:
-        self._state.save(self._target.writer)
-        self._target.commit()
+        self._target.commit_state(self._state)
         self._unsaved = 0
 
-    def _record_ddl(self, writer: Statements) -> None:
+    def _record_ddl(self, writer: Statements, catalog: Catalog, names: set[Name]) -> None:
         """Store the position with a DDL statement. One that rows follow is repeated after a crash, fails, and causes a copy."""
         if self.group is not None and self.group.standalone:
             self._advance()
-        self._state.save(writer)
+        self._target.save(self._state, writer, catalog, unfilled=() if self.group is None else names)
         self._unsaved = 0
 
     def _query(self, query: Query, group: Begin) -> None:

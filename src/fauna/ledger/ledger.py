@@ -68,6 +68,7 @@ class Ledger:
         self._address, self._options = address, options
         self._target = target = Target(instance)
         self._state = state = load_state(target.shard)
+        target.gaps.create_table()
         ignored = state.ignored if options.ignored is None else options.ignored
         if options.recopy or ignored != state.ignored:
             state.ignored, state.uncomputed = ignored, {} if options.recopy else state.uncomputed
@@ -161,15 +162,13 @@ class Ledger:
 
     def _start_over(self) -> None:
         self._state.copies_all = True
-        self._state.save(self._target.writer)
-        self._target.commit()
+        self._target.commit_state(self._state)
 
     def _stop_computing(self, name: Name) -> None:
         log.warning("%s: its STORED generated columns become ordinary columns that hold the source's values", listed([name]))
         self._state.uncomputed[name] = []  # the copy names the columns
         self._state.mark_stale({name}, self._target.catalog)
-        self._state.save(self._target.writer)
-        self._target.commit()
+        self._target.commit_state(self._state)
 
     def _follow(self, source: Source) -> None:
         state = self._state
@@ -251,7 +250,7 @@ class Ledger:
     def _copy_stale(self, source: Source, catch_up: Callable[[Position], None], also: frozenset[Name] = frozenset()) -> None:
         """Bring the other tables to the position of a new snapshot, and copy the stale ones from it.
 
-        also  tables that are followed up to the snapshot, so that their history lacks nothing, and then copied too"""
+        also  unverified tables to copy too; they are followed up to the snapshot, so that their history has no gap"""
         self._phase = COPYING
         for _ in range(_CATCH_UP_ROUNDS_MAX):
             began_s = time.monotonic()
@@ -263,8 +262,9 @@ class Ledger:
         if position.lacks(self._state.position):  # a server sends a transaction shortly before it is visible
             source.end_snapshot()
         else:
-            self._state.mark_stale(also, self._target.catalog)
+            self._state.stale |= also & self._state.unverified
             self._refresh(source)
+            self._state.mark_stale(self._state.stale, self._target.catalog)  # a table that was not copied now misses changes
         if self._state.stale:
             self._pause()
 
@@ -306,8 +306,7 @@ class Ledger:
         disable_finished_events(source, target)
         for table in target.catalog.tables():
             copy_counter(source, target, table)
-        self._state.save(target.writer)
-        target.commit()
+        target.commit_state(self._state)
 
     def _promote_if_finished(self, source: Source) -> None:
         state = self._state

@@ -43,6 +43,7 @@ class Refresh:
         self._postponed: set[Name] = set()
         self._translator = Translator(source, target, state)
         self._progress = Progress("follow")
+        self._began_us = target.now_us()
 
     def run(self, *, is_patient: bool) -> bool:
         """Copy, and end the snapshot. If `is_patient`, return False instead of replacing a table that unread DDL may alter."""
@@ -82,8 +83,7 @@ class Refresh:
         return any(isinstance(relation, Table) and name not in kept for name, relation in ours.items())
 
     def _commit(self) -> None:
-        self._state.save(self._target.writer)
-        self._target.commit()
+        self._target.commit_state(self._state, self._began_us)
 
     @contextmanager
     def _unless_changed(self, name: Name) -> Iterator[None]:
@@ -139,6 +139,8 @@ class Refresh:
                 target.run(statement)
             for note in definition.notes if self._has_readers else ():
                 log.warning("%s", note)
+        if created:
+            self._commit()  # which puts the new tables into a gap
 
     def _define_database(self, name: str) -> None:
         ours, collation = self._target.catalog.database(name), self._databases.get(name)

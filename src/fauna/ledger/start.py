@@ -125,9 +125,23 @@ def promote(settings: Settings) -> None:
             )
         for caveat in state.caveats():
             log.warning("%s", caveat)
+        _end_gaps(instance)
         instance.promote_ledger()
 
 
-def restore_warnings(instance: Instance) -> list[str]:
-    """Describe how the restored backup of a ledger may differ from its source. Other databases have no such warnings."""
-    return list(load_state(instance.storage.shards[0]).caveats()) if _ends_as_ledger(instance) else []
+def finish_restore(instance: Instance) -> list[str]:
+    """Let the restored backup of a ledger have a history of its own; describe how it may differ from its source.
+
+    Any other database stays as it is."""
+    if not _ends_as_ledger(instance):
+        return []
+    _end_gaps(instance)
+    return list(load_state(instance.storage.shards[0]).caveats())
+
+
+def _end_gaps(instance: Instance) -> None:
+    with closing(Target(instance)) as target:
+        if target.gaps.has_open:
+            target.gaps.record(target.writer, set(), target.now_us())
+            target.commit()
+            target.sync()

@@ -32,7 +32,8 @@ class State:
     stale          the objects that must be copied again
     compared       the tables whose definitions matched the source's at `compared_at`, until that position is reached; DDL up to
                    there may have hidden a difference
-    unverified     the tables with STORED values that the source has not logged, and that no copy has compared since
+    unverified     the tables with STORED values that the source has not logged, and that no copy has compared since; they are
+                   stale too only while they are being compared
     uncomputed     by table, the STORED generated columns that are ordinary columns here; see `generated_columns`
     ignored        patterns for the `database.table` names that are not followed
     """
@@ -96,7 +97,7 @@ class State:
             pending += [(child.schema, child.name) for child, _ in catalog.references_to(*name)]
             if isinstance(table := catalog.relation(*name), Table):
                 pending += [(key.ref_schema, key.ref_table) for key in table.foreign_keys]
-        self.stale |= found
+        self.stale, self.unverified = self.stale | found, self.unverified - found
 
     def save(self, writer: Statements) -> None:
         writer.write("UPDATE ledger_state SET document = ?1 WHERE id = 1", (self.document(),))
@@ -128,6 +129,7 @@ def load_state(shard: Shard) -> State:
     stored = json.loads(str(document))
     stored |= {name: Position.parse(stored[name]) for name in _POSITIONS if name in stored}
     stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared", "unverified")}
+    stored["unverified"] -= stored["stale"]
     stored["uncomputed"] = {tuple(name): columns for name, columns in stored.get("uncomputed", ())}
     stored["ignored"] = tuple(stored.get("ignored", ()))
     return State(**stored)

@@ -56,6 +56,8 @@ _OF_TABLES: Final = (
 _MAY_USE_TEMPORARY: Final = (ast.CreateTable, ast.AlterTable, ast.TruncateTable, ast.RenameTable)  # DROP is logged with TEMPORARY
 _MAY_CREATE: Final = (ast.CreateDatabase, ast.CreateTable, ast.RenameTable)
 _WITH_CHARSET: Final = (ast.TypeName, ast.TableOptions, ast.ConvertCharset, ast.CreateDatabase, ast.AlterDatabase)
+Record = Callable[[Statements, Catalog, set[Name]], None]
+"""A function that is called in the transaction of a DDL statement, with the new catalog and the statement's objects."""
 
 
 class StatementApplier:
@@ -65,7 +67,7 @@ class StatementApplier:
         self._source, self._target, self._state, self._mark_stale = source, target, state, mark_stale
         self.programs = InnerStatements(source)
 
-    def apply(self, logged: Query, record: Callable[[Statements], None], *, in_group: bool) -> None:
+    def apply(self, logged: Query, record: Record, *, in_group: bool) -> None:
         """Apply a statement. If it commits, `record` is called in its transaction.  in_group: rows may follow it."""
         query = as_written(logged, in_group=in_group)
         text = self._source.as_executed(text_of(query).removesuffix(ROWS_FOLLOW))
@@ -254,7 +256,7 @@ class StatementApplier:
         text: str,
         statement: ast.Statement,
         names: set[Name],
-        record: Callable[[Statements], None],
+        record: Record,
         is_inexact: bool,
         compare: Callable[[Catalog], None] | None,
     ) -> str:
@@ -274,7 +276,7 @@ class StatementApplier:
                 compare(after)
             self._state.mark_stale(self._state.stale, after)
             self._state.uncomputed = renamed(self._state.uncomputed, before, after)
-            record(writer)
+            record(writer, after, names)
 
         try:
             target.define(text, statement, before_commit)

@@ -6,10 +6,11 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.errors import SqlError
-from fauna.ledger.state import Name
+from fauna.ledger.gaps import GapRecorder
+from fauna.ledger.state import Name, State
 from fauna.link.exceptions import from_sql_error
 from fauna.parser import ast, parse
 from fauna.plan.context import StatementContext, this_thread
@@ -20,6 +21,7 @@ from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.session import Session
 from fauna.shard.shard import Branch, Statements, locked, waited
 from fauna.sqltypes import Ticket
+from fauna.txn.history_gaps import Gaps
 
 _CONNECTION_ID: Final = (1 << 31) - 1
 _LOCK_WAIT_S: Final = 5.0
@@ -51,6 +53,7 @@ class Target:
         instance.sessions.closed(self._session)  # KILL must not reach it
         self._branch: Branch | None = None
         self._unsynced: Ticket | None = None
+        self.gaps = GapRecorder(self.shard, Gaps() if instance.past is None else instance.past.gaps)
         self.use("")
 
     @property
@@ -71,16 +74,39 @@ class Target:
             self._branch = locked(self.shard)
         return self._branch.statements
 
+    def save(
+        self, state: State, writer: Statements, catalog: Catalog, *, unfilled: Iterable[Name] = (), since_us: int = 0
+    ) -> None:
+        """Store the state, and put the tables that may differ from the source's into a gap.
+
+        unfilled  new tables whose rows follow in the next commit
+        since_us  the start of new gaps, if it is before now"""
+        state.save(writer)
+        relations = [catalog.relation(*name) for name in (*(state.stale - state.unverified), *unfilled)]
+        if relations or self.gaps.has_open:
+            table_ids = {each.id for each in relations if isinstance(each, Table)}
+            self.gaps.record(writer, table_ids, since_us or self.now_us())
+
+    def now_us(self) -> int:
+        """Return a time after all commits and historical reads so far."""
+        return self.instance.storage.clock.next_us()
+
+    def commit_state(self, state: State, since_us: int = 0) -> None:
+        self.save(state, self.writer, self.catalog, since_us=since_us)
+        self.commit()
+
     def commit(self) -> None:
         """Commit without waiting for the disk: a commit that a power failure undoes is read from the source again."""
         if self._branch is not None:
             self._unsynced = waited(self._branch.commit)
             self._branch = None
+            self.gaps.settle()
 
     def rollback(self) -> None:
         branch, self._branch = self._branch, None
         if branch is not None:
             branch.rollback()
+            self.gaps.settle()
 
     def sync(self) -> None:
         ticket, self._unsynced = self._unsynced, None
@@ -126,8 +152,15 @@ class Target:
         assert self._branch is None
         session = self._session
         session.with_ddl = also
+
+        def attempt() -> None:
+            try:
+                session.run_prepared(PreparedStatement(0, text, statement, 0), (), inline=False)
+            finally:
+                self.gaps.settle()
+
         with _as_link_errors():
-            waited(lambda: session.run_prepared(PreparedStatement(0, text, statement, 0), (), inline=False))
+            waited(attempt)
 
     def draft(self, text: str, catalog: Catalog) -> Catalog:
         """Return the catalog that a DDL statement would make of `catalog`, without running it."""

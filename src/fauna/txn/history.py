@@ -23,6 +23,7 @@ from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
 from fauna.shard.full_disk import means_full
 from fauna.txn.commit_gate import CommitGate
+from fauna.txn.history_gaps import Gaps
 
 _LOG = logging.getLogger(__name__)
 _CATALOGS_MAX: Final = 64
@@ -50,6 +51,7 @@ class Past:
         self._lock = threading.Lock()
         self.known_us: Callable[[], int] | None = None
         """A follower's callback that returns the time up to which it has all of its source's commits."""
+        self.gaps = Gaps()
         self._first_us = 0
         self._starts: list[int] = []  # the start times of the known catalogs
         self._known_us = 0
@@ -82,6 +84,9 @@ class Past:
 
     def warn_of_gaps(self, table_ids: Sequence[int]) -> None:
         """Add warning 1525 to the running statement if the history of one of these tables has a gap."""
+        for table_id in table_ids:
+            if (gap := self.gaps.first(table_id, 0, CURRENT)) is not None:
+                gap.warn()
 
     def warn_of_incomplete_blocks(self, from_us: int, until_us: int) -> None:
         """Add warning 1525 to the running statement if the blocks of a period may lack changes."""
@@ -102,10 +107,12 @@ class Past:
         return [shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()]
 
     def check_kept(self, table_id: int, time_us: int) -> None:
-        """Raise error 1525 if retention has removed the table's history at that time."""
+        """Raise error 1525 if retention has removed the table's history at that time, or that time is in a gap."""
         kept_us = self.kept_from(table_id)
         if time_us < kept_us:
             raise not_kept(time_us, kept_us)
+        if (gap := self.gaps.first(table_id, time_us, time_us)) is not None:
+            raise gap.refusal(time_us)
 
     def now_us(self) -> int:
         """Return a time that is not before any commit so far."""

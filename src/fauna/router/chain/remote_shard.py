@@ -10,12 +10,11 @@ from typing import Any, Final, NamedTuple
 
 from fauna.catalog.sqlite.row_versions import CURRENT, ROW_END, ROW_START
 from fauna.chain.encoding import Change, Header, Malformed, block_hash, decode_change, decode_header
-from fauna.clock import shown
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import error
-from fauna.plan.context import current
 from fauna.router.chain.ledgers import ShardLedgers
 from fauna.sqltypes import Row, Stored
+from fauna.txn.history_gaps import Gap
 
 Condition = tuple[str, str, Stored]
 """A column, an operator and a value."""
@@ -155,11 +154,6 @@ def table_id_of(version_table: str) -> int:
     return int(version_table[1:].partition("_")[0])
 
 
-def _gap_text(start_us: int, end_us: int, reason: str) -> str:
-    period = f"since {shown(start_us)}" if end_us == CURRENT else f"from {shown(start_us)} to {shown(end_us)}"
-    return f"{period} UTC: {reason}"
-
-
 class RemoteLayout(NamedTuple):
     table: str
     columns: tuple[str, ...]
@@ -180,16 +174,13 @@ class RemoteVersions:
         """Return the shard's version table and the start of its retained history; raise error 1525 in a gap."""
         table, kept_us, gaps = self._ledgers.call("coverage", table_id, time_us)
         if gaps:
-            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history has a gap {_gap_text(*gaps[0])}")
+            raise Gap(*gaps[0]).refusal(time_us)
         return table, kept_us
 
     def warn_of_gap(self, table_id: int, from_us: int, until_us: int) -> None:
         """Add a warning to the running statement if the period overlaps a gap. Each gap is reported once."""
-        context = current()
         for gap in self._ledgers.call("first_gap", table_id, from_us, until_us):
-            text = _gap_text(*gap)
-            if not any(each.message.endswith(text) for each in context.warnings):
-                context.warn("HISTORY_GAP", text)
+            Gap(*gap).warn()
 
     def scan(self, table: str, columns: Sequence[str], conditions: Sequence[Condition], until_us: int) -> Iterator[Row]:
         """Yield the versions that were known at `until_us`: the columns, row_start, row_end and a number."""

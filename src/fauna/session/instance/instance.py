@@ -135,6 +135,7 @@ class Instance:
             without_tables(settings, self.configure), Hashing(cost, _hashing_threads()),
         )  # fmt: skip
         past = Past(lambda: storage.shards, clock, lambda: storage.gate)
+        past.gaps.load(storage.shards[0])
         if settings.chain:
             self.chain = ChainServices(storage, past)
         self.backups = Backups(OpenDatabase(

@@ -1,0 +1,84 @@
+"""Gaps: the periods for which a table's history is not exact.
+
+A standalone database has them if it is or was a ledger, which stores them in its first shard (`fauna.ledger.gaps`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final, NamedTuple, cast
+
+from fauna.catalog.sqlite.row_versions import CURRENT
+from fauna.clock import shown
+from fauna.errors import SqlError, error
+from fauna.plan.context import current
+from fauna.shard.chained import ChainedShard
+
+GAPS_TABLE: Final = "ledger_gaps"
+"""Its rows have a table's id, the start of a gap, and the height of the block that ends it (NULL while it lasts)."""
+_REASON: Final = "the ledger was waiting for the table's rows from its source"
+
+
+class Gap(NamedTuple):
+    """A period, without its end. `end_us` is CURRENT while it lasts."""
+
+    start_us: int
+    end_us: int
+    reason: str = _REASON
+
+    def __str__(self) -> str:
+        start = shown(self.start_us)
+        period = f"since {start}" if self.end_us == CURRENT else f"from {start} to {shown(self.end_us)}"
+        return f"{period} UTC: {self.reason}"
+
+    def refusal(self, time_us: int) -> SqlError:
+        return error("WRONG_SYSTEM_TIME", shown(time_us), f"the history has a gap {self}")
+
+    def warn(self) -> None:
+        """Add a warning to the running statement, unless it has this one."""
+        context, text = current(), str(self)
+        if not any(each.message.endswith(text) for each in context.warnings):
+            context.warn("HISTORY_GAP", text)
+
+
+class Gaps:
+    """The stored gaps, in memory so that the event loop can read them. One thread at a time may change them."""
+
+    def __init__(self) -> None:
+        self._by_table: dict[int, tuple[Gap, ...]] = {}
+
+    def first(self, table_id: int, from_us: int, until_us: int) -> Gap | None:
+        """Return a table's first gap that overlaps a period, which includes its end."""
+        for gap in self._by_table.get(table_id, ()):
+            if gap.start_us <= until_us and from_us < gap.end_us:
+                return gap
+        return None
+
+    def begin(self, table_id: int, start_us: int) -> None:
+        """Announce a gap that is about to be committed."""
+        self._by_table[table_id] = (*self._by_table.get(table_id, ()), Gap(start_us, CURRENT))
+
+    def load(self, shard: ChainedShard, table_ids: Iterable[int] | None = None) -> None:
+        """Read the committed gaps of these tables; by default, of all."""
+        if not has_gaps_table(shard):
+            return
+        if table_ids is None:
+            table_ids = [row[0] for row in _numbers(shard, f"SELECT DISTINCT table_id FROM {GAPS_TABLE}")]
+        for table_id in table_ids:
+            sql = f"SELECT start_us, ifnull(end_height, 0) FROM {GAPS_TABLE} WHERE table_id = {table_id} ORDER BY id"
+            self._by_table[table_id] = tuple(
+                [Gap(start_us, _time_of(shard, height)) for start_us, height in _numbers(shard, sql)]
+            )
+
+
+def has_gaps_table(shard: ChainedShard) -> bool:
+    return bool(_numbers(shard, f"SELECT 1 FROM sqlite_schema WHERE name = '{GAPS_TABLE}'"))
+
+
+def _numbers(shard: ChainedShard, sql: str) -> list[tuple[int, ...]]:
+    return cast("list[tuple[int, ...]]", list(shard.autocommit_query(sql, (), inline=False)))
+
+
+def _time_of(shard: ChainedShard, height: int) -> int:
+    header = shard.chain.header(height) if height else None
+    return CURRENT if header is None else header.time_us
