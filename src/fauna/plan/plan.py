@@ -19,8 +19,7 @@ class Moment:
 
     kind     POINT for AS OF; START and END for a range; NOW for the implicit end of ALL
     zone     the session's time zone
-    make     builds its text, in that zone, from a run's arguments; None if `statement` computes it
-    given    the text as written, for the error if it is no time; None for an expression, which may be NULL
+    make     builds its text from a run's arguments; None if `statement` computes it
     version  the catalog version that the plan was made for; None for any
     tables   the ids of the tables that are read as of this time
     """
@@ -29,7 +28,6 @@ class Moment:
     zone: str
     make: BuildOne | None = None
     statement: ShardStatement | None = None
-    given: BuildOne | None = None
     version: int | None = None
     tables: tuple[int, ...] = ()
 

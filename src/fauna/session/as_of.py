@@ -1,16 +1,34 @@
-"""Time conversions for `system_versioning_asof`, which makes every query read historical data."""
+"""The times that FOR SYSTEM_TIME, FLASHBACK and `system_versioning_asof` name."""
 
 from __future__ import annotations
 
 import datetime
+import re
 from typing import Any, Final
 
 from fauna.errors import error
 from fauna.sql.convert.timestamp import TIMESTAMP_MAX, is_zero, timestamp_from_utc, timestamp_to_utc
+from fauna.sql.functions.temporal_parse import datetime_fields, month_days
 
 _EPOCH: Final = datetime.datetime(1970, 1, 1)
 _LATEST: Final = 1 << 62  # for times beyond the TIMESTAMP range
+_WITH_ZONE: Final = re.compile(r"(.*:[\d.]+) ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?)", re.ASCII | re.IGNORECASE)
+_TEXT_MAX: Final = 255
 DEFAULT: Final = "DEFAULT"
+
+
+def local_time(text: str, zone: str) -> tuple[str, str] | None:
+    """Return a time as 'YYYY-MM-DD HH:MM:SS.ffffff', with its own UTC offset or else `zone`; None unless all of it is a time."""
+    text = text.strip()
+    if len(text) > _TEXT_MAX:
+        return None
+    if found := _WITH_ZONE.fullmatch(text):
+        text, zone = found[1], f"{found[2] or '+00'}:{found[3] or '00'}"
+    fields = datetime_fields(text)
+    if fields is None or fields.truncated:
+        return None
+    exists = fields.month > 0 and 0 < fields.day <= month_days(fields.year, fields.month)
+    return (fields.text(6), zone) if exists or is_zero(fields.text()) else None
 
 
 def microseconds(text: str, zone: str) -> int:
@@ -31,26 +49,11 @@ def as_of_value(name: str, value: Any, zone: str) -> str:
         return DEFAULT
     if isinstance(value, (int, float)):
         raise error("WRONG_TYPE_FOR_VAR", name)
-    text = _time_text(value)
-    utc = timestamp_to_utc(text, zone) if text else None
+    found = local_time(str(value), zone) if isinstance(value, (str, datetime.date)) else None
+    utc = timestamp_to_utc(*found) if found else None
     if utc is None or is_zero(utc):
         raise error("WRONG_VALUE_FOR_VAR", name, "NULL" if value is None else value)
     return utc
-
-
-def _time_text(value: Any) -> str | None:
-    from fauna.sql.convert import Mode, conversion
-    from fauna.sqltypes import datetime_type, varchar
-
-    if isinstance(value, datetime.datetime):
-        return value.strftime("%Y-%m-%d %H:%M:%S.%f")
-    if isinstance(value, datetime.date):
-        return value.isoformat() + " 00:00:00.000000"
-    if not isinstance(value, str):
-        return None
-    convert = conversion(varchar(len(value)), datetime_type(6), Mode.IMPLICIT)
-    found = convert(value) if convert is not None else value
-    return str(found) if found is not None else None
 
 
 def as_of_shown(value: str, zone: str) -> str:

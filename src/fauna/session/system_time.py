@@ -11,7 +11,7 @@ from fauna.catalog.sqlite.row_versions import Layout
 from fauna.clock import shown
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
-from fauna.session.as_of import microseconds
+from fauna.session.as_of import local_time, microseconds
 from fauna.session.long_planning import own_context
 from fauna.shard.supervisor import shielded
 from fauna.sqltypes import MustMove, Stored
@@ -179,17 +179,14 @@ def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
         params = moment.statement.params.build(args, session.supply)
         shard, inline = session.storage.shards[0], session.statement.inline
         text = next(iter(shard.autocommit_query(moment.statement.sql, params, inline=inline, watch=session.watch)))[0]
-    if text is None:
-        given = moment.given(args, session.supply) if moment.given is not None else None
-        if given is not None:
-            raise error("WRONG_TEMPORAL_LITERAL", "DATETIME", given)
-        return None
-    return named_time(session, str(text), moment.zone)
+    return None if text is None else named_time(session, str(text), moment.zone)
 
 
 def named_time(session: State, text: str, zone: str) -> int:
-    """Return a time that a statement names, in microseconds; raise error 1525 if the commits before it cannot be told."""
-    us, clock = microseconds(text, zone), session.storage.clock
+    """Return a time that a statement names, in microseconds; raise error 1525 if it is none, or is ambiguous."""
+    if (found := local_time(text, zone)) is None:
+        raise error("WRONG_TEMPORAL_LITERAL", "DATETIME", text[:128])
+    us, clock = microseconds(*found), session.storage.clock
     if clock.is_out_of_order(us):
         latest = shown(clock.now_us())
         raise error(

@@ -21,6 +21,7 @@ from fauna.errors import error, unsupported
 from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
 from fauna.result import Result
+from fauna.session.as_of import local_time
 from fauna.session.evaluation import evaluate
 from fauna.session.flashback.constraints import check_constraints
 from fauna.session.flashback.preview import Difference, encoded
@@ -46,16 +47,12 @@ if TYPE_CHECKING:
 
 
 def table(session: State, statement: ast.FlashbackTable) -> Result:
-    text = evaluate(session, _as_datetime(statement.moment))[1]
-    if text is None:
-        raise error("WRONG_SYSTEM_TIME", str(evaluate(session, statement.moment)[1]), "expected a date and time")
-    time_us = named_time(session, str(text), session.zone())
+    text = str(evaluate(session, ast.Cast(statement.moment, ast.TypeName("CHAR")))[1])
+    if local_time(text, session.zone()) is None:
+        raise error("WRONG_SYSTEM_TIME", text[:128], "expected a date and time")
+    time_us = named_time(session, text, session.zone())
     with own_transaction(session, statement.mode) as transaction:
         return _table(session, transaction, statement.table, time_us, statement.mode)
-
-
-def _as_datetime(moment: ast.Expr) -> ast.Expr:
-    return ast.Cast(moment, ast.TypeName("DATETIME", 6))
 
 
 def _table(session: State, transaction: Transaction, name: ast.TableName, time_us: int, mode: ast.FlashbackMode) -> Result:

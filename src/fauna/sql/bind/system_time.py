@@ -24,19 +24,21 @@ from fauna.sql.bind.binder import BindQuery
 from fauna.sql.bind.coerce import converted
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.extracted import is_json_typed
 from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.later_types import in_later_type
 from fauna.sql.bind.required_privileges import PSEUDO_NUMBER
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.times import PastReader, Period
-from fauna.sqltypes import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
+from fauna.sqltypes import BIGINT_TYPE, CHARS, TEMPORAL, Kind, SqlType, datetime_type
 
 IDS_MAX: Final = 64
 """The maximum number of earlier ids of a table that are followed."""
 
 _KNOWN_NUMBER: Final = 1 << 41  # beyond the pseudo-columns
 _SHOWN: Final = "SHOWN"
+_TEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation="utf8mb4_bin")
 
 
 # ── the time ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -93,12 +95,12 @@ def _moment(context: BindContext, expr: ast.Expr, kind: MomentKind, bind_query: 
     node = ExpressionBinder(context, Scope(clause="FOR SYSTEM_TIME"), bind_query).scalar(expr)
     if has_query(node):
         raise unsupported("a subquery in FOR SYSTEM_TIME")
-    given = value_of(node) if isinstance(node, (Slot, Const, SessionValue)) else None
-    text = converted(node, datetime_type(6))
+    # A conversion to DATETIME would drop a UTC offset, and make NULL of what is not a time.
+    text = converted(node, datetime_type(6) if node.type.kind in TEMPORAL or is_json_typed(node) else _TEXT)
     zone = context.scope.time_zone
     if isinstance(text, (Slot, Const, SessionValue)):
-        return Moment(kind, zone, value_of(text), given=given)
-    return Moment(kind, zone, statement=context.compiler.statement(Computed(text)), given=given)
+        return Moment(kind, zone, value_of(text))
+    return Moment(kind, zone, statement=context.compiler.statement(Computed(text)))
 
 
 # ── the rows ─────────────────────────────────────────────────────────────────────────────────────────────────────

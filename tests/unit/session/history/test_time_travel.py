@@ -129,6 +129,26 @@ def test_a_time_before_the_first_block_or_in_the_future(past: Past) -> None:
     assert past.error("SELECT id FROM item FOR SYSTEM_TIME AS OF '9999-12-31'") == 1105
 
 
+@pytest.mark.parametrize(
+    "time", ["T11:30:00Z", "T13:30:00.000+02:00", " 06:30:00 -0500", "T13:30+02", " 11:30:00.123456789 UTC", " 20:30:00 "]
+)
+def test_a_time_may_have_its_own_offset(past: Past, time: str) -> None:
+    past.ask("SET time_zone = '+09:00'")
+    for moment in (f"'{DAY}{time}'", f"CONCAT('{DAY}', '{time}')"):
+        assert past.ask(f"SELECT n FROM item FOR SYSTEM_TIME AS OF {moment} WHERE id = 1") == [(10,)]
+    assert past.ask(f"SET system_versioning_asof = '{DAY}{time}'", "SELECT n FROM item WHERE id = 1") == [(10,)]
+
+
+@pytest.mark.parametrize(
+    "moment",
+    ["UNIX_TIMESTAMP(NOW(6))", "CONCAT('yester', 'day')", f"'{DAY} 11:30:00 PM'", "'2024-02-30'", "'2024-07-00'", "''"],
+)
+def test_a_value_that_is_not_entirely_a_time_is_refused(past: Past, moment: str) -> None:
+    assert past.error(f"SELECT n FROM item FOR SYSTEM_TIME AS OF {moment}") == 1525
+    assert past.error(f"SELECT n FROM item FOR SYSTEM_TIME BETWEEN {moment} AND NOW()") == 1525
+    assert past.error(f"FLASHBACK TABLE item TO TIMESTAMP {moment}") == 1525
+
+
 def test_times_are_in_the_session_time_zone(past: Past) -> None:
     past.ask("SET time_zone = '+02:00'")
     query = "SELECT n, row_start, row_end FROM item {} WHERE id = 1"
