@@ -41,9 +41,11 @@ _FLOAT_DIGITS_MAX: Final = 255
 _DECIMAL_DIGITS_MAX: Final = 65
 
 
-def in_later_type(node: Typed, column: Column) -> Typed:
-    """Convert a value of an earlier column to the column's later type, through the types in between."""
-    was = node.column if isinstance(node, ColumnRef) else None
+def in_later_type(node: Typed, column: Column, was: Column | None = None) -> Typed:
+    """Convert a value of an earlier column to the column's later type, through the types in between.
+
+    was  the earlier column, if `node` does not refer to it"""
+    was = node.column if isinstance(node, ColumnRef) else was
     word, changes = (was.declared, changes_between(was, column)) if was is not None else (form_of(node), ())
     for change in changes:
         declared = column.declared if change is changes[-1] and change.sql_type == column.sql_type else change.declared

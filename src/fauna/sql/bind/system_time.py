@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -202,9 +203,11 @@ def _versions(
     past = context.times.past
     assert past is not None
     times = [(column, _time_of(column)) for column in pseudo]
-    for known in _with_earlier_ids(past, table, period):
+    lineage = list(_with_earlier_ids(past, table, period))
+    added = {} if period.kind == "AS OF" else _columns_as_added(past, lineage, period)
+    for known in lineage:
         for layout in _layouts_in(past.layouts(known.id), period):
-            values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout)
+            values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout, added)
             rowid = known.rowid_column.physical if known.rowid_column is not None else ROWID
             held = _numbers_in(known, layout)
             by_number = {
@@ -215,6 +218,20 @@ def _versions(
                 (column, by_number.get(column.number) or Const(column.sql_type, True, None)) for column in to_policies
             ]
             yield PastVersions(layout.table, (*values, *times, *policy_values), rowid)
+
+
+def _columns_as_added(past: PastReader, lineage: Sequence[Table], period: Period) -> dict[int, Column]:
+    """Return, by number, the first definition of each stored column that ALTER TABLE has added.  lineage: newest first."""
+    wanted, added = {column.number for column in lineage[0].columns}, dict[int, Column]()
+    layouts = [(known, each) for known in lineage[::-1] for each in past.layouts(known.id) if each.row_start <= period.until]
+    for place, (known, layout) in enumerate(layouts):
+        new = wanted & _numbers_in(known, layout)
+        wanted -= new
+        if place and new:
+            with suppress(SqlError):  # the catalog of that time is no longer kept
+                then = past.catalog_at(layout.row_start).table_by_id(known.id) or known
+                added |= {column.number: column for column in then.columns if column.number in new}
+    return added
 
 
 def _layouts_in(layouts: Sequence[Layout], period: Period) -> list[Layout]:
@@ -261,10 +278,13 @@ def _table_before(past: PastReader, table: Table, start: int) -> Table | None:
     return relation if isinstance(relation, Table) and relation.id != table.id and continues(relation, first) else None
 
 
-def _values(context: BindContext, table: Table, known: Table, now: Table, layout: Layout) -> list[tuple[Column, Typed]]:
+def _values(
+    context: BindContext, table: Table, known: Table, now: Table, layout: Layout, added: Mapping[int, Column]
+) -> list[tuple[Column, Typed]]:
     """Return the expression that reads each column of `table` from a row-version table.
 
     known: the table's definition when it had the layout's id.  Columns are matched by number.
+    added: see `_columns_as_added`
     """
     numbers = {column.number: column for column in known.columns}
     names = {column.number: column.name for column in now.columns}
@@ -277,7 +297,10 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
         if column.generated and not column.stored:
             return generated_value(context, table, column, scope)
         if was is None or was.physical not in layout.columns:
-            return _value_before_added(column)
+            first = added.get(column.number, column)
+            if first.secret or column.secret or first == column:
+                return _value_before_added(column)
+            return in_later_type(_value_before_added(first), column, first)
         ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
         node = in_later_type(ref, column)
         if isinstance(node, Op) and (now.row_security.enabled or column.number in secret):  # a warning would quote the value

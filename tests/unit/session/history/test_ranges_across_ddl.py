@@ -49,3 +49,26 @@ def test_a_range_has_every_state_once(tmp_path, seed):
         for at, expected in states.items():
             for clause in (f"AS OF {at}", f"BETWEEN {at} AND {at}", f"ALL WHERE row_start <= {at} AND row_end > {at}"):
                 assert rows(f"FOR SYSTEM_TIME {clause}") == expected, clause
+
+
+@pytest.mark.parametrize("shards", [1, 2])
+@pytest.mark.parametrize(
+    ("added", "later"),
+    [("VARCHAR(9) NOT NULL DEFAULT 'legacy'", "ALTER c SET DEFAULT 'new'"), ("INT NOT NULL DEFAULT 7", "ALTER c DROP DEFAULT"),
+     ("INT", "MODIFY c INT DEFAULT 5"), ("INT NOT NULL", "MODIFY c VARCHAR(9) DEFAULT 'x'"),
+     ("DECIMAL(5,2) DEFAULT 1.5", "MODIFY c DECIMAL(30,4) DEFAULT 2"), ("ENUM('a','b') DEFAULT 'b'", "MODIFY c ENUM('b','a')"),
+     ("ENUM('a','b') NOT NULL", "MODIFY c TEXT"), ("DATE DEFAULT '2020-01-02'", "MODIFY c DATETIME(3) FIRST"),
+     ("BIGINT UNSIGNED DEFAULT 18446744073709551615", "MODIFY c VARCHAR(30)"), ("BIT(8) DEFAULT 65", "MODIFY c INT")],
+)  # fmt: skip
+def test_versions_before_a_column_keep_the_value_that_it_was_filled_with(tmp_path, shards, added, later):
+    with fauna.database.connect(path=tmp_path, database="d", settings=Settings(data=tmp_path, shards=shards)) as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+        for sql in (
+            "INSERT INTO t VALUES (1, 1)",
+            "UPDATE t SET n = 2",
+            f"ALTER TABLE t ADD c {added}",
+            f"ALTER TABLE t {later}",
+        ):
+            db.execute(sql)
+        current = db.query("SELECT c FROM t").scalar()
+        assert {(row.n, row.c) for row in db.query("SELECT n, c FROM t FOR SYSTEM_TIME ALL")} == {(1, current), (2, current)}
