@@ -342,6 +342,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "NO_LEDGER": (1429, "HY000", "No ledger of shard {} has the history up to {} UTC ({})"),
     "LEDGER_LOST": (1429, "HY000", "The ledger of {} has failed ({}); repeat the statement"),
     "HISTORY_GAP": (1525, "HY000", "Row versions may be missing or inexact, because the history has a gap {}"),
+    "FUNCTION_OF_PRESENT": (1525, "HY000", "A stored function used its current definition and rows, not those of the given time"),
     "WRONG_SYSTEM_TIME": (1525, "HY000", "Incorrect SYSTEM_TIME value: '{}' ({})"),
     "WRONG_VALUE": (1292, "22007", "Incorrect {} value: '{}'"),
     "INVALID_ON_UPDATE": (1294, "HY000", "Invalid ON UPDATE clause for '{}' column"),

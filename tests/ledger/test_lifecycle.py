@@ -14,7 +14,9 @@ import pytest
 
 from fauna.cli import main
 from fauna.errors import StartError
+from fauna.ledger.source import Source
 from fauna.ledger.start import promote
+from fauna.link.address import address_of
 from fauna.settings import Settings
 from tests.harness import faunadb
 from tests.harness.server import Server
@@ -118,6 +120,14 @@ def test_xa_across_the_copy_and_restarts(source: Server) -> None:
 
 
 @pytest.mark.long
+def test_the_source_releases_the_lock_of_a_stalled_ledger(source: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fauna.ledger.source._KEPT_LOCK_SILENCE_MAX_S", 1)
+    with closing(Source(address_of(uri(source), {}))) as stalled:
+        stalled.begin_snapshot(keep_lock=True)
+        run(source, "SET lock_wait_timeout = 60; CREATE TABLE t (n INT)")
+    assert source.query("SHOW TABLES FROM d") == (("t",),)
+
+
 def test_outage_of_the_source(pair: Pair) -> None:
     with pair.following():
         run(pair.source, TABLE + "FLUSH ENGINE LOGS")

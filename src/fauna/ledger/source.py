@@ -24,6 +24,8 @@ _QUERY_TIMEOUT_S: Final = 600
 _SILENCE_MAX_S: Final = 60  # a server sends no heartbeats while it searches a binlog file for the position
 _LOCK_WAIT_S: Final = 2  # the source's writers wait behind a requested lock
 _PATIENT: Final = "SET net_write_timeout = 86400, wait_timeout = 86400"
+# The source ends a silent connection after these times, so that a stalled ledger does not go on blocking its writers.
+_LOCK_SILENCE_MAX_S, _KEPT_LOCK_SILENCE_MAX_S = 10, 600
 _TRANSIENT: Final = frozenset({1040, 1053, 1158, 1159, 1160, 1161, 1203, 1205, 1213, 1317, 1927, 2002, 2003, 2006, 2013, 4031})
 _MARIADB_COMMENT: Final = re.compile(r"/\*M!.*?\*/", re.DOTALL)
 _TABLES: Final = (
@@ -182,6 +184,8 @@ class Source:
             if text is not None and self.pairs("SHOW GLOBAL STATUS LIKE 'Com_xa_commit'")["Com_xa_commit"] == "0":
                 return Position.parse(text.decode())
             self.end_snapshot()
+        silence_s = _KEPT_LOCK_SILENCE_MAX_S if keep_lock else _LOCK_SILENCE_MAX_S
+        self.link.run(f"SET net_write_timeout = {silence_s}, wait_timeout = {silence_s}")
         self.link.run("FLUSH TABLES WITH READ LOCK")
         self.is_locked = True
         self._start_transaction()
@@ -203,6 +207,7 @@ class Source:
     def unlock(self) -> None:
         if self.is_locked:
             self.link.run("UNLOCK TABLES")
+            self.link.run(_PATIENT)
             self.is_locked = False
 
     def end_snapshot(self) -> None:

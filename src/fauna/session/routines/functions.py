@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
 # Errors that would name a view's underlying objects: missing columns, tables and routines, and refused access to them.
 _HIDDEN_BY_VIEWS: Final = frozenset({1054, 1142, 1143, 1146, 1305, 1370})
+_WARNED: Final = "warned of a function in a historical query"
 
 
 def _at_once(found: Linked, given: list[Value]) -> Any:
@@ -47,22 +48,24 @@ def _at_once(found: Linked, given: list[Value]) -> Any:
 class _Signature(NamedTuple):
     """The signature of a call: the argument types, and the target of each output parameter (empty if there are none).
 
-    view       the schema, name and definer of the calling view, or None
-    in_policy  a row policy makes the call
+    view            the schema, name and definer of the calling view, or None
+    in_policy       a row policy makes the call
+    is_anachronism  a historical query makes the call, and the function may have had another result at that time
     """
 
     types: tuple[SqlType, ...]
     targets: tuple[Target | None, ...]
     view: tuple[str, ...] | None
     in_policy: bool
+    is_anachronism: bool
 
 
 @lru_cache(maxsize=1024)
 def _signature(text: str) -> _Signature:
-    keys, targets, view, in_policy = json.loads(text)
+    keys, targets, view, in_policy, is_anachronism = json.loads(text)
     gives_back = any(target is not None for target in targets)
     types = tuple([type_of_key(key) for key in keys])
-    return _Signature(types, tuple(targets) if gives_back else (), view and tuple(view), in_policy)
+    return _Signature(types, tuple(targets) if gives_back else (), view and tuple(view), in_policy, is_anachronism)
 
 
 def value_of(session: State, schema: str, name: str, label: str, signature: str, values: tuple[Any, ...]) -> Stored:
@@ -72,6 +75,9 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
         return python_functions.value_of(
             session.instance.functions.by_name[call_name(name)], list(zip(call.types, values, strict=True))
         )
+    if call.is_anachronism and _WARNED not in (context := current()).scratch:
+        context.scratch[_WARNED] = True
+        context.warn("FUNCTION_OF_PRESENT")
     security, before = session.security, session.security.policy_for
     try:
         if call.in_policy:

@@ -16,13 +16,14 @@ from fauna.parser import ast
 from fauna.plan.program_functions import ProgramFunction
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import exact_number, hex_to_store, holds_numbers, is_hex, shown, to_text, unrounded
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared
 from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.forms import in_form
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
 from fauna.sql.bind.variables import type_key
 from fauna.sql.routines.code import Target
-from fauna.sql.routines.stored import is_aggregate, is_varying, sets_user_variables
+from fauna.sql.routines.stored import has_changed_since, is_aggregate, is_varying, reads_tables, sets_user_variables
 from fauna.sql.runtime.declared import IN_VARIABLES, TEXTUAL
 from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 
@@ -49,10 +50,19 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     args = (_gathered if is_aggregate(function) else _arguments)(binder, node, function.parameters)
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
-    called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
+    is_anachronism = _misses_period(context, function)
+    called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets, is_anachronism)
     called = replace(called, name=VARYING_CALL) if is_varying(context.catalog, function) else called
     word = function.returns.text.lower() if function.returns is not None else ""
     return in_form(as_declared(called, word), word) if word in TEXTUAL else in_session_zone(context, called)
+
+
+def _misses_period(context: BindContext, function: Procedure) -> bool:
+    """Tell whether a call in a historical view or derived table may have another result than it had at that time."""
+    period = context.times.period
+    if period is None or context.times.of_session:
+        return False
+    return reads_tables(context.catalog, function) or has_changed_since(period.catalog, context.catalog, function)
 
 
 def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:
@@ -116,10 +126,13 @@ def _called(
     returns: SqlType,
     args: _Arguments,
     targets: Sequence[Target | None] = (),
+    is_anachronism: bool = False,
 ) -> Op:
-    """Build the call.  schema: "" for a function of the embedding program."""
+    """Build the call.  schema: "" for a function of the embedding program.  is_anachronism: see `_misses_period`."""
     in_policy = bool(binder.context.policies.applying)
-    signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy])
+    signature = json.dumps(
+        [[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy, is_anachronism]
+    )
     operation = CallbackFunction("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
     return Op(returns, True, name, args.operands, operation, deterministic=False)
 

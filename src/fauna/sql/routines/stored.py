@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Iterator, Set
 from functools import lru_cache
 from typing import Final, NamedTuple
 
@@ -54,20 +54,32 @@ def sets_user_variables(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _SETTING)
 
 
+def has_changed_since(earlier: Catalog, catalog: Catalog, function: Procedure) -> bool:
+    """Tell whether the function, or one that it calls, had another definition in an earlier catalog."""
+    for now in _with_called(catalog, function):
+        was = earlier.routine("FUNCTION", now.schema, now.name)
+        if was is None or (was.body, was.parameters, was.returns) != (now.body, now.parameters, now.returns):
+            return True
+    return False
+
+
 def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type], names: Set[str] = frozenset()) -> bool:
     """Return whether the function's body, or that of a function it calls, has a node of `kinds` or a call of `names`."""
+    summaries = (_summary_of(each.body, each.sql_mode) for each in _with_called(catalog, function))
+    return any(not doing.kinds.isdisjoint(kinds) or any(name in names for _, name in doing.calls) for doing in summaries)
+
+
+def _with_called(catalog: Catalog, function: Procedure) -> Iterator[Procedure]:
+    """Yield a function and all that it calls, directly or indirectly."""
     seen, left = {id(function)}, [function]
     while left:
         caller = left.pop()
-        doing = _summary_of(caller.body, caller.sql_mode)
-        if not doing.kinds.isdisjoint(kinds) or any(name in names for _, name in doing.calls):
-            return True
-        for schema, name in doing.calls:
+        yield caller
+        for schema, name in _summary_of(caller.body, caller.sql_mode).calls:
             called = catalog.routine("FUNCTION", schema or caller.schema, name)
             if called is not None and id(called) not in seen:
                 seen.add(id(called))
                 left.append(called)
-    return False
 
 
 class _BodySummary(NamedTuple):
