@@ -129,6 +129,7 @@ def _grouped(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[list[He
 
 def _transactions(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
     for span in (bounds.time_us,) if bounds.gtrid is None else _times_of(chains, bounds.gtrid, bounds.time_us):
+        chains.source.past.warn_of_incomplete_blocks(span[0], min(span[1], until_us))
         for found in _grouped(chains, Bounds(time_us=span), until_us):
             shards = [header.shard for header in found]
             first = found[0]
@@ -150,6 +151,8 @@ def _times_of(chains: _Chains, gtrid: str, within_us: tuple[int, int]) -> list[t
 
 def _changes(masked: Masked, chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
     """Yield the change stream's events from the first transaction within the bounds to the last."""
+    if bounds.height == Bounds().height:
+        chains.source.past.warn_of_incomplete_blocks(bounds.time_us[0], min(bounds.time_us[1], until_us))
     first_us, last_us = _LARGEST, 0
     for number, reader in enumerate(chains.readers):
         if bounds.shard[0] <= number <= bounds.shard[1]:

@@ -1,6 +1,7 @@
 """Stream positions: '<time in µs>.<n>' is the place after event n of the transaction with that time.
 
-'<time>.0' is before that transaction and after all earlier ones. Users treat a position as an opaque token.
+'<time>.0' is before that transaction and after all earlier ones. A reader between two transactions reports the end of
+the earlier one instead, which only a database with that transaction accepts. Users treat a position as an opaque token.
 """
 
 from __future__ import annotations
@@ -14,6 +15,8 @@ from fauna.errors import error
 
 NOW: Final = "now"
 START: Final = "start"
+AFTER_ALL: Final = 999_999_999_999
+"""The event number of the position at the end of a transaction."""
 EXPECTED: Final = (
     "give the position of an event, a block as shard:height, a time as '2026-11-01 12:00:00' (UTC unless it says "
     "otherwise), 'start' or 'now'"

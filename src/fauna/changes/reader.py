@@ -157,6 +157,10 @@ class _Chain:
         self.height = self.blocks.height_at(time_us - 1)
         self._next = None
 
+    def latest_us(self) -> int:
+        """Return the time of the last block taken or skipped, or 0."""
+        return self.blocks.must_get_header(self.height).time_us if self.height else 0
+
     def next(self) -> Header | None:
         if self._next is None:
             encoded = self.blocks.header(self.height + 1)
@@ -189,7 +193,7 @@ class ChangeReader:
         self._settled_us = 0
         self._definitions = TableDefinitions()
         self._pending_events: Iterator[PendingEvent] | None = None
-        self._pending_us = 0
+        self._pending_us = 0  # the time of the latest transaction that the reader has reached
         self._has_more = True
         self._must_ask = False  # the shards, whose last known times may be old
         self._visible = visible
@@ -201,9 +205,12 @@ class ChangeReader:
             self._at = self._begun = wanted = wanted if self._whole else max(wanted, Position(source.past.begins_us))
             self._must_be_complete()
             source.readers.add(self)
-            for chain in self._chains:
-                chain.place(wanted.time_us)
+            self._place(wanted.time_us)
             self._check_known(wanted, begin or "")
+            if wanted.event == position_of.AFTER_ALL:  # the transaction need not be read
+                self._at = Position(wanted.time_us + 1)
+                self._place(wanted.time_us + 1)
+            self._pending_us = max([chain.latest_us() for chain in self._chains])
             self._definitions = self._definitions_now()
             self._tables = frozenset([self._named(table) for table in tables])
         except BaseException:
@@ -223,6 +230,10 @@ class ChangeReader:
             now = shown(self._source.clock.now_us())
             raise error("WRONG_POSITION", begin, f"{shown(found.time_us)} is in the future: the current time is {now} UTC")
         return found
+
+    def _place(self, time_us: int) -> None:
+        for chain in self._chains:
+            chain.place(time_us)
 
     def _must_be_complete(self) -> None:
         begins_us = self._source.past.begins_us
@@ -260,7 +271,13 @@ class ChangeReader:
     @property
     def position(self) -> str:
         """Return the current position, which includes filtered events. A stream opened there continues where this one is."""
-        return str(self._at)
+        is_between = not self._at.event and max(self._source.past.begins_us, 1) <= self._pending_us < self._at.time_us
+        return str(Position(self._pending_us, position_of.AFTER_ALL) if is_between else self._at)
+
+    @property
+    def time_us(self) -> int:
+        """Return the time before which all events have been read."""
+        return self._at.time_us
 
     def include_acknowledged(self) -> None:
         """Make `fetch` reach every commit that has been acknowledged by now. A cluster otherwise learns of them with a delay."""

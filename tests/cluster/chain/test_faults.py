@@ -215,6 +215,12 @@ def test_history_and_streams_span_resharding():
         assert errno(client, f"SELECT * FROM accounts FOR SYSTEM_TIME AS OF {timeline.states[1][1]}") == 1525
         assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []
         assert "was removed" in str(run(client, "SELECT * FROM accounts FOR SYSTEM_TIME ALL", "SHOW WARNINGS"))
+        for sql in (
+            "SELECT COUNT(*) FROM fauna.changes",
+            "SELECT COUNT(*) FROM fauna.transactions",
+            "CALL fauna.commits(5, 'shop')",
+        ):
+            assert "has a gap" in str(run(client, sql, "SHOW WARNINGS")), sql
         for (account,) in run(client, "SELECT id FROM accounts LIMIT 5"):
             assert len(run(client, f"CALL fauna.history('shop.accounts', {account})")) == 1
         assert [row[0] for row in run(client, "CALL fauna.commits(5, 'shop')")] == ["until"]

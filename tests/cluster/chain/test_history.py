@@ -400,6 +400,18 @@ def test_a_dry_run_shows_a_conflicting_row_that_has_moved_or_was_respelled(clien
         assert [json.loads(row[5]) for row in shown if row[0] == "conflict"] == [{"id": id_, "k": k}]
 
 
+def test_a_dry_run_shows_a_row_that_changed_its_shard_once(client):
+    run(
+        client, "CREATE TABLE t (id INT PRIMARY KEY, k INT) PARTITION BY KEY (k)", "INSERT INTO t SELECT seq, seq FROM seq_1_to_8"
+    )
+    [(name,)] = run(client, "UPDATE t SET k = k + 21", "SELECT @@last_commit")
+    for kind in ("change", "conflict"):
+        shown = run(client, f"FLASHBACK TRANSACTION '{name}' DRY RUN")[2:]
+        assert [(row[0], row[3]) for row in shown] == [(kind, "UPDATE")] * 8
+        assert sorted(tuple(json.loads(row[5]).values()) for row in shown) == run(client, "SELECT * FROM t ORDER BY id")
+        run(client, "UPDATE t SET k = k + 21")
+
+
 def test_an_open_stream_returns_every_acknowledged_commit(cluster, client):
     [(position, _)] = run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "CALL fauna.changes('now', 9, 0)")
     with cluster.connect() as other:

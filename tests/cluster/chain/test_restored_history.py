@@ -55,6 +55,7 @@ def test_the_history_continues_through_two_restores(cluster, client, tmp_path):
     back_up(cluster, tmp_path / "first")
     run(client, "INSERT INTO t VALUES (99, 0, 0)")
     (omitted,) = events(client, repr(stream[-1]["position"]))
+    [(idle, _)] = run(client, f"CALL fauna.changes('{omitted['position']}', 1, 0)")
     assert len(read(tmp_path / "first", None)[0].histories) == cluster.shards, "a later run needs no copy of the ledgers"
     assert main(["backup", "verify", str(tmp_path / "first"), "--restore", "--scratch", str(tmp_path)]) == 0
     states = timeline.states
@@ -66,6 +67,7 @@ def test_the_history_continues_through_two_restores(cluster, client, tmp_path):
         assert events(new, begin)[: len(stream)] == stream
         assert run(new, "SELECT * FROM t FOR SYSTEM_TIME ALL WHERE id = 99") == []
         assert errno(new, f"CALL fauna.changes('{omitted['position']}', 1, 0)") == 1236
+        assert errno(new, f"CALL fauna.changes('{idle}', 1, 0)") == 1236
         [(made, _)] = run(new, f"CALL fauna.change_proof('{stream[-1]['position']}', {new.escape(checkpoint)})")
         proof.verify_proof(made, checkpoint)
         assert run(new, f"CALL fauna.consistency({new.escape(checkpoint)})")

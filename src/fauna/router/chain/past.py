@@ -105,7 +105,7 @@ class ClusterPast(Past):
 
     def warn_of_incomplete_blocks(self, from_us: int, until_us: int) -> None:
         for shard in self.shards():
-            shard.past.versions.warn_of_gap(INCOMPLETE_BLOCKS, max(from_us, self.begins_us), until_us)
+            shard.past.versions.warn_of_gap(INCOMPLETE_BLOCKS, from_us, until_us)
 
     def step_ending_at(self, time_us: int) -> ReshardingStep | None:
         if time_us <= self.begins_us:  # the step may have removed a shard, and with it a part of its blocks

@@ -67,7 +67,7 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         conflicts = [undo for undo in distinct if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
-        preview = previewed(statement.mode, (_difference(session, own, undo) for undo in reversed(distinct)))
+        preview = previewed(statement.mode, _differences(session, own, distinct[::-1]))
         if conflicts:
             return finish(session, 0, preview)
         for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
@@ -155,6 +155,22 @@ def _holder(session: State, transaction: Transaction, undo: Undo) -> tuple[int, 
         for row in transaction.writer(shard).query(sql, (undo.key,), (), inline=False).fetch(1):
             return shard, list(row[1:])
     return None
+
+
+def _differences(session: State, transaction: Transaction, undone: Sequence[Undo]) -> Iterator[Difference]:
+    """Yield one difference for each row. A row that has moved to another shard has an undo on both."""
+    halves: dict[object, list[Undo]] = {}
+    for undo in undone:
+        key = [undo.columns.index(each.physical) for each in key_columns(undo.table)]
+        row = undo.expected or undo.wanted or ()
+        halves.setdefault((undo.table.id, *[row[at] for at in key]) if key else id(undo), []).append(undo)
+    for undos in halves.values():
+        found = [_difference(session, transaction, undo) for undo in undos]
+        removed, inserted = [each for each in found if not each.restored], [each for each in found if not each.expected]
+        if len(found) == 2 and removed and inserted and undos[0].shard != undos[1].shard:
+            yield removed[0]._replace(current=removed[0].current or inserted[0].current, restored=inserted[0].restored)
+        else:
+            yield from found
 
 
 def _difference(session: State, transaction: Transaction, undo: Undo) -> Difference:
