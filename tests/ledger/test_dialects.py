@@ -62,6 +62,10 @@ SCRIPTS = {
         "CREATE TABLE u (a INT);; ALTER TABLE u ADD CHECK (a > 0)",
         "SELECT constraint_name FROM information_schema.check_constraints WHERE constraint_schema = 'd'",
     ),
+    "the names of checks in a new table": (
+        "DO 0;; CREATE TABLE u (a INT, b INT CHECK (b > 0), CHECK (a > 0))",
+        "SELECT constraint_name FROM information_schema.check_constraints WHERE constraint_schema = 'd' ORDER BY 1",
+    ),
     "a view whose table returns": (
         "CREATE TABLE b (a INT); CREATE VIEW v AS SELECT a FROM b; DROP TABLE b;; CREATE TABLE b (a INT)", "SELECT * FROM v"
     ),
@@ -75,6 +79,18 @@ def test_a_promoted_ledger_answers_as_the_source(source: Server, name: str, is_c
     first, _, rest = script.partition(";;") if is_copied else ("", "", script)
     with promoted(source, first, rest) as ledger:
         assert [outcome(ledger, each) for each in statements] == [outcome(source, each) for each in statements]
+
+
+@only_mysql
+@pytest.mark.parametrize("is_copied", [True, False], ids=["copied", "logged"])
+def test_generated_columns_round_fractions_of_a_second(source: Server, is_copied: bool) -> None:
+    script = """CREATE TABLE t (d DATETIME(6), j JSON, s DATETIME AS (d) STORED, m DATETIME(3) AS (d + INTERVAL 1 DAY),
+        v DATETIME AS (j->>'$.t'), w TIME AS (CAST(d AS TIME(6))), k DATETIME AS (s), KEY (v));
+        INSERT INTO t (d, j) VALUES ('2020-01-01 10:00:00.7777', '{"t": "2020-01-01 23:59:59.7"}')"""
+    statements = "INSERT INTO t (d) VALUES ('2021-01-01 23:59:59.9999')", "SELECT s, m, v, w, k FROM t ORDER BY d"
+    with promoted(source, script * is_copied, script * (not is_copied) + ";; ALTER TABLE t MODIFY j JSON FIRST") as ledger:
+        assert [outcome(ledger, each) for each in statements] == [outcome(source, each) for each in statements]
+        assert "earlier release" not in str(ledger.query("CHECK TABLE d.t"))
 
 
 @only_mysql
@@ -270,7 +286,7 @@ def test_timestamps_after_2038(pair: Pair, zone: str) -> None:
 @pytest.mark.parametrize(
     "script",
     ["SET sql_log_bin = 0; UPDATE a SET note = 1; SET sql_log_bin = 1",
-     "ALTER TABLE a ADD r DOUBLE DEFAULT (RAND())", "DROP TABLE b; CREATE TABLE b SELECT 100 - n AS n FROM a"],
+     "ALTER TABLE a ADD r DATETIME(6) DEFAULT NOW(6)", "DROP TABLE b; CREATE TABLE b SELECT 100 - n AS n FROM a"],
 )  # fmt: skip
 def test_no_instant_of_the_history_has_a_wrong_sum(source: Server, script: str) -> None:
     transfer = "BEGIN; UPDATE a SET n = n - 1; UPDATE b SET n = n + 1; COMMIT;"
@@ -287,6 +303,10 @@ def test_no_instant_of_the_history_has_a_wrong_sum(source: Server, script: str) 
         pair.follow(transfer)
         found = sums(pair.ledger)
         assert set(found) == {((100,),), 1525, 1146} and found[-2:] == [((100,),)] * 2
+        with closing(pair.ledger.connect()) as connection:
+            for clause, errnos in [("ALL", {1525}), ("BETWEEN NOW(6) AND NOW(6)", set())] * 2:
+                ask(connection, f"SELECT * FROM d.a FOR SYSTEM_TIME {clause}")
+                assert {row[1] for row in ask(connection, "SHOW WARNINGS")} == errnos
         pair.ledger.stop()
         with faunadb.start("--promote", data=pair.ledger.directory) as server:
             assert sums(server)[: len(found)] == found
@@ -343,6 +363,9 @@ def test_a_source_that_becomes_a_replica_without_logging_stops_the_ledger(pair: 
             assert "does not log what it applies" in pair.stopped()
         finally:
             run(pair.source, "STOP SLAVE; RESET SLAVE ALL")
+    run(pair.source, "SET sql_log_bin = 0; CREATE TABLE replicated (n INT)")
+    pair.ledger.restart()
+    pair.must_be_equal()
 
 
 @pytest.mark.parametrize(

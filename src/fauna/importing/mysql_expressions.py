@@ -14,6 +14,12 @@ _GENERATED: Final = re.compile(r"^\s*(`_*`)[^\n]* GENERATED ALWAYS AS \(", re.MU
 _CONVERTING: Final = re.compile(
     r"^\s*`_*` (?:\w*int|decimal|float|double|date|time|year)[^\n]* GENERATED ALWAYS AS \([^\n]*", re.MULTILINE
 )
+_TIME_COLUMN: Final = re.compile(
+    r"^\s*(`_*`) (datetime|timestamp|time)(?:\((\d)\))?(?= |,|$)( GENERATED ALWAYS AS \()?", re.MULTILINE
+)
+_QUOTED_NAME: Final = re.compile(r"`_*`")
+_CALL: Final = re.compile(r"\w\(|[.']|microsecond")  # whatever may bring a fraction that the columns lack
+_DIGITS_MAX: Final = 6
 _EXPRESSION: Final = re.compile(
     r"\b(?:ALWAYS AS|CHECK|DEFAULT) \((?!json_valid\(`_*`\)\))|\bDEFAULT (?!current_timestamp)\w+\(|\bKEY [^\n]*[(,]\(",
     re.IGNORECASE,
@@ -57,6 +63,24 @@ def with_json_columns(table: str) -> str:
     typed = replaced(table, _CONVERTING, lambda found: with_json_types(table[slice(*found.span())]))
     mask = masked(typed)
     return _cast_to_json(typed, [(start, end) for start, end in _extractions(mask) if mask.startswith((" in ", " not in "), end)])
+
+
+def with_rounded_times(table: str) -> str:
+    """Make generated columns round the fraction of a second that their type lacks, as MySQL does; FaunaDB would cut it.
+
+    MariaDB cannot index the result, so it is not for a cluster."""
+    mask = masked(table)
+    scales = {table[slice(*found.span(1))]: int(found[3] or 0) for found in _TIME_COLUMN.finditer(mask)}
+    for found in reversed(list(_TIME_COLUMN.finditer(mask))):
+        if not found[4]:
+            continue
+        start, end, scale = found.end(), group_end(mask, found.end() - 1) - 1, int(found[3] or 0)
+        names = [table[slice(*each.span())] for each in _QUOTED_NAME.finditer(mask, start, end)]
+        keeps_scale = all(scales.get(name, _DIGITS_MAX) <= scale for name in names) and not _CALL.search(mask, start, end)
+        if scale < _DIGITS_MAX and not keeps_scale:
+            kind = "time" if found[2] == "time" else "datetime"
+            table = f"{table[:start]}round(cast({table[start:end]} as {kind}({_DIGITS_MAX})),{scale}){table[end:]}"
+    return table
 
 
 def difference_notes(definition: str) -> list[str]:

@@ -10,7 +10,13 @@ from typing import Final
 
 from fauna.exporting.programs import Program
 from fauna.importing.default_collations import with_default_collation
-from fauna.importing.mysql_expressions import is_other_dialect, with_json_columns, with_json_types, with_mysql_tokens
+from fauna.importing.mysql_expressions import (
+    is_other_dialect,
+    with_json_columns,
+    with_json_types,
+    with_mysql_tokens,
+    with_rounded_times,
+)
 from fauna.parser import ast
 from fauna.parser.trees import walk
 
@@ -22,7 +28,7 @@ _IN_PROGRAMS: Final = re.compile(rf"{_IN_EXPRESSIONS.pattern}|\b(?:CHARSET|CHARA
 
 def adapted_table(definition: str, version: str) -> str:
     definition = with_default_collation(definition, version, lambda scope: None)
-    return definition if "MariaDB" in version else with_json_columns(definition)
+    return definition if "MariaDB" in version else with_rounded_times(with_json_columns(definition))
 
 
 def adapted_program(program: Program, version: str, database_collation: str) -> Program:
@@ -39,10 +45,16 @@ def adapted_program(program: Program, version: str, database_collation: str) -> 
 
 def may_need_adaptation(statement: ast.Statement, words: str, version: str, *, is_program: bool) -> bool:
     """Tell whether a logged statement may mean something else here. `words` is its masked text in upper case."""
+    if "MariaDB" not in version and any(map(_is_generated_time, walk(statement))):
+        return True
     is_respelled = "MariaDB" in version and "JSON_" in words and bool(_BOOLEAN.search(words))
     if is_respelled or is_other_dialect(version) and (_IN_PROGRAMS if is_program else _IN_EXPRESSIONS).search(words):
         return is_program or any(map(_has_expression, walk(statement)))
     return False
+
+
+def _is_generated_time(node: object) -> bool:
+    return isinstance(node, ast.ColumnDef) and node.generated is not None and "TIME" in node.type.name.upper()
 
 
 def _has_expression(node: object) -> bool:

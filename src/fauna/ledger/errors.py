@@ -9,6 +9,10 @@ class CannotFollow(FaunaError):
     """A problem that stops the ledger until an operator has solved it."""
 
 
+class ChangesLost(CannotFollow):
+    """A setting with which the source does not log all changes. Only a new copy can continue after it."""
+
+
 class RowsRefused(CannotFollow):
     """Copied rows that break their table's definition. If another table had its name at that moment, a new copy succeeds."""
 

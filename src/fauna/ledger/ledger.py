@@ -20,9 +20,9 @@ from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
 from fauna.ledger.applier import Applier, fingerprint
 from fauna.ledger.drift import differing
-from fauna.ledger.errors import CannotFollow, Closing, OtherGeneratedValue, RowsRefused
+from fauna.ledger.errors import CannotFollow, ChangesLost, Closing, OtherGeneratedValue, RowsRefused
 from fauna.ledger.generated_columns import promotion_obstacle, stored_generated
-from fauna.ledger.preflight import UNLOGGED_REPLICA, hidden_notes, reserved_databases, server_problems
+from fauna.ledger.preflight import LOSES_CHANGES, UNLOGGED_REPLICA, hidden_notes, reserved_databases, server_problems
 from fauna.ledger.programs import disable_finished_events, has_enabled_events
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
@@ -150,6 +150,8 @@ class Ledger:
             log.warning("following %s was interrupted; retrying: %s", shown(self._address), problem)
             self._error, self._phase = (errno, str(problem)), CONNECTING
         else:
+            if isinstance(problem, ChangesLost):
+                self._start_over()
             self._error, self._phase = (errno, f"{problem} ({_ADVICE})"), STOPPED
             is_bug = not isinstance(problem, FaunaError)
             log.error("the ledger stopped after the position '%s': %s", self._position, self._error[1], exc_info=is_bug)
@@ -202,7 +204,7 @@ class Ledger:
 
     def _must_be_followable(self, source: Source) -> None:
         if problems := list(server_problems(source, self._state, promotes=self._options.promote)):
-            raise CannotFollow("; ".join(problems))
+            raise (CannotFollow if LOSES_CHANGES.isdisjoint(problems) else ChangesLost)("; ".join(problems))
 
     def _warn_of_reserved(self, source: Source) -> None:
         for note in reserved_databases(source, self._state):
@@ -224,7 +226,7 @@ class Ledger:
                 self._head, self._polled_s = source.position(), time.monotonic()
                 self._target.sync()
                 if not source.logs_replicated and source.is_replicating():
-                    raise CannotFollow(UNLOGGED_REPLICA)
+                    raise ChangesLost(UNLOGGED_REPLICA)
             applier.apply(event)
             if applier.group is None:
                 self._publish()

@@ -26,6 +26,10 @@ _RESERVED_IN_USE: Final = (
     "WHERE table_schema = 'sys' AND table_type <> 'VIEW' AND table_name <> 'sys_config'"
 )
 UNLOGGED_REPLICA: Final = "the server is a replica that does not log what it applies; restart with --log-slave-updates"
+_FILTERED: Final = "the binlog is filtered; remove binlog_do_db and binlog_ignore_db"
+_NOT_LOGGING: Final = "log_bin is OFF; restart with --log-bin"
+LOSES_CHANGES: Final = frozenset({UNLOGGED_REPLICA, _FILTERED, _NOT_LOGGING})
+"""The problems with which the source's binlog lacks changes, and has no trace of them."""
 _PARTIAL_REVOKE: Final = re.compile(r"REVOKE SELECT\b[^`]* ON `((?:[^`]|``)+)`\.\* FROM ")
 _GLOBAL_GRANT: Final = re.compile(r"GRANT (.+?) ON \*\.\* TO ")
 
@@ -45,7 +49,7 @@ def server_problems(source: Source, state: State, *, promotes: bool) -> Iterator
         return
     for name, wanted in _REQUIRED.items():
         if variables.get(name, wanted) != wanted:
-            yield f"{name} is {variables[name]}; " + ("restart with --log-bin" if name == "log_bin" else f"set it to '{wanted}'")
+            yield _NOT_LOGGING if name == "log_bin" else f"{name} is {variables[name]}; set it to '{wanted}'"
     if variables["lower_case_table_names"] != "0":
         yield "lower_case_table_names is not 0, but table names are case-sensitive in FaunaDB"
     grants = [line for (line,) in source.rows("SHOW GRANTS")]
@@ -57,7 +61,7 @@ def server_problems(source: Source, state: State, *, promotes: bool) -> Iterator
             yield f"SELECT on the database {database} is revoked from the account; grant it, or use --ignore '{database}.*'"
     is_renamed = not source.is_mariadb and not source.version.startswith(("8.0.", "8.1."))
     if any(row[2] or row[3] for row in source.rows("SHOW BINARY LOG STATUS" if is_renamed else "SHOW MASTER STATUS")):
-        yield "the binlog is filtered; remove binlog_do_db and binlog_ignore_db"
+        yield _FILTERED
     if not source.logs_replicated and (source.is_replicating() or variables.get("wsrep_on") == "ON"):
         yield UNLOGGED_REPLICA
 

@@ -108,7 +108,8 @@ class StatementApplier:
             self._mark_stale(names, reason)
             return
         compare = None
-        if not is_inexact and (has_fragile_text(query, statement) or not is_trusted(statement, names, self._target.catalog)):
+        is_certain = is_trusted(statement, names, self._target.catalog, is_mariadb=query.is_mariadb)
+        if not is_inexact and (has_fragile_text(query, statement) or not is_certain):
             compare = self._prepare_comparison(names, self._drafted(text) if isinstance(statement, ast.CreateTable) else None)
             self._parsed(query, text)  # restores the statement's settings
         if reason := self._run(query, text, statement, names, record, is_inexact, compare):

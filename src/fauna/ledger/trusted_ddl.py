@@ -6,6 +6,7 @@ ALTER TABLE that copies a MariaDB table ignores DROP CONSTRAINT of a foreign key
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from fauna.catalog.schema import Catalog, Relation, Table
@@ -15,6 +16,8 @@ from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sqltypes import Kind
 
+_FRACTION_OF_SECOND: Final = re.compile(r":\d\d\.\d")
+_GENERATED_KEY: Final = "my_row_id"  # MySQL keeps its invisible primary key in the first place
 _OF_COLUMNS: Final = (ast.AddColumn, ast.ChangeColumn, ast.RenameColumn, ast.AlterColumnDefault, ast.DropColumn)
 _ALONE: Final = (ast.AddColumn, ast.AddKey, ast.AddForeignKey, ast.AddCheck, ast.DropForeignKey, ast.EnableKeys)
 _ALONE_WITHOUT_FOREIGN_KEYS: Final = (
@@ -23,8 +26,10 @@ _ALONE_WITHOUT_FOREIGN_KEYS: Final = (
 )  # fmt: skip
 
 
-def is_trusted(statement: ast.Statement, names: set[Name], catalog: Catalog) -> bool:
+def is_trusted(statement: ast.Statement, names: set[Name], catalog: Catalog, *, is_mariadb: bool) -> bool:
     """Return whether the result of a statement on these objects need not be compared with the source's."""
+    if not is_mariadb and any(_differs_on_mysql(node, names, catalog) for node in walk(statement)):
+        return False
     if isinstance(statement, ast.RenameTable):
         return len({database for database, _ in names}) == 1 or not _foreign_key_columns(names, catalog)
     if not isinstance(statement, ast.AlterTable):
@@ -38,6 +43,18 @@ def is_trusted(statement: ast.Statement, names: set[Name], catalog: Catalog) -> 
         return True
     alone = _ALONE if in_keys else _ALONE + _ALONE_WITHOUT_FOREIGN_KEYS
     return len(statement.actions) == 1 and isinstance(statement.actions[0], alone)
+
+
+def _differs_on_mysql(node: object, names: set[Name], catalog: Catalog) -> bool:
+    """Tell whether MySQL may name a check, keep a foreign key's index, place a column or round a default in another way."""
+    if isinstance(node, ast.ColumnDef):
+        return _FRACTION_OF_SECOND.search(node.default_text) is not None
+    if isinstance(node, ast.AddKey):
+        return bool(_foreign_key_columns(names, catalog))
+    if isinstance(node, (ast.AddColumn, ast.ChangeColumn)):
+        tables = [catalog.relation(*name) for name in names]
+        return node.first and any(isinstance(table, Table) and table.column(_GENERATED_KEY) for table in tables)
+    return isinstance(node, ast.CheckClause)
 
 
 def _may_get_default(table: Relation | None) -> bool:

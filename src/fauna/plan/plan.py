@@ -22,6 +22,7 @@ class Moment:
     make     builds its text from a run's arguments; None if `statement` computes it
     version  the catalog version that the plan was made for; None for any
     tables   the ids of the tables that are read as of this time
+    ranged   the ids of those that are read over the range which ends at this time; its START is the preceding moment
     """
 
     kind: MomentKind
@@ -30,6 +31,7 @@ class Moment:
     statement: ShardStatement | None = None
     version: int | None = None
     tables: tuple[int, ...] = ()
+    ranged: tuple[int, ...] = ()
 
 
 Plan = QueryPlan | InsertPlan | UpdatePlan | RowwiseUpdatePlan | DeletePlan | RowwiseDeletePlan

@@ -50,6 +50,7 @@ class Statement:
     constants_by_row  it is planned so that an invalid constant fails only when a row needs it
     times             the points in time that it names
     past_states       the tables that it reads, each with its AS OF time
+    past_ranges       the tables that it reads over a range of time, each with the range's start and end
     fetch_stats       collects the fetches from several shards, for EXPLAIN ANALYZE
     used              the tables of the enclosing statements, by database and name
     writes            it, or an enclosing statement, is a write that calls functions or fires triggers
@@ -74,7 +75,7 @@ class Statement:
         "calls", "constants_by_row", "has_context", "inline", "note", "fetch_stats", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
         "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects", "definitions",
-        "lax_sources", "bodies_wrote", "body_plans",
+        "lax_sources", "bodies_wrote", "body_plans", "past_ranges",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -87,6 +88,7 @@ class Statement:
         self.body_plans: dict[tuple[str, int], tuple[bool, bool]] | None = None
         self.times: list[int | None] = []
         self.past_states: list[tuple[int, int]] = []
+        self.past_ranges: tuple[tuple[int, int, int], ...] = ()
         self.fetch_stats: list[Fetched] | None = None
         self.taken: dict[str, str] | None = None
         self.note: object | None = None

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from fauna.catalog.lineage import Fate, dropped, present_table
 from fauna.catalog.schema import Catalog, Table
-from fauna.catalog.sqlite.row_versions import Layout
+from fauna.catalog.sqlite.row_versions import CURRENT, Layout
 from fauna.clock import shown
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
@@ -81,6 +81,10 @@ class SessionPastReader:
             self._past.check_kept(table_id, us)
             self._session.statement.past_states.append((table_id, us))
 
+    def note_ranges(self, moments: Sequence[Moment]) -> None:
+        if self._args is not None:
+            self._session.statement.past_ranges = _ranges(moments, self.times)
+
 
 def dropped_with_policies(session: State) -> Sequence[Table]:
     """Return the dropped tables whose row policies still protect their history.  MustMove on the event loop."""
@@ -121,6 +125,7 @@ def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Store
             if times is not None:
                 session.statement.times = times
                 session.statement.past_states += _states(cached.moments, times)
+                session.statement.past_ranges = _ranges(cached.moments, times)
                 return cached.plan
     return None
 
@@ -128,6 +133,23 @@ def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Store
 def _states(moments: Sequence[Moment], times: Sequence[int | None]) -> list[tuple[int, int]]:
     """Return the tables that are read as of a point in time, each with that time."""
     return [(table, us) for moment, us in zip(moments, times, strict=True) if us is not None for table in moment.tables]
+
+
+def _ranges(moments: Sequence[Moment], times: Sequence[int | None]) -> tuple[tuple[int, int, int], ...]:
+    """Return the tables that are read over a range, each with its start and end."""
+    return tuple([
+        (table, (times[place - 1] or 0) if moment.kind == "END" else 0, times[place] or CURRENT)
+        for place, moment in enumerate(moments) for table in moment.ranged
+    ])  # fmt: skip
+
+
+def warn_of_gaps(session: State) -> None:
+    """Add warning 1525 if one of the `Statement.past_ranges` overlaps a gap. A cluster's version tables do so themselves."""
+    past = session.instance.past
+    for table, from_us, until_us in session.statement.past_ranges:
+        assert past is not None
+        if (gap := past.gaps.first(table, from_us, until_us)) is not None:
+            gap.warn()
 
 
 def must_be_kept(session: State, states: Sequence[tuple[int, int]]) -> None:

@@ -18,6 +18,7 @@ from fauna.session.instance.instance import Instance
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sql.convert.timestamp import timestamp_to_utc
+from fauna.txn.history_gaps import Gaps
 
 FOREVER = (1 << 63) - 1
 
@@ -58,6 +59,7 @@ class RecordedPast:
     def __init__(self, node: Instance) -> None:
         self.instance = node
         self.behind = False
+        self.gaps = Gaps()
         self.caught_up: list[int] = []
         self._catalogs: list[tuple[int, Catalog]] = []
         self._layouts: dict[int, list[RecordedLayout]] = {}

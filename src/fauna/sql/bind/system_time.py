@@ -31,7 +31,7 @@ from fauna.sql.bind.later_types import in_later_type
 from fauna.sql.bind.required_privileges import PSEUDO_NUMBER
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.security_barrier import without_warnings
-from fauna.sql.bind.times import PastReader, Period
+from fauna.sql.bind.times import PastReader, Period, PeriodKind
 from fauna.sqltypes import BIGINT_TYPE, CHARS, TEMPORAL, Kind, SqlType, datetime_type
 
 IDS_MAX: Final = 64
@@ -52,14 +52,14 @@ def bind_period(context: BindContext, clause: ast.SystemTime, bind_query: BindQu
         raise unsupported("FOR SYSTEM_TIME")
     if clause.kind == "ALL":
         _, until, catalog = _taken(context, past, Moment("NOW", context.scope.time_zone))
-        return Period("ALL", (), until, catalog, context.needed, context.policies.subject)
+        return _period(context, "ALL", (), until, catalog)
     assert clause.start is not None
     if clause.kind == "AS OF":
         return _as_of(context, past, _moment(context, clause.start, "POINT", bind_query))
     assert clause.end is not None
     first = _start(context, past, _moment(context, clause.start, "START", bind_query))
     last, until, catalog = _taken(context, past, _moment(context, clause.end, "END", bind_query))
-    return Period(clause.kind, (first, last), until, catalog, context.needed, context.policies.subject)
+    return _period(context, clause.kind, (first, last), until, catalog)
 
 
 def session_period(context: BindContext) -> Period:
@@ -73,7 +73,12 @@ def session_period(context: BindContext) -> Period:
 
 def _as_of(context: BindContext, past: PastReader, moment: Moment) -> Period:
     time, until, catalog = _taken(context, past, moment)
-    return Period("AS OF", (time,), until, catalog, context.needed, context.policies.subject)
+    return _period(context, "AS OF", (time,), until, catalog)
+
+
+def _period(context: BindContext, kind: PeriodKind, times: tuple[SessionValue, ...], until: int, catalog: Catalog) -> Period:
+    """Return the period that ends at the latest moment."""
+    return Period(kind, times, until, catalog, context.needed, context.policies.subject, len(context.times.moments) - 1)
 
 
 def _start(context: BindContext, past: PastReader, moment: Moment) -> SessionValue:
@@ -191,10 +196,16 @@ def known_to_policies(node: Typed, columns: Sequence[tuple[str, Typed]]) -> Type
 def _note_read(context: BindContext, past: PastReader, table: Table, period: Period) -> None:
     """Check that the table's history at the period's time is retained, and record the check for later runs of the plan."""
     past.check_kept(table.id, period.until)
-    number = int(period.times[0].name.removeprefix("moment:"))
-    moment = context.times.moments[number]
+    moment = context.times.moments[period.last]
     if table.id not in moment.tables:
-        context.times.moments[number] = replace(moment, tables=(*moment.tables, table.id))
+        context.times.moments[period.last] = replace(moment, tables=(*moment.tables, table.id))
+
+
+def _note_range(context: BindContext, past: PastReader, lineage: Sequence[Table], period: Period) -> None:
+    """Record the tables whose gaps each run of the plan must warn of."""
+    moment = context.times.moments[period.last]
+    context.times.moments[period.last] = replace(moment, ranged=(*moment.ranged, *[each.id for each in lineage]))
+    past.note_ranges(context.times.moments)
 
 
 def _versions(
@@ -204,7 +215,10 @@ def _versions(
     assert past is not None
     times = [(column, _time_of(column)) for column in pseudo]
     lineage = list(_with_earlier_ids(past, table, period))
-    added = {} if period.kind == "AS OF" else _columns_as_added(past, lineage, period)
+    added: dict[int, Column] = {}
+    if period.kind != "AS OF":
+        added = _columns_as_added(past, lineage, period)
+        _note_range(context, past, lineage, period)
     for known in lineage:
         for layout in _layouts_in(past.layouts(known.id), period):
             values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout, added)

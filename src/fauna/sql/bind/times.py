@@ -14,6 +14,8 @@ from fauna.ir.expressions import SessionValue
 from fauna.plan.plan import Moment
 from fauna.sql.bind.required_privileges import PrivilegeCollector
 
+PeriodKind = Literal["AS OF", "BETWEEN", "FROM", "ALL"]
+
 
 class PastReader(Protocol):
     """Access to history for binding, with the arguments of the current run.  Each moment of the statement is requested once,
@@ -40,6 +42,10 @@ class PastReader(Protocol):
         """Raise error 1525 if the table's history at that time is no longer retained."""
         ...
 
+    def note_ranges(self, moments: Sequence[Moment]) -> None:
+        """Register the tables that these moments read over a range."""
+        ...
+
 
 @dataclass(frozen=True, slots=True)
 class Period:
@@ -50,14 +56,16 @@ class Period:
     catalog  the catalog at the end
     asker    collects the privileges required of the account that chose the time, which may be the reader of a view
     subject  that account for row policies; None sees all rows
+    last     the number of the moment at which it ends
     """
 
-    kind: Literal["AS OF", "BETWEEN", "FROM", "ALL"]
+    kind: PeriodKind
     times: tuple[SessionValue, ...]
     until: int
     catalog: Catalog
     asker: PrivilegeCollector
     subject: Subject | None
+    last: int
 
 
 @dataclass(slots=True)
