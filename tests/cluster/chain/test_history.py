@@ -340,6 +340,16 @@ def test_verify_names_rows_that_were_changed_without_the_binlog(cluster, client)
     ]
 
 
+def test_verify_reports_a_missing_column_and_refuses_an_unknown_table(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}")
+    assert [errno(client, f"CALL fauna.verify('{name}')") for name in ("shop.T", "shop", "other.t")] == [1105] * 3
+    until(lambda: not problems(client), "the table is still being altered")
+    with behind_the_back(cluster, "node2") as server:
+        run(server, "ALTER TABLE shop.t RENAME COLUMN n TO m")
+    found = run(client, "CALL fauna.verify('t')")
+    assert [(row[0], row[4], row[6][:5]) for row in found if "cannot read" in row[6]] == [("finding", "shop.t", "node2")]
+
+
 def test_a_prepared_xa_transaction_has_the_time_of_its_commit(cluster, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)")
     with cluster.connect(database="shop") as other:

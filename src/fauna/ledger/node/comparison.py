@@ -31,6 +31,7 @@ from fauna.shard.sqlite.connection import open_connection
 
 _FINDINGS_MAX: Final = 100
 _CATCH_UP_S_MAX: Final = 60.0
+_UNREADABLE: Final = frozenset({1030, 1033, 1034, 1054, 1146, 1712, 1877, 1932})  # a table or a column is missing or damaged
 _SCRATCH: Final = """BEGIN; CREATE TABLE sealed (name, id, width, hash, PRIMARY KEY (name, id)) WITHOUT ROWID;
     CREATE TABLE changed (name, key, PRIMARY KEY (name, key)) WITHOUT ROWID; CREATE TABLE seen (id INTEGER PRIMARY KEY)"""
 
@@ -94,9 +95,14 @@ class Comparison:
             self._await(value_of(link, "SELECT @@gtid_binlog_pos"))
             self._note_changed_rows(forms, head.height)
             for form in forms.values():
-                reason = "it is being altered or copied" if self._is_changing(form, head.time_us) else self._compare(link, form)
-                if reason:
-                    self._notes.append(f"{_name(form.table)} was not compared with the server: {reason}")
+                problem = self._compare(link, form, head.time_us)
+                if getattr(problem, "errno", 0) in _UNREADABLE:  # DDL that the ledger has not sealed yet can explain it
+                    self._await(value_of(link, "SELECT @@gtid_binlog_pos"))
+                    problem = self._compare(link, form, head.time_us)
+                if getattr(problem, "errno", 0) in _UNREADABLE:
+                    self._found(0, _name(form.table), "", f"the server cannot read the table as the chain defines it: {problem}")
+                elif problem is not None:
+                    self._notes.append(f"{_name(form.table)} was not compared with the server: {problem}")
                 link.run("ROLLBACK TO no_tables")  # lets DDL on the table proceed
 
     def _await(self, position: str) -> None:
@@ -126,8 +132,10 @@ class Comparison:
                     key = encode_row([row[at] for at in places[change.table]])
                     self._scratch.execute("INSERT OR IGNORE INTO changed VALUES (?, ?)", (change.table, key))
 
-    def _compare(self, link: ServerLink, form: LedgerTable) -> str:
-        """Compare a table, and return why that was impossible, or ''."""
+    def _compare(self, link: ServerLink, form: LedgerTable, since_us: int) -> FaunaError | None:
+        """Compare a table, or return why that is impossible."""
+        if self._is_changing(form, since_us):
+            return FaunaError("it is being altered or copied")
         raws = link.raw_rows(form.server_query, stored=True)
         try:
             for row, what in self._differences(form, raws):
@@ -137,8 +145,8 @@ class Comparison:
         except FaunaError as problem:
             for _ in raws:
                 self._proceed()
-            return str(problem)
-        return ""
+            return problem
+        return None
 
     def _differences(self, form: LedgerTable, raws: Iterator[list[bytes | None]]) -> Iterator[tuple[Any, str]]:
         self._scratch.execute("DELETE FROM seen")

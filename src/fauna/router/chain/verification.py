@@ -14,7 +14,7 @@ from fauna.cluster.peer_client import Unreachable
 from fauna.errors import error
 from fauna.router.chain.ledgers import ShardLedgers, Stop, raise_if_stopped
 from fauna.router.chain.past import ClusterPast
-from fauna.verification.findings import Finding, Report, ShardReport
+from fauna.verification.findings import CannotVerify, Finding, Report, ShardReport
 
 _LEDGER_START_S: Final = 15
 _AGAIN_S: Final = 0.2
@@ -24,6 +24,8 @@ def verify(past: ClusterPast, table: str, is_stopped: Callable[[], bool]) -> Rep
     stop: Stop = lambda: error("QUERY_INTERRUPTED") if is_stopped() else None  # noqa: E731
     report, now_us = Report(), past.now_us()
     past.settle(now_us, stop)
+    if table and table not in [f"{each.schema}.{each.name}" for each in past.catalog_at(now_us).tables()]:
+        raise CannotVerify(f"there is no table {table}")
     for ledgers in [shard.ledgers for shard in past.shards()]:
         members = sorted(ledgers.members())
         with ThreadPoolExecutor(len(members), "fauna-verify") as threads:
