@@ -113,6 +113,30 @@ def test_the_default_collations_of_a_session(pair: Pair, chosen: str) -> None:
 
 
 @only_mysql
+def test_ddl_in_a_versioned_comment(pair: Pair) -> None:
+    pair.follow("CREATE TABLE t (n INT); CREATE TABLE u (n INT); CREATE TABLE v (n INT); INSERT INTO t VALUES (1)")
+    for sql in (
+        "/*!80000 ALTER TABLE t ADD m INT DEFAULT 5 */",
+        "/*!50700 TRUNCATE t*/",
+        "RENAME TABLE u TO w /*!80000 , v TO u */",
+    ):
+        pair.follow(sql, copies=True)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("system_zone", ["America/New_York", "Asia/Kolkata"])
+def test_events_keep_the_system_zone_of_the_source(system_zone: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TZ", system_zone)
+    with start_source() as source:
+        monkeypatch.setenv("TZ", "UTC")
+        reset(source)
+        event = "CREATE EVENT {} ON SCHEDULE AT NOW() + INTERVAL {} DO DO 0"
+        with promoted(source, event.format("soon", "1 HOUR"), event.format("later", "6 MONTH")) as ledger:
+            query = "SELECT name, execute_at, status FROM mysql.event ORDER BY name"
+            assert ledger.query(query) == source.query(query) and "another time_zone" in "".join(ledger.output)
+
+
+@only_mysql
 def test_every_character_of_gb18030(pair: Pair) -> None:
     points = [point for point in range(0x21, 0x10400) if not 0xD800 <= point < 0xE000]
     pair.follow("CREATE TABLE g (a TEXT, c CHAR(3), e ENUM('模式', '女')) CHARSET gb18030", copies=True)

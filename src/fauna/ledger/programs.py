@@ -13,6 +13,7 @@ from fauna.importing.definitions import make, run_in_dependency_order
 from fauna.ledger.definitions import qualified
 from fauna.ledger.dialects import VIEW, adapted_program
 from fauna.ledger.source import Source
+from fauna.ledger.system_zone import source_zone
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 
@@ -31,7 +32,9 @@ def read_programs(source: Source, database: str, collation: str, views: list[str
             if problem.errno != _RECURSIVE_VIEW:
                 raise
             left_out.append(f"{VIEW} {database}.{name}: {problem.message}")
-    return [adapted_program(each._replace(text=source.as_executed(each.text)), source.version, collation) for each in found]
+    zones = {name: source_zone(source, name) for name in {each.time_zone for each in found}}
+    found = [each._replace(text=source.as_executed(each.text), time_zone=zones[each.time_zone]) for each in found]
+    return [adapted_program(each, source.version, collation) for each in found]
 
 
 def disable_finished_events(source: Source, target: Target) -> None:

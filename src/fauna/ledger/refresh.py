@@ -23,7 +23,7 @@ from fauna.ledger.programs import read_programs, replace_programs
 from fauna.ledger.row_copy import copy_rows, source_batches
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State, listed
-from fauna.ledger.table_writer import raise_counter, set_sequence
+from fauna.ledger.table_writer import VIOLATIONS, raise_counter, set_sequence
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 from fauna.progress import Progress
@@ -192,11 +192,11 @@ class Refresh:
 
         try:
             copy_rows(self._target, table, source_batches(self._source, table), inserted)
+        except (UniqueViolation, NotNullViolation) as problem:
+            advice = "run CHECK TABLE on the source, and look for a collation that the ledger has replaced"
+            raise RowsRefused(f"the rows of {listed([name])} violate {VIOLATIONS[type(problem)]}; {advice}") from None
         except (BinlogError, EngineError) as problem:
-            is_violation = isinstance(problem, (UniqueViolation, NotNullViolation))
-            raise (RowsRefused if is_violation else CannotFollow)(
-                f"the rows of {listed([name])} cannot be stored: {problem}"
-            ) from None
+            raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {problem}") from None
 
 
 def copy_counter(source: Source, target: Target, table: Table) -> None:

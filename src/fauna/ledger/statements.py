@@ -84,10 +84,11 @@ class StatementApplier:
         if not _DDL.match(words):
             raise _logged_as_statement(re.split(r"\W", words, maxsplit=1)[0])
         self._note_readings(logged, words)
-        text, lost = (text, []) if self._source.is_mariadb else from_mysql(text)
+        whole, (text, lost) = text, (text, []) if self._source.is_mariadb else from_mysql(text)
         statement = self._parsed(query, text)
+        if statement is None or lost:  # a lost part can name further tables
+            self._mark_stale(self._mentioned(query, _NOISE.sub(" ", whole)), "FaunaDB cannot run a DDL statement of the source")
         if statement is None:
-            self._mark_stale(self._mentioned(query, text), "FaunaDB cannot run a DDL statement of the source")
             return
         if isinstance(statement, ast.CreateTable) and statement.query is not None:
             raise _logged_as_statement("CREATE TABLE … SELECT")

@@ -20,7 +20,7 @@ from fauna.shard.shard import Into, Statements, Written
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
 
 _BULK_ROWS_MIN: Final = 16
-_VIOLATIONS: Final = {
+VIOLATIONS: Final = {
     UniqueViolation: "a unique key",
     NotNullViolation: "NOT NULL",
     RaisedByTrigger: "a foreign key or the partition bounds",
@@ -127,7 +127,7 @@ class TableWriter:
                     self._update(writer, before, after, next(derived))
                     self._check_actions(writer, keys, shared, before, after)
         except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
-            raise Mismatch(f"a logged {event.operation} violates {_VIOLATIONS[type(problem)]}") from None
+            raise Mismatch(f"a logged {event.operation} violates {VIOLATIONS[type(problem)]}") from None
 
     def _derived_values(self, event: Rows) -> Iterator[Row] | None:
         """Return the derived values of each image, or None if there are none or the source has omitted them."""
