@@ -112,6 +112,20 @@ def test_the_default_collations_of_a_session(pair: Pair, chosen: str) -> None:
     assert pair.ledger.query(query) == pair.source.query(query)
 
 
+def test_a_copy_of_the_programs_keeps_grants_and_overdue_events(source: Server) -> None:
+    source.query("SET GLOBAL event_scheduler = OFF")
+    run(source, "CREATE PROCEDURE p() DO 1; CREATE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1")
+    with followed(source) as pair:
+        run(pair.ledger, "CREATE USER app; GRANT EXECUTE ON PROCEDURE p TO app; GRANT EXECUTE ON FUNCTION f TO app")
+        grants = pair.ledger.query("SHOW GRANTS FOR app")
+        event = "CREATE EVENT {} ON SCHEDULE AT NOW() + INTERVAL 1 HOUR {} DO DO 0;"
+        events = event.format("a", "") + event.format("b", "ON COMPLETION PRESERVE") + event.format("c", "DISABLE")
+        pair.follow(f"SET timestamp = 1600000000; {events}", copies=True)
+        query = "SELECT event_name, status FROM information_schema.events ORDER BY 1"
+        assert pair.ledger.query(query) == (("a", "ENABLED"), ("b", "ENABLED"), ("c", "DISABLED"))
+        assert pair.ledger.query("SHOW GRANTS FOR app") == grants
+
+
 @only_mysql
 def test_ddl_in_a_versioned_comment(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (n INT); CREATE TABLE u (n INT); CREATE TABLE v (n INT); INSERT INTO t VALUES (1)")

@@ -18,6 +18,9 @@ from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 
 _RECURSIVE_VIEW: Final = 1462
+_ROUTINES: Final = {"the function": "FUNCTION", "the procedure": "PROCEDURE"}
+_EVENT: Final = "the event"
+_BEFORE_ALL_EVENTS: Final = 1.0
 
 
 def read_programs(source: Source, database: str, collation: str, views: list[str], left_out: list[str]) -> list[Program]:
@@ -53,26 +56,49 @@ def has_enabled_events(catalog: Catalog) -> bool:
 def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[str]:
     """Give each database exactly these programs; describe what is changed or cannot be created."""
     labelled = {f"{each.what} {database}.{each.name}": (database, each) for database, found in wanted.items() for each in found}
-
     changes: list[str] = []
 
     def create(label: str) -> str:
-        database, program = labelled[label]
         try:
-            with _database_collation(target, database, program.database_collation):
-                zone = program.time_zone or "+00:00"
-                target.use(database, sql_mode=program.sql_mode, collation_connection=program.collation, time_zone=zone)
-                changes.extend([f"{label}: {what}" for what in make(target.run, program.text)])
+            changes.extend([f"{label}: {what}" for what in _create(target, *labelled[label])])
         except Error as problem:
             return problem.message
         return ""
 
     target.use("")
-    for database in wanted:
+    for database, found in wanted.items():
+        # Dropping a routine would revoke the privileges that were granted on it here.
+        replaced = {(_ROUTINES[each.what], each.name) for each in found if each.what in _ROUTINES}
         for kind, name in _programs_in(target.catalog.databases[database]):
-            target.run(f"DROP {kind} {qualified((database, name))}")
+            if (kind, name) not in replaced:
+                target.run(f"DROP {kind} {qualified((database, name))}")
     failed = run_in_dependency_order({each: each for each in labelled}, create)
+    target.use("")
+    for database, program in [labelled[label] for label in failed]:
+        if program.what in _ROUTINES:
+            target.run(f"DROP {_ROUTINES[program.what]} IF EXISTS {qualified((database, program.name))}")
     return [*changes, *[f"{label}: {why}" for label, why in failed.items()]]
+
+
+def _create(target: Target, database: str, program: Program) -> list[str]:
+    """Create or replace a program, and describe what is changed."""
+    settings = {
+        "sql_mode": program.sql_mode,
+        "collation_connection": program.collation,
+        "time_zone": program.time_zone or "+00:00",
+    }
+    replacing = program.text.replace("CREATE ", "CREATE OR REPLACE ", 1)
+    with _database_collation(target, database, program.database_collation):
+        target.use(database, **settings)
+        changes = make(target.run, replacing if program.what in _ROUTINES else program.text)
+        if program.what == _EVENT and not _is_enabled(target.catalog.databases[database], program.name):
+            target.use(database, timestamp=_BEFORE_ALL_EVENTS, **settings)  # it may be overdue, and must then still run
+            make(target.run, replacing)
+    return changes
+
+
+def _is_enabled(database: Database, event: str) -> bool:
+    return any(each.name == event and each.status == "ENABLED" for each in database.events.values())
 
 
 @contextmanager

@@ -25,9 +25,9 @@ from fauna.txn.history_gaps import Gaps
 
 _CONNECTION_ID: Final = (1 << 31) - 1
 _LOCK_WAIT_S: Final = 5.0
-_DEFAULTS: Final = {
+_DEFAULTS: Final[dict[str, str | float]] = {
     "sql_mode": "ALLOW_INVALID_DATES", "time_zone": "+00:00", "collation_connection": "utf8mb4_general_ci",
-    "foreign_key_checks": "OFF", "character_set_client": "utf8mb4",
+    "foreign_key_checks": "OFF", "character_set_client": "utf8mb4", "timestamp": 0.0,
 }  # fmt: skip
 
 
@@ -130,7 +130,7 @@ class Target:
 
     # ── definitions ──
 
-    def use(self, database: str, **variables: str) -> None:
+    def use(self, database: str, **variables: str | float) -> None:
         """Set the default database, which need not exist, and the session variables for the next statements."""
         session = self._session
         session.database = database or None
