@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import shutil
 import socket
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -141,8 +142,9 @@ def test_ddl_in_a_versioned_comment(pair: Pair) -> None:
 @pytest.mark.parametrize("system_zone", ["America/New_York", "Asia/Kolkata"])
 def test_events_keep_the_system_zone_of_the_source(system_zone: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TZ", system_zone)
-    with start_source() as source:
+    with start_source("mariadb", "--default-time-zone=SYSTEM") as source:
         monkeypatch.setenv("TZ", "UTC")
+        assert source.query("SELECT NOW() <> UTC_TIMESTAMP()") == ((1,),)
         reset(source)
         event = "CREATE EVENT {} ON SCHEDULE AT NOW() + INTERVAL {} DO DO 0"
         with promoted(source, event.format("soon", "1 HOUR"), event.format("later", "6 MONTH")) as ledger:
@@ -392,7 +394,7 @@ def test_a_restored_ledger_continues_unless_it_was_changed(
 
 
 @only_mariadb
-def test_a_source_that_becomes_a_replica_without_logging_stops_the_ledger(pair: Pair) -> None:
+def test_a_source_that_becomes_a_replica_without_logging_stops_the_ledger(pair: Pair, tmp_path: Path) -> None:
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
         pair.source.query(f"CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {reserved.getsockname()[1]}")
@@ -402,6 +404,10 @@ def test_a_source_that_becomes_a_replica_without_logging_stops_the_ledger(pair: 
         finally:
             run(pair.source, "STOP SLAVE; RESET SLAVE ALL")
     run(pair.source, "SET sql_log_bin = 0; CREATE TABLE replicated (n INT)")
+    pair.ledger.stop()
+    shutil.copytree(pair.ledger.directory, tmp_path / "copy")
+    with faunadb.start("--promote", data=tmp_path / "copy") as server:
+        assert server.query("SHOW TABLES FROM d") == () and "may differ" in "".join(server.output)
     pair.ledger.restart()
     pair.must_be_equal()
 

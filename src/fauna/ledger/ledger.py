@@ -27,7 +27,7 @@ from fauna.ledger.programs import disable_finished_events, has_enabled_events
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
 from fauna.ledger.state import Name, State, listed, load_state
-from fauna.ledger.system_zone import source_zone
+from fauna.ledger.system_zone import other_default_zone
 from fauna.ledger.target import Target
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
@@ -302,11 +302,7 @@ class Ledger:
         while state.stale:
             self._copy_stale(source, catch_up)
         self._compared = self._target.catalog
-        self._warn_of_other_zone(source)
-
-    def _warn_of_other_zone(self, source: Source) -> None:
-        theirs = source_zone(source, source.value("SELECT @@global.time_zone"))
-        if theirs != self._target.instance.variables.values["time_zone"]:
+        if theirs := other_default_zone(source, str(self._target.instance.variables.values["time_zone"])):
             log.warning("the source's sessions start in another time_zone; before the promotion, set it to '%s' here", theirs)
 
     def _copy_unlogged(self, source: Source) -> None:

@@ -119,7 +119,7 @@ def promote(settings: Settings) -> None:
     """Permanently turn a ledger into an independent database. Raise StartError if its tables are not at one position."""
     with closing(open_stopped(settings)) as instance:
         state = load_state(instance.storage.shards[0])
-        if not state.is_consistent:
+        if not state.is_at_one_position:
             raise StartError(
                 f"the copy of {listed(state.stale) or 'the source'} is not complete", "run faunadb follow to resume it"
             )

@@ -53,13 +53,14 @@ class State:
     uncomputed: dict[Name, list[str]] = field(default_factory=dict)
 
     @property
-    def needs_copy(self) -> bool:
-        return self.copies_all or bool(self.stale)
+    def is_at_one_position(self) -> bool:
+        """Whether no table is half copied or has missed a logged change that the others have."""
+        return not (self.stale or self.is_incomplete) and self.horizon is None
 
     @property
     def is_consistent(self) -> bool:
         """Whether all tables are known to be those of the source at `position`."""
-        return not self.needs_copy and self.horizon is None
+        return not (self.copies_all or self.stale) and self.horizon is None
 
     @property
     def doubtful(self) -> frozenset[Name]:

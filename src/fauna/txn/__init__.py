@@ -7,6 +7,7 @@
     commit_gate.py              the lock between commits and snapshots; commit_notifier.py: waiting for commits
     xid.py, xids.py             the names and the registry of XA transactions
     history.py                  the time up to which all commits are known; retention.py prunes old history
+    history_gaps.py             the periods for which a table's history is not exact
     row_ownership.py            the shard that owns a row after slots have moved
     statistics.py               automatic planner statistics
 
