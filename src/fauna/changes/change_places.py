@@ -77,7 +77,7 @@ def _event(source: ChangeSource, text: str) -> PendingEvent:
     if isinstance(wanted, position.Position) and wanted.event:
         before = position.Position(wanted.time_us, wanted.event - 1)
         with contextlib.closing(source.open(str(before), visible=note)) as reader:
-            while not found and reader.is_behind and reader.time_us == wanted.time_us:
+            while not found and reader.is_behind and reader.position.startswith(f"{wanted.time_us}."):
                 reader.fetch(1)
         if found and position.Position(found[0].header.time_us, found[0].number) == wanted:
             return found[0]

@@ -1,13 +1,13 @@
 """Stream positions: '<time in µs>.<n>' is the place after event n of the transaction with that time.
 
-'<time>.0' is before that transaction and after all earlier ones. A reader between two transactions reports the end of
-the earlier one instead, which only a database with that transaction accepts. Users treat a position as an opaque token.
+'<time>.0' is before that transaction and after all earlier ones. A reader appends the time of the latest of those, as in
+'<time>.0<time>', so that only a database with that transaction accepts the position. Users treat a position as an opaque token.
 """
 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Final
 
@@ -15,13 +15,11 @@ from fauna.errors import error
 
 NOW: Final = "now"
 START: Final = "start"
-AFTER_ALL: Final = 999_999_999_999
-"""The event number of the position at the end of a transaction."""
 EXPECTED: Final = (
     "give the position of an event, a block as shard:height, a time as '2026-11-01 12:00:00' (UTC unless it says "
     "otherwise), 'start' or 'now'"
 )
-_POSITION: Final = re.compile(r"(\d{1,18})\.(\d{1,18})", re.ASCII)
+_POSITION: Final = re.compile(r"(\d{1,18})\.(?:0([1-9]\d{9,16})|(\d{1,18}))", re.ASCII)
 _BLOCK: Final = re.compile(r"(\d{1,9}):(\d{1,18})", re.ASCII)
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -30,9 +28,10 @@ _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 class Position:
     time_us: int = 0
     event: int = 0
+    previous_us: int = field(default=0, compare=False)  # the time of the transaction before event 0, if it is known
 
     def __str__(self) -> str:
-        return f"{self.time_us}.{self.event}"
+        return f"{self.time_us}.{self.event}{self.previous_us or ''}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +52,7 @@ def parse(text: str) -> Position | BlockName | None:
         return BEGINNING
     found = _POSITION.fullmatch(word)
     if found is not None:
-        return Position(int(found[1]), int(found[2]))
+        return Position(int(found[1]), int(found[3] or 0), int(found[2] or 0))
     found = _BLOCK.fullmatch(word)
     if found is not None:
         return BlockName(int(found[1]), int(found[2]))

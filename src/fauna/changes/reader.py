@@ -157,9 +157,8 @@ class _Chain:
         self.height = self.blocks.height_at(time_us - 1)
         self._next = None
 
-    def latest_us(self) -> int:
-        """Return the time of the last block taken or skipped, or 0."""
-        return self.blocks.must_get_header(self.height).time_us if self.height else 0
+    def time_of(self, height: int) -> int:
+        return self.blocks.must_get_header(height).time_us if height else 0
 
     def next(self) -> Header | None:
         if self._next is None:
@@ -205,12 +204,10 @@ class ChangeReader:
             self._at = self._begun = wanted = wanted if self._whole else max(wanted, Position(source.past.begins_us))
             self._must_be_complete()
             source.readers.add(self)
-            self._place(wanted.time_us)
+            for chain in self._chains:
+                chain.place(wanted.time_us)
             self._check_known(wanted, begin or "")
-            if wanted.event == position_of.AFTER_ALL:  # the transaction need not be read
-                self._at = Position(wanted.time_us + 1)
-                self._place(wanted.time_us + 1)
-            self._pending_us = max([chain.latest_us() for chain in self._chains])
+            self._pending_us = max([chain.time_of(chain.height) for chain in self._chains])
             self._definitions = self._definitions_now()
             self._tables = frozenset([self._named(table) for table in tables])
         except BaseException:
@@ -231,10 +228,6 @@ class ChangeReader:
             raise error("WRONG_POSITION", begin, f"{shown(found.time_us)} is in the future: the current time is {now} UTC")
         return found
 
-    def _place(self, time_us: int) -> None:
-        for chain in self._chains:
-            chain.place(time_us)
-
     def _must_be_complete(self) -> None:
         begins_us = self._source.past.begins_us
         if self._at.time_us < begins_us:
@@ -253,9 +246,8 @@ class ChangeReader:
         return decode_header(encoded).time_us
 
     def _check_known(self, wanted: Position, text: str) -> None:
-        if wanted.event and not any(
-            (header := chain.next()) is not None and header.time_us == wanted.time_us for chain in self._chains
-        ):
+        time_us = wanted.time_us if wanted.event else wanted.previous_us
+        if time_us and not any(chain.time_of(chain.blocks.height_at(time_us)) == time_us for chain in self._chains):
             raise error("WRONG_POSITION", text, "no transaction of this database was committed at that position")
 
     def _named(self, table: str) -> tuple[str, str]:
@@ -272,12 +264,7 @@ class ChangeReader:
     def position(self) -> str:
         """Return the current position, which includes filtered events. A stream opened there continues where this one is."""
         is_between = not self._at.event and max(self._source.past.begins_us, 1) <= self._pending_us < self._at.time_us
-        return str(Position(self._pending_us, position_of.AFTER_ALL) if is_between else self._at)
-
-    @property
-    def time_us(self) -> int:
-        """Return the time before which all events have been read."""
-        return self._at.time_us
+        return str(Position(self._at.time_us, 0, self._pending_us) if is_between else self._at)
 
     def include_acknowledged(self) -> None:
         """Make `fetch` reach every commit that has been acknowledged by now. A cluster otherwise learns of them with a delay."""

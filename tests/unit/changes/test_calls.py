@@ -52,6 +52,16 @@ def test_the_sdk_gives_events_and_goes_on_where_it_was(db: Database) -> None:
     assert list(db.changes("now")) == []
 
 
+def test_an_idle_position_is_after_the_last_commit_and_belongs_to_its_database(db: Database, tmp_path: Path) -> None:
+    with database.connect(path=tmp_path / "other", database="d") as other:
+        [(idle, _)] = rows(db, "CALL fauna.changes('now', 1, 0)")
+        time_us = int(idle.partition(".")[0])
+        assert time_us > list(db.changes())[-1]["source"]["ts_us"]
+        assert list(db.changes(idle)) == list(other.changes(f"{time_us}.0")) == []
+        with pytest.raises(Exception, match="no transaction of this database"):
+            list(other.changes(idle))
+
+
 def test_follow_waits_for_what_comes(db: Database, tmp_path: Path) -> None:
     found: list[int] = []
     begun = threading.Event()
