@@ -113,6 +113,21 @@ def test_the_default_collations_of_a_session(pair: Pair, chosen: str) -> None:
     assert pair.ledger.query(query) == pair.source.query(query)
 
 
+@pytest.mark.parametrize(
+    "action", ["ALTER u DROP DEFAULT", "ALTER u SET DEFAULT '2020-01-01'", "ADD INDEX (U), ADD UNIQUE (Id, u)"]
+)
+def test_on_update_and_index_names_follow_the_source(pair: Pair, action: str) -> None:
+    pair.follow("CREATE TABLE t (id INT, u DATETIME DEFAULT NOW() ON UPDATE NOW(), KEY (ID))")
+    run(pair.source, f"ALTER TABLE t {action}")
+    pair.must_be_equal()
+    for query in (
+        "LOWER(extra) LIKE '%on update%' FROM information_schema.columns",
+        "index_name FROM information_schema.statistics",
+    ):
+        ours, theirs = [sorted(each.query(f"SELECT {query} WHERE table_schema = 'd'")) for each in (pair.ledger, pair.source)]
+        assert ours == theirs
+
+
 def test_a_copy_of_the_programs_keeps_grants_and_overdue_events(source: Server) -> None:
     source.query("SET GLOBAL event_scheduler = OFF")
     run(source, "CREATE PROCEDURE p() DO 1; CREATE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1")

@@ -8,6 +8,8 @@ from typing import Final
 
 from fauna.binlog.cursor import BinlogError, Cursor
 
+_OLD_TIMES: Final = (7, 11, 12)  # TIMESTAMP, TIME and DATETIME as MySQL 5.5 stored them
+
 
 class Type(IntEnum):
     """The supported type codes."""
@@ -96,7 +98,8 @@ def _type(code: int) -> Type:
     try:
         return Type(code)
     except ValueError:
-        raise BinlogError(f"the column type {code} is not supported") from None
+        advice = ": it is an old format of times, which ALTER TABLE … FORCE converts" * (code in _OLD_TIMES)
+        raise BinlogError(f"the column type {code} is not supported{advice}") from None
 
 
 def _column(kind: Type, sizes: Cursor) -> LoggedColumn:

@@ -66,7 +66,7 @@ def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) ->
     _check_columns(draft)
     number = draft.next_number()
     draft.columns, draft.keys = functional_keys.with_hidden_columns(draft.table, draft.columns, draft.keys, number, context)
-    named = keys.name_keys(keys.drop_redundant(draft.keys))
+    named = keys.name_keys(keys.drop_redundant(draft.keys), draft.by_name())
     if sum(key.kind == "PRIMARY" for key in named) > 1:
         raise error("MULTIPLE_PRI_KEY")
     _primary_columns_not_null(draft, named)

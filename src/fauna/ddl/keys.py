@@ -111,12 +111,13 @@ def _is_prefix(one: Key, other: Key) -> bool:
     )
 
 
-def name_keys(keys: Sequence[Key]) -> list[Key]:
+def name_keys(keys: Sequence[Key], columns: Mapping[str, Column]) -> list[Key]:
     """Name unnamed keys after their first column, adding _2, _3 … as needed; raise error 1061 for a duplicate name."""
     named: list[Key] = []
     taken: set[str] = set()
     for key in keys:
-        name = key.name or _free_name(key.parts[0].column, taken)
+        first = key.parts[0].column
+        name = key.name or _free_name(columns[first.lower()].name if first.lower() in columns else first, taken)
         if name.lower() in taken:
             if key.kind == "PRIMARY":
                 raise error("MULTIPLE_PRI_KEY")

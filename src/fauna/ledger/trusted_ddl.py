@@ -38,6 +38,8 @@ def is_trusted(statement: ast.Statement, names: set[Name], catalog: Catalog, *, 
         return False
     if any(_may_get_default(catalog.relation(*name)) for name in names):
         return False
+    if any(_may_lose_on_update(action, catalog.relation(*name)) for action in statement.actions for name in names):
+        return False
     in_keys = _foreign_key_columns(names, catalog)
     if all(_is_plain(action, in_keys) for action in statement.actions):
         return True
@@ -61,6 +63,12 @@ def _may_get_default(table: Relation | None) -> bool:
     """Tell whether any ALTER gives a TIMESTAMP column a default, as it does if explicit_defaults_for_timestamp is off."""
     times = [each for each in table.columns if each.sql_type.kind is Kind.TIMESTAMP] if isinstance(table, Table) else []
     return any(not each.nullable and each.default is None and not each.default_expr for each in times)
+
+
+def _may_lose_on_update(action: ast.AlterAction, table: Relation | None) -> bool:
+    """Tell whether an action changes the default of a column with ON UPDATE, which MariaDB may then remove too."""
+    column = table.column(action.column) if isinstance(action, ast.AlterColumnDefault) and isinstance(table, Table) else None
+    return column is not None and column.on_update_now
 
 
 def _is_conditional(node: object) -> bool:
