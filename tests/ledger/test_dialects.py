@@ -128,6 +128,22 @@ def test_on_update_and_index_names_follow_the_source(pair: Pair, action: str) ->
         assert ours == theirs
 
 
+def test_a_table_made_with_like_keeps_its_whole_history(pair: Pair) -> None:
+    pair.follow("CREATE TABLE hot (n INT); CREATE TABLE warm (n INT)")
+    run(pair.ledger, "; ".join([f"ALTER TABLE {name} SYSTEM_VERSIONING_RETENTION = '1 day'" for name in ("hot", "warm")]))
+    pair.follow("CREATE TABLE cold LIKE hot; CREATE TABLE IF NOT EXISTS warm LIKE hot; INSERT INTO cold VALUES (1)")
+    shown = [pair.ledger.query(f"SHOW CREATE TABLE d.{name}")[0][1] for name in ("hot", "warm", "cold")]
+    assert ["RETENTION" in each for each in shown] == [True, True, False]
+
+
+@only_mysql
+def test_functions_that_differ_are_reported(pair: Pair, capsys: pytest.CaptureFixture[str]) -> None:
+    pair.follow("CREATE TABLE t (s TEXT); CREATE VIEW v AS SELECT REGEXP_SUBSTR(s, '[0-9]') x FROM t")
+    assert "REGEXP_SUBSTR returns" in "".join(pair.ledger.output)
+    assert main(["follow", uri(pair.source), "--check"]) == 0
+    assert "d.v: may give different results" in "".join(capsys.readouterr())
+
+
 def test_a_copy_of_the_programs_keeps_grants_and_overdue_events(source: Server) -> None:
     source.query("SET GLOBAL event_scheduler = OFF")
     run(source, "CREATE PROCEDURE p() DO 1; CREATE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1")
@@ -165,6 +181,9 @@ def test_events_keep_the_system_zone_of_the_source(system_zone: str, monkeypatch
         with promoted(source, event.format("soon", "1 HOUR"), event.format("later", "6 MONTH")) as ledger:
             query = "SELECT name, execute_at, status FROM mysql.event ORDER BY name"
             assert ledger.query(query) == source.query(query) and "another time_zone" in "".join(ledger.output)
+        with faunadb.start() as server:
+            assert main(["import", f"{uri(source)}/d", "--uri", uri(server)]) == 0
+            assert server.query(query) == source.query(query)
 
 
 @only_mysql

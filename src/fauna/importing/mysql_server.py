@@ -57,6 +57,7 @@ from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.server_views import view_notes
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
+from fauna.importing.system_zone import zone_on
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
@@ -440,7 +441,8 @@ def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
         if "??" in text and not program.collation.startswith("utf8mb4"):
             notes.append("the source may show characters outside its creator's character set as ?; a dump keeps them")
         try:
-            _set(link, program.sql_mode, program.time_zone or before[1])
+            zone = zone_on(link, old.link, program.time_zone) if is_faunadb(link) else program.time_zone
+            _set(link, program.sql_mode, zone or before[1])
             lost = _create_program(link, program._replace(text=text))
             created.append(program.name)
             report.notes += [f"{program.what} {program.name}: {note}" for note in notes]

@@ -10,7 +10,6 @@
     state.py         the position and the stale tables, which are stored with every commit
     refresh.py       the copy of stale objects: definitions.py, lost_members.py, corrections.py, row_copy.py and programs.py
     dialects.py      definitions from MySQL and MariaDB 11; drift.py: the comparison of all definitions before a promotion
-    system_zone.py   a name for the source's time zone SYSTEM
     generated_columns.py  STORED columns whose values differ from those that FaunaDB computes
     gaps.py          the periods in which a table's history is not exact
     target.py        the local database

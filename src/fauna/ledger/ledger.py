@@ -18,16 +18,23 @@ from fauna.catalog.schema import Catalog
 from fauna.errors import FaunaError, StartError
 from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
+from fauna.importing.system_zone import is_same_zone, zone_here
 from fauna.ledger.applier import Applier, fingerprint
 from fauna.ledger.drift import differing
 from fauna.ledger.errors import CannotFollow, ChangesLost, Closing, OtherGeneratedValue, RowsRefused
 from fauna.ledger.generated_columns import promotion_obstacle, stored_generated
-from fauna.ledger.preflight import LOSES_CHANGES, UNLOGGED_REPLICA, hidden_notes, reserved_databases, server_problems
+from fauna.ledger.preflight import (
+    LOSES_CHANGES,
+    UNLOGGED_REPLICA,
+    expression_notes,
+    hidden_notes,
+    reserved_databases,
+    server_problems,
+)
 from fauna.ledger.programs import disable_finished_events, has_enabled_events
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
 from fauna.ledger.state import Name, State, listed, load_state
-from fauna.ledger.system_zone import other_default_zone
 from fauna.ledger.target import Target
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
@@ -302,8 +309,16 @@ class Ledger:
         while state.stale:
             self._copy_stale(source, catch_up)
         self._compared = self._target.catalog
-        if theirs := other_default_zone(source, str(self._target.instance.variables.values["time_zone"])):
-            log.warning("the source's sessions start in another time_zone; before the promotion, set it to '%s' here", theirs)
+        self._warn_of_differences(source)
+
+    def _warn_of_differences(self, source: Source) -> None:
+        """Log what may give the application other results after the promotion."""
+        for note in expression_notes(source, self._state):
+            log.warning("%s", note)
+        theirs = source.value("SELECT @@global.time_zone")
+        if not is_same_zone(source.link, theirs, str(self._target.instance.variables.values["time_zone"])):
+            wanted = zone_here(source.link, theirs)
+            log.warning("the source's sessions start in another time_zone; before the promotion, set it to '%s' here", wanted)
 
     def _copy_unlogged(self, source: Source) -> None:
         """Copy the state that only a writable database needs, and that the binlog lacks."""

@@ -8,8 +8,10 @@ from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Table
 from fauna.exporting.visibility import hidden_objects
+from fauna.importing.mysql_expressions import dialect_notes, difference_notes, has_expressions, is_other_dialect
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Translator, sequences_first
 from fauna.ledger.errors import CannotFollow
+from fauna.ledger.programs import read_programs
 from fauna.ledger.source import Source
 from fauna.ledger.state import State, listed, reserved_note
 from fauna.ledger.target import Target
@@ -86,6 +88,27 @@ def hidden_notes(source: Source, databases: Iterable[str]) -> list[str]:
     return [f"{name}: left out: {hidden}" for name in databases for hidden in hidden_objects(source.definitions(name))]
 
 
+def expression_notes(source: Source, state: State) -> list[str]:
+    """Name the objects whose expressions were written for MySQL or MariaDB 11, and the known differences in them."""
+    if not is_other_dialect(source.version):
+        return []
+    texts, tables = list[tuple[str, str]](), source.tables(state)
+    for database, collation in source.databases(state).items():
+        here = {name[1]: listing.kind for name, listing in tables.items() if name[0] == database}
+        try:
+            programs = read_programs(source, database, collation, [name for name in here if here[name] == "VIEW"], [])
+            shown = source.definitions(database)
+            defined = {name: shown.shown("TABLE", name) for name in here if here[name] == "BASE TABLE"}
+        except Error as problem:
+            if problem.errno not in CHANGED_MEANWHILE:
+                raise
+            continue
+        texts += [(f"{database}.{name}", text) for name, text in defined.items() if has_expressions(text)]
+        texts += [(f"{database}.{each.name}", each.text) for each in programs]
+    known = [f"{name}: {note}" for name, text in texts if not source.is_mariadb for note in difference_notes(text)]
+    return known + dialect_notes(source.version, [name for name, _ in texts])
+
+
 def preflight(source: Source, target: Target, state: State, *, promotes: bool) -> Findings:
     """Check the server and every followed table, without changing either side."""
     problems, notes = list(server_problems(source, state, promotes=promotes)), reserved_databases(source, state)
@@ -102,7 +125,7 @@ def preflight(source: Source, target: Target, state: State, *, promotes: bool) -
         except Error as problem:
             if problem.errno not in CHANGED_MEANWHILE:
                 problems.append(f"the table {listed([name])} cannot be read: {problem.message}")
-    notes += hidden_notes(source, source.databases(state))
+    notes += hidden_notes(source, source.databases(state)) + ([] if problems else expression_notes(source, state))
     if locked := [name for name, listing in tables.items() if listing.needs_lock]:
         notes.append(f"all writes on the source wait while tables without transactions are copied: {listed(locked)}")
     return Findings(problems, notes)

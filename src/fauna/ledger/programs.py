@@ -10,10 +10,10 @@ from fauna.catalog.literals import quote_name, quote_plain
 from fauna.catalog.schema import Catalog, Database, Table, View
 from fauna.exporting.programs import Program, programs
 from fauna.importing.definitions import make, run_in_dependency_order
+from fauna.importing.system_zone import zone_here
 from fauna.ledger.definitions import qualified
 from fauna.ledger.dialects import VIEW, adapted_program
 from fauna.ledger.source import Source
-from fauna.ledger.system_zone import source_zone
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 
@@ -35,7 +35,7 @@ def read_programs(source: Source, database: str, collation: str, views: list[str
             if problem.errno != _RECURSIVE_VIEW:
                 raise
             left_out.append(f"{VIEW} {database}.{name}: {problem.message}")
-    zones = {name: source_zone(source, name) for name in {each.time_zone for each in found}}
+    zones = {name: zone_here(source.link, name) for name in {each.time_zone for each in found}}
     found = [each._replace(text=source.as_executed(each.text), time_zone=zones[each.time_zone]) for each in found]
     return [adapted_program(each, source.version, collation) for each in found]
 

@@ -14,8 +14,9 @@ from fauna.catalog.charsets import COLLATIONS_BY_ID, Charset, charset_of, find_c
 from fauna.catalog.schema import Catalog, Relation, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.importing.definitions import from_mysql
+from fauna.importing.mysql_expressions import difference_notes
 from fauna.ledger.alterations import has_interacting_actions
-from fauna.ledger.definitions import ENGINES, Translator, has_same_structure
+from fauna.ledger.definitions import ENGINES, Translator, has_same_structure, qualified
 from fauna.ledger.dialects import may_need_adaptation
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.generated_columns import renamed
@@ -23,7 +24,7 @@ from fauna.ledger.generated_ddl import ROWS_FOLLOW, as_written, has_fragile_text
 from fauna.ledger.inner_statements import InnerStatements
 from fauna.ledger.row_copy import is_empty
 from fauna.ledger.source import Source
-from fauna.ledger.state import Name, State, reserved_note
+from fauna.ledger.state import Name, State, listed, reserved_note
 from fauna.ledger.target import Target
 from fauna.ledger.trusted_ddl import is_trusted
 from fauna.ledger.trusted_values import keeps_all_values, survives_copy
@@ -108,13 +109,23 @@ class StatementApplier:
         if reason := self._obstacle(query, statement, names):
             self._mark_stale(names, reason)
             return
-        compare = None
+        compare, before = None, self._target.catalog
         is_certain = is_trusted(statement, names, self._target.catalog, is_mariadb=query.is_mariadb)
         if not is_inexact and (has_fragile_text(query, statement) or not is_certain):
             compare = self._prepare_comparison(names, self._drafted(text) if isinstance(statement, ast.CreateTable) else None)
             self._parsed(query, text)  # restores the statement's settings
+        for note in [] if query.is_mariadb else difference_notes(text):
+            log.warning("a definition in %s %s", listed(names), note)
         if reason := self._run(query, text, statement, names, record, is_inexact, compare):
             self._mark_stale(names, reason)
+        elif isinstance(statement, ast.CreateTable) and statement.like is not None:
+            self._forget_retention((statement.table.schema or query.database, statement.table.name), before)
+
+    def _forget_retention(self, name: Name, before: Catalog) -> None:
+        """Keep the whole history of a table made with LIKE: the source knows nothing of its model's retention period."""
+        table = self._target.catalog.relation(*name)
+        if isinstance(table, Table) and table.retention and table is not before.relation(*name):
+            self._target.run(f"ALTER TABLE {qualified(name)} SYSTEM_VERSIONING_RETENTION = 'forever'")
 
     def _note_readings(self, query: Query, words: str) -> None:
         """Mark the tables of every reading of a statement that the server may have written in another character set."""
