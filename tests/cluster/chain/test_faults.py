@@ -211,8 +211,11 @@ def test_history_and_streams_span_resharding():
         _must_stream_the_balances(client)
         assert answered and problems(client) == []
         cluster.run("add-shard")
+        timeline.record("three shards")
+        timeline.check()
         cluster.run("remove-shard", "2")
-        assert errno(client, f"SELECT * FROM accounts FOR SYSTEM_TIME AS OF {timeline.states[1][1]}") == 1525
+        for _, at, _ in timeline.states[::-1]:
+            assert errno(client, f"SELECT * FROM accounts FOR SYSTEM_TIME AS OF {at}") == 1525
         assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []
         assert "was removed" in str(run(client, "SELECT * FROM accounts FOR SYSTEM_TIME ALL", "SHOW WARNINGS"))
         for sql in (

@@ -75,7 +75,11 @@ class ClusterPast(Past):
         self.catch_up(time_us)
         first = self.shards()[0]
         start = self._starts_at.get(time_us) or self._starts_at.put(time_us, first.ledgers.call("catalog_start", time_us))
-        return self._catalogs.get(start) or self._catalogs.put(start, store.load(*first.past.catalogs.rows_at(start)))
+        catalog = self._catalogs.get(start) or self._catalogs.put(start, store.load(*first.past.catalogs.rows_at(start)))
+        if catalog.slots.shards > len(self.shards()):  # the ledgers may not have sealed the removal of a shard yet
+            self.settle(self.now_us())
+            self.catch_up(time_us)
+        return catalog
 
     def layouts(self, table_id: int) -> Sequence[Layout]:
         first, name = self.shards()[0], f"t{table_id}"
