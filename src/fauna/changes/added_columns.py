@@ -1,6 +1,7 @@
 """Row events for an instant ADD COLUMN or DROP COLUMN: the table's rows are emitted again with its new columns.
 
-The chain has only the DDL statement. The rows come from the row versions that begin at its time.
+The chain has only the DDL statement. The rows come from the row versions that begin at its time. A cluster's ledger deletes the
+rows in the same block if it lacks their new values; these deletions are not events, because the table is reported as emptied.
 """
 
 from __future__ import annotations
@@ -10,7 +11,18 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fauna.catalog.sqlite.dropped_columns import DROP_MARKER
-from fauna.chain.encoding import RESET, REWRITE, SCHEMA, decode_change, encode_change, encode_reset, encode_row, text
+from fauna.chain.encoding import (
+    DELETE,
+    RESET,
+    REWRITE,
+    SCHEMA,
+    decode_change,
+    encode_change,
+    encode_reset,
+    encode_row,
+    read_text,
+    text,
+)
 from fauna.shard.row_versions import Past
 
 _ADDS: Final = re.compile(r"\s*ALTER TABLE \"?(\w+)\"? ADD COLUMN ", re.ASCII)
@@ -21,6 +33,8 @@ def with_rows(past: Past, time_us: int, changes: Iterable[bytes]) -> Iterator[by
     """Yield the changes of a DDL block at `time_us`, followed by the rows whose columns it changed."""
     added: dict[str, None] = {}
     for encoded in changes:
+        if encoded[0] == DELETE and read_text(encoded, 1)[0] in added:
+            continue
         yield encoded
         if encoded[0] == SCHEMA:
             statement = decode_change(encoded).statement

@@ -115,6 +115,22 @@ def test_history_follows_ddl(client):
     assert problems(client) == []
 
 
+@pytest.mark.parametrize(
+    "added", ["DATETIME(6) DEFAULT CURRENT_TIMESTAMP(6)", "TIMESTAMP DEFAULT '2020-01-01'", "CHAR(36) NOT NULL DEFAULT (UUID())"]
+)
+def test_an_added_column_never_has_a_placeholder(client, added):
+    start = now(client)
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}", f"ALTER TABLE t ADD v {added}, ADD k INT")
+    copied(client)
+    changes = [each for each in events(client, start, "shop.t") if each["op"] != "ddl"][6:]
+    assert [each["op"] for each in changes] == ["t", *"c" * 6]
+    assert all(each["after"]["v"] for each in changes[1:])
+    proof.verify_proof(*run(client, f"CALL fauna.change_proof('{changes[-1]['position']}')")[0])
+    [(altered,)] = run(client, "SELECT MIN(row_end) FROM t FOR SYSTEM_TIME ALL")
+    assert rows(client, f"SELECT * FROM t FOR SYSTEM_TIME ALL WHERE row_start >= '{altered}'") == rows(client, "SELECT * FROM t")
+    assert problems(client) == []
+
+
 def test_each_kind_of_commit_has_its_time_and_author(cluster, client):
     run(
         client,
