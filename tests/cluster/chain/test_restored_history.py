@@ -61,6 +61,7 @@ def test_the_history_continues_through_two_restores(cluster, client, tmp_path):
     states = timeline.states
 
     def check(new) -> None:
+        assert run(new, "CALL fauna.prune()") == [], "it waits for the ledgers that are still starting"
         timeline = Timeline(new)
         timeline.states = states
         timeline.check()

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.clock import shown
-from fauna.cluster.chain.requests import LedgerConnection
+from fauna.cluster.chain.requests import AWAITS_COPY, NOT_RUNNING, LedgerConnection
 from fauna.cluster.chain.schema import CLOCK, tick
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import SqlError, error, unsupported
@@ -20,6 +20,7 @@ from fauna.sqltypes import MustMove
 Stop = Callable[[], SqlError | None]
 WAIT_S: Final = 30.0
 _AGAIN_S: Final = 0.1
+_START_S: Final = 15
 _IDLE_MAX: Final = 4
 _TICK_AGAIN: Final = (1180, 1205, 1213)
 
@@ -81,6 +82,19 @@ class ShardLedgers:
                 self.start = reply["start"]
                 self._on_new_chain()
         return reply["result"]
+
+    def once_started(self, member: str, name: str, *arguments: object, closed_us: int = 0, stop: Stop = never) -> Any:
+        """Ask one node's ledger like `at`, but wait for one that is starting, which takes a few seconds longer than its node."""
+        deadline_s = time.monotonic() + _START_S
+        while True:
+            try:
+                return self.at(member, name, *arguments, closed_us=closed_us, stop=stop)
+            except Unreachable as problem:
+                is_starting = NOT_RUNNING in str(problem) or AWAITS_COPY in str(problem)
+                if not is_starting or time.monotonic() > deadline_s:
+                    raise
+            raise_if_stopped(stop)
+            time.sleep(_AGAIN_S)
 
     def _connection(self, member: str, address: str) -> LedgerConnection:
         with self._lock:

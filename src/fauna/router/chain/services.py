@@ -104,9 +104,10 @@ class ClusterChain(ChainServices):
         for ledgers in [shard.ledgers for shard in self._shards()]:
             for member in ledgers.members():
                 try:
-                    found |= {tuple(each[:3]): PrunedTable(*each) for each in ledgers.at(member, "prune", stop=watch.stop_reason)}
+                    pruned = ledgers.once_started(member, "prune", stop=watch.stop_reason)
                 except Unreachable as problem:
                     raise error("LEDGER_LOST", member, problem) from None
+                found |= {tuple(each[:3]): PrunedTable(*each) for each in pruned}
         return list(found.values())
 
     def await_copies(self) -> None:

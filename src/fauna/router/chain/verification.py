@@ -2,22 +2,17 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
-from fauna.cluster.chain.requests import AWAITS_COPY, NOT_RUNNING
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import error
-from fauna.router.chain.ledgers import ShardLedgers, Stop, raise_if_stopped
+from fauna.router.chain.ledgers import ShardLedgers, Stop
 from fauna.router.chain.past import ClusterPast
 from fauna.verification.findings import CannotVerify, Finding, Report, ShardReport
-
-_LEDGER_START_S: Final = 15
-_AGAIN_S: Final = 0.2
 
 
 def verify(past: ClusterPast, table: str, is_stopped: Callable[[], bool]) -> Report:
@@ -35,17 +30,11 @@ def verify(past: ClusterPast, table: str, is_stopped: Callable[[], bool]) -> Rep
 
 
 def _of_node(ledgers: ShardLedgers, table: str, time_us: int, stop: Stop, member: str) -> Any:
-    """Return a node's answer, or why it has none. A ledger starts a few seconds after its node, so that is awaited."""
-    deadline_s = time.monotonic() + _LEDGER_START_S
-    while True:
-        try:
-            return ledgers.at(member, "verify", table, closed_us=time_us, stop=stop)
-        except Unreachable as problem:
-            is_starting = NOT_RUNNING in str(problem) or AWAITS_COPY in str(problem)
-            if not is_starting or time.monotonic() > deadline_s:
-                return str(problem)
-        raise_if_stopped(stop)
-        time.sleep(_AGAIN_S)
+    """Return a node's answer, or why it has none."""
+    try:
+        return ledgers.once_started(member, "verify", table, closed_us=time_us, stop=stop)
+    except Unreachable as problem:
+        return str(problem)
 
 
 def _add(report: Report, shard: int, answers: dict[str, Any]) -> None:
