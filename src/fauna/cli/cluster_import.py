@@ -23,9 +23,9 @@ def configure(action: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    from fauna.exporting.snapshot import is_faunadb
     from fauna.importing.live.move import Move
     from fauna.link.address import address_of
+    from fauna.link.server_kind import is_faunadb
     from fauna.link.server_link import ServerLink
 
     address = address_of(args.source, {})

@@ -16,6 +16,7 @@ from fauna.exporting.portable import portable_table
 from fauna.link.exact_definition import STRING, DefinitionValues, decoded, exact_table, misprinted_literals
 from fauna.link.exceptions import Error, InterfaceError, from_sql_error
 from fauna.link.interface import Link
+from fauna.link.server_kind import is_cluster, is_faunadb, is_mariadb
 from fauna.link.server_link import ServerLink
 from fauna.link.sql_text import masked
 from fauna.sqltypes import FLOAT_MAX
@@ -98,20 +99,6 @@ class Column:
     @property
     def is_binary(self) -> bool:
         return self.data_type in _BINARY or self.is_geometry
-
-
-def is_mariadb(link: Link) -> bool:
-    """Return whether the server is MariaDB or FaunaDB rather than MySQL."""
-    return "MariaDB" in str(next(iter(link.run("SELECT VERSION()").rows))[0])
-
-
-def is_faunadb(link: Link) -> bool:
-    return "faunadb" in str(next(iter(link.run("SELECT CONCAT(VERSION(), @@version_comment)").rows))[0]).lower()
-
-
-def is_cluster(link: Link) -> bool:
-    """Tell a FaunaDB cluster from a single server, which has the same version."""
-    return is_faunadb(link) and any(row[1] == "ON" for row in link.run("SHOW VARIABLES LIKE 'query_node'").rows)
 
 
 def is_pass_through_only(link: Link, table: str) -> bool:

@@ -17,6 +17,7 @@ from fauna.follow.consistent_cut import Cut, Head
 from fauna.follow.inbox import Inbox
 from fauna.link.address import Address
 from fauna.link.exceptions import Error, OperationalError
+from fauna.link.server_kind import is_cluster
 from fauna.link.server_link import ServerLink
 
 _WAIT_MS: Final = 1_000
@@ -66,7 +67,7 @@ class Source:
         for version, comment in self._link.run("SELECT VERSION(), @@version_comment").rows:
             if comment != "FaunaDB":
                 raise WrongSource(f"{self._where} is not FaunaDB but {comment} {version}: only a FaunaDB server can be followed")
-        if any(row[1] == "ON" for row in self._link.run("SHOW VARIABLES LIKE 'query_node'").rows):
+        if is_cluster(self._link):
             raise WrongSource(f"{self._where} is a cluster, which has replicas instead of followers: add a data node to it")
 
     def heads(self, after_us: int | None = None, wait_ms: int = _WAIT_MS) -> Heads:

@@ -10,11 +10,12 @@ from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.catalog.mariadb import SUBSTITUTE_COLLATIONS
 from fauna.catalog.number_table import numbers_of
 from fauna.exporting.portable import INVISIBLE_INDEX
-from fauna.exporting.snapshot import NOT_SUPPORTED, is_cluster, is_faunadb, is_pass_through_only
+from fauna.exporting.snapshot import NOT_SUPPORTED, is_pass_through_only
 from fauna.importing.substitutes import substituted
 from fauna.importing.target import as_text
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer, Link
+from fauna.link.server_kind import is_cluster, is_faunadb
 from fauna.link.sql_text import masked, replaced
 from fauna.sqltypes import DECIMAL_DIGITS_MAX
 

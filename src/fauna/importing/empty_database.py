@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.snapshot import is_faunadb
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
+from fauna.link.server_kind import is_faunadb
 
 SYSTEM_DATABASE: Final = "mysql"
 log = logging.getLogger("fauna")

@@ -11,7 +11,7 @@ from typing import Any, Final
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import Program, programs
-from fauna.exporting.snapshot import Column, Snapshot, is_faunadb, is_generated, is_mariadb
+from fauna.exporting.snapshot import Column, Snapshot, is_generated
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
@@ -61,6 +61,7 @@ from fauna.importing.system_zone import zone_on
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
+from fauna.link.server_kind import is_faunadb, is_mariadb
 
 _TRANSACTIONAL: Final = frozenset({"innodb", "rocksdb", "tokudb", "ndbcluster", "xtradb", ""})
 _DUPLICATE_MEMBER: Final = 1291

@@ -11,11 +11,12 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name
-from fauna.exporting.snapshot import Column, Snapshot, is_mariadb
+from fauna.exporting.snapshot import Column, Snapshot
 from fauna.importing.checksums import Checksums
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
+from fauna.link.server_kind import is_mariadb
 from fauna.link.sql_text import masked
 
 ROWS_MAX: Final = 100_000

@@ -11,9 +11,10 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.snapshot import NEUTRAL_SETTINGS, is_faunadb
+from fauna.exporting.snapshot import NEUTRAL_SETTINGS
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
+from fauna.link.server_kind import is_faunadb
 from fauna.link.server_link import ServerLink
 
 STATEMENT_CHARS: Final = 1 << 18

@@ -9,7 +9,7 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
-from fauna.exporting.snapshot import NEUTRAL_SETTINGS, is_faunadb
+from fauna.exporting.snapshot import NEUTRAL_SETTINGS
 from fauna.importing.definitions import (
     collation_notes,
     hidden_function_notes,
@@ -33,6 +33,7 @@ from fauna.importing.target import value_of
 from fauna.importing.text_file import doubts_about_encoding
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
+from fauna.link.server_kind import is_faunadb
 
 __all__ = ["Options", "import_dump"]
 

@@ -11,7 +11,7 @@ from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece, Splitter
-from fauna.exporting.snapshot import NOT_SUPPORTED, is_faunadb, is_mariadb
+from fauna.exporting.snapshot import NOT_SUPPORTED
 from fauna.importing.default_collations import default_collation, with_default_collation
 from fauna.importing.definitions import (
     SYNTAX_ERROR,
@@ -52,6 +52,7 @@ from fauna.importing.substitutes import CHARSET_REPLACED, lost_encryption, with_
 from fauna.importing.target import STATEMENT_CHARS, too_large, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Answer, Link
+from fauna.link.server_kind import is_faunadb, is_mariadb
 from fauna.link.sql_text import masked
 
 UNKNOWN_CHARSET: Final = 1115

@@ -9,7 +9,6 @@ from pathlib import Path
 
 from fauna.catalog.literals import quote_name
 from fauna.client.database import MAIN
-from fauna.exporting.snapshot import is_mariadb
 from fauna.importing.cells import Notices
 from fauna.importing.column_plans import ColumnPlan
 from fauna.importing.json_rows import NoRows
@@ -30,6 +29,7 @@ from fauna.importing.target import (
 )
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
+from fauna.link.server_kind import is_mariadb
 
 __all__ = ["TableOptions", "import_table"]
 
