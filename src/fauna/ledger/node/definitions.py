@@ -19,15 +19,11 @@ from fauna.ledger.node.tables import LedgerTable, column_text, first_rowid, has_
 
 
 class CatalogChange:
-    """One message with entries: the changes of one statement, or with `is_whole` the catalog after unknown statements.
-
-    With `drops_unknown_rows`, a table that gains a column with unknown values is emptied until its copy restores the rows.
-    Messages of earlier releases lack that field, and must still give the same blocks."""
+    """One message with entries: the changes of one statement, or with `is_whole` the catalog after unknown statements."""
 
     def __init__(self, store: Store, rows: RowChanges, message: dict[str, Any]) -> None:
         self._store, self._state, self._rows = store, store.state, rows
         self._before, self._is_whole = store.catalog, bool(message["is_whole"])
-        self._drops_unknown_rows = bool(message.get("drops_unknown_rows"))
         entries = [tuple(each) for each in message["entries"]]
         if self._is_whole:
             entries = list(records.changed_entries(self._before, records.with_entries(Catalog(), entries)))
@@ -126,8 +122,8 @@ class CatalogChange:
         script += [after[name] for name in after if name not in before]
         if script:
             self._store.define(script)
-        if self._drops_unknown_rows and not all(_is_known(None, has[text], False) for text in has if text not in had):
-            self._store.write(f"DELETE FROM {new.table.physical}")
+        if self._state.rules and not all(_is_known(None, has[text], False) for text in has if text not in had):
+            self._store.write(f"DELETE FROM {new.table.physical}")  # until the copy brings the real values
 
     def _carrying(self, old: LedgerTable, new: LedgerTable) -> ScriptLine:
         values = {each.physical: each.physical if each.physical in old.names else _first_value(each) for each in new.columns}

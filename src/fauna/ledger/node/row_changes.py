@@ -7,7 +7,7 @@ logging, so they must not influence the chain.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.binlog.cursor import BinlogError
@@ -169,22 +169,30 @@ class RowChanges:
                         for at, mine in zip(theirs, own, strict=True)
                         if after[at] != before[at]
                     }
-                self._act(child, own, old, new)
+                self._act(child, key, own, old, new)
 
-    def _act(self, child: LedgerTable, places: list[int], old: list[Any], new: dict[int, Any] | None) -> None:
-        for held in self._matching(child, places, old):
+    def _act(self, child: LedgerTable, key: ForeignKey, places: list[int], old: list[Any], new: dict[int, Any] | None) -> None:
+        for held in self._matching(child, key, places, old):
             row = None if new is None else tuple([new.get(at, value) for at, value in enumerate(held[:-1])])
             self._put(child, held, row, confirms=False)
             self._cascade(child, held[:-1], row)
 
-    def _matching(self, form: LedgerTable, places: list[int], values: list[Any]) -> Iterator[Row]:
+    def _matching(self, form: LedgerTable, key: ForeignKey, places: list[int], values: list[Any]) -> Iterator[Row]:
         """Yield rows as they are at their turn, because the action on one may change another."""
         read, condition = self._store.read, " AND ".join([f"{form.names[at]} = ?" for at in places])
-        page = f"SELECT rowid FROM {form.table.physical} WHERE {condition} AND rowid > ? ORDER BY rowid LIMIT {_CHILDREN_AT_ONCE}"
+        query = f"SELECT rowid FROM {form.table.physical} WHERE {condition}"
+        if self._state.rules and self._keys_to(form.table):  # the order matters only if the action leads to further ones
+            rowids: Iterable[int] = [rowid for (rowid,) in read(f"{query} ORDER BY {form.order_of(key)}", *values)]
+        else:
+            rowids = self._in_pages(query, values)
+        for rowid in rowids:
+            yield from read(f"{form.query} WHERE {condition} AND rowid = ?", *values, rowid)
+
+    def _in_pages(self, query: str, values: list[Any]) -> Iterator[int]:
         last = float("-inf")
-        while found := read(page, *values, last):
-            for (last,) in found:
-                yield from read(f"{form.query} WHERE {condition} AND rowid = ?", *values, last)
+        while found := self._store.read(f"{query} AND rowid > ? ORDER BY rowid LIMIT {_CHILDREN_AT_ONCE}", *values, last):
+            yield from [rowid for (rowid,) in found]
+            (last,) = found[-1]
 
     # ── copies ──
 

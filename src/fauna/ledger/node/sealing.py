@@ -20,7 +20,9 @@ from fauna.ledger.node.row_changes import RowChanges
 from fauna.ledger.node.store import ALL_TABLES, Store
 
 _INCOMPLETE: Final = "the transaction also changed a table that has no history or was being copied to it"
-_NO_COMMON_TIME: Final = "a transaction has no common commit time on its shards; check the clocks and releases of the nodes"
+_NO_COMMON_TIME: Final = (
+    "a transaction has no common commit time on its shards, because the nodes' clocks or releases differ or it overlapped DDL"
+)
 
 
 class WindowSealer:
@@ -90,6 +92,7 @@ class WindowSealer:
         if "rows" in message:
             self._rows.take_copied(message)
             return
+        self._state.rules = max(self._state.rules, message.get("rules", 0))
         if "entries" in message:
             CatalogChange(self._store, self._rows, message).install()
         self._state.phase = message["phase"]

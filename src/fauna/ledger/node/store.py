@@ -45,6 +45,7 @@ class State:
     phase            see `cluster.chain.schema`
     effects          what DDL has done to each name since the last catalog; `written` has the names written since then
     copying          the tables that need a copy, each with the time that identifies the valid attempt
+    rules            the highest `schema.RULES` that a query node has announced
     """
 
     start: str
@@ -58,6 +59,11 @@ class State:
     effects: dict[str, str] = field(default_factory=dict)
     written: dict[str, bool] = field(default_factory=dict)
     copying: dict[str, int] = field(default_factory=dict)
+    rules: int = 0
+
+    def to_json(self) -> str:
+        """Omit revision 0, so that a node of an earlier release can still take a copy of this file."""
+        return json.dumps({name: value for name, value in vars(self).items() if name != "rules" or value})
 
 
 class Store:
@@ -76,7 +82,7 @@ class Store:
             opened.callback(shard.close)
             directory.mark_upgraded()
             identify(shard, cluster, number)
-            self.state = State(**json.loads(shard.meta_or_default("ledger", json.dumps(vars(State(start, start))))))
+            self.state = State(**json.loads(shard.meta_or_default("ledger", State(start, start).to_json())))
             self.catalog = Catalog()
             self._unpruned_us, self._pruning = 0 if shard.height else clock.now_us(), threading.Lock()
             if shard.height:
@@ -106,7 +112,7 @@ class Store:
                     self._unpruned_us = 0
 
     def publish(self) -> None:
-        self.committed = State(**json.loads(json.dumps(vars(self.state)))), self.catalog
+        self.committed = State(**json.loads(self.state.to_json())), self.catalog
 
     # ── the open transaction, which begins on first use ──
 
@@ -129,7 +135,7 @@ class Store:
 
     def commit(self, stamp: CommitStamp) -> None:
         """Commit without waiting for the disk."""
-        self.write("UPDATE fauna_meta SET value = ?1 WHERE key = 'ledger'", json.dumps(vars(self.state)))
+        self.write("UPDATE fauna_meta SET value = ?1 WHERE key = 'ledger'", self.state.to_json())
         branch, self._branch = self._branch, None
         assert branch is not None
         try:

@@ -10,7 +10,7 @@ from fauna.binlog.events import Rows
 from fauna.binlog.rows import LayoutMismatch, RowDecoder, has_type
 from fauna.binlog.table_map import LoggedColumn, TableMap, read_columns
 from fauna.catalog.mariadb import ROW_KEY, server_collation
-from fauna.catalog.schema import Column, ScriptLine, Table
+from fauna.catalog.schema import Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.ledger.row_copy import selection
 from fauna.rowstore.layout import Layout, rowid_of
@@ -75,6 +75,15 @@ class LedgerTable:
         """Return the places of columns in a row, or None if one of them is not stored."""
         found = [column.physical for column in map(self.table.column, columns) if column is not None and is_stored(column)]
         return [self.names.index(name) for name in found] if len(found) == len(columns) else None
+
+    def order_of(self, key: ForeignKey) -> str:
+        """Return the ORDER BY list in which InnoDB visits the rows that match one of this table's foreign keys."""
+        table, named = self.table, [name.lower() for name in key.columns]
+        indexes = [each.parts for each in table.indexes if each.kind not in ("FULLTEXT", "SPATIAL")]
+        serving = next((each for each in indexes if [part.column.lower() for part in each[: len(named)]] == named), ())
+        parts = [*serving[len(named) :], *(table.primary_key.parts if table.primary_key else ())]
+        terms = [f"{self.names[at]}{' DESC' * part.descending}" for part in parts for at in self.places([part.column]) or ()]
+        return ", ".join([*terms, *[self.names[at] for at in self.key]])
 
     def key_in(self, row: Row) -> Row:
         return tuple([row[at] for at in self.key])

@@ -96,7 +96,7 @@ class Publisher:
             return
         is_whole = known[0] not in (self._digest(before), digest)
         entries = [] if known[0] == digest else store.changed_entries(Catalog() if is_whole else before, after)
-        message: dict[str, Any] = {"phase": phase, "is_whole": is_whole, "entries": entries, "drops_unknown_rows": True}
+        message: dict[str, Any] = {"phase": phase, "is_whole": is_whole, "entries": entries, "rules": schema.RULES}
         start = "IF(start = '', @@gtid_binlog_pos, start)"
         update = f"UPDATE {schema.CATALOG} SET start = {start}, digest = '{digest}', phase = '{phase}'"
         if not ask(server, "START TRANSACTION", f"{_STATE} WHERE digest = '{known[0]}' FOR UPDATE", update, effect=Effect.WRITES)[
