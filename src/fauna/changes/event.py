@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
+from fauna.catalog.lineage import continues
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import type_text
@@ -42,6 +43,7 @@ class TableChange:
 
     before: Table | None
     after: Table | None
+    has_history: bool = True
 
     @property
     def table(self) -> Table:
@@ -128,7 +130,7 @@ def _table_change(change: TableChange) -> dict[str, Any]:
     renamed = kind == "ALTER" and change.before is not None and _id(change.before) != _id(change.table)
     return {
         "type": kind, "id": _id(change.table), "previousId": _id(change.before) if renamed and change.before else None,
-        "table": _definition(change.after, change.before if kind == "ALTER" else None) if change.after is not None else None,
+        "table": _definition(change) if change.after is not None else None,
     }  # fmt: skip
 
 
@@ -136,17 +138,21 @@ def _id(table: Table) -> str:
     return f'"{table.schema}"."{table.name}"'
 
 
-def _definition(table: Table, before: Table | None) -> dict[str, Any]:
+def _definition(change: TableChange) -> dict[str, Any]:
+    table, before = change.table, change.before
     key, names = table.primary_key, {column.number: column.name for column in before.columns} if before else {}
+    if before is not None and (before.native or table.native or not continues(before, table)):  # the numbers are unrelated
+        names = {column.number: column.name for column in table.columns if before.column(column.name)}
+    columns = enumerate(table.declared_columns, 1)
     return {
         "defaultCharsetName": table.collation.partition("_")[0],
         "primaryKeyColumnNames": [part.column for part in key.parts] if key is not None else [],
-        "columns": [_column(column, place, names.get(column.number)) for place, column in enumerate(table.declared_columns, 1)],
+        "columns": [_column(column, place, names.get(column.number), change.has_history) for place, column in columns],
         "comment": table.comment or None,
     }  # fmt: skip
 
 
-def _column(column: Column, place: int, previous: str | None) -> dict[str, Any]:
+def _column(column: Column, place: int, previous: str | None, has_history: bool) -> dict[str, Any]:
     sql_type = column.sql_type
     return {
         "name": column.name, "previousName": previous, "typeName": (column.declared or sql_type.kind.name).upper(),
@@ -154,7 +160,7 @@ def _column(column: Column, place: int, previous: str | None) -> dict[str, Any]:
         "charsetName": sql_type.collation.partition("_")[0] or None,
         "length": sql_type.length or None, "scale": sql_type.scale or None, "position": place,
         "optional": column.nullable, "autoIncremented": column.auto_increment, "generated": bool(column.generated),
-        "inEvents": not column.generated or column.stored,
+        "inEvents": has_history and (not column.generated or column.stored),
         "enumValues": list(sql_type.members) or None, "comment": column.comment or None,
     }  # fmt: skip
 

@@ -309,6 +309,9 @@ class ChangeReader:
                         f"{removed}; use a later position, or 'start' to read the remaining changes",
                     )
                 continue
+            for table in [each.table for each in pending.ddl if not each.has_history]:
+                if (table.schema, table.name) in self._tables:
+                    self._source.has_table(table.schema, table.name)  # raises error 1235 unless it has history again
             seen = self._visible(pending)
             text = seen.json(self._source.name, str(self._at)) if seen is not None else None
             if text is not None:

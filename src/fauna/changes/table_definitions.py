@@ -42,6 +42,10 @@ class TableDefinitions:
         """Return the tables by physical name."""
         return {table.physical: table for table in self.entries.values()}
 
+    def has_rows_of(self, table: Table) -> bool:
+        """Tell whether the chain records a table's rows. A cluster can have tables without history."""
+        return (SINGLE_SHARD, table.physical) in self.layouts
+
 
 class StoredColumns(Protocol):
     """A thread-safe lookup of the columns that a table's rows store."""

@@ -157,6 +157,7 @@ class TransactionEvents:
             for table in self._after.tables.values()
             if table.physical in self._resets and table.id not in known and table.physical in self._before.tables
         ]
+        empty = [table for table in empty if self._after.has_rows_of(table)]
         self._rebuilt = {table.physical for table in empty}
         for table in empty:
             yield PendingEvent(events.TRUNCATE, table, header)
@@ -342,14 +343,14 @@ def table_changes(before: TableDefinitions, after: TableDefinitions) -> tuple[li
     for number in sorted(gone.keys() & new.keys()):
         was, now = gone.pop(number), new.pop(number)
         if was is not now and was != now:
-            changes.append(TableChange(was, now))
+            changes.append(TableChange(was, now, after.has_rows_of(now)))
     by_name = {(table.schema, table.name): table for table in gone.values()}
     for _, made in sorted(new.items()):
         replaced = by_name.pop((made.schema, made.name), None)
         if replaced is not None:
             empty.append(made)
         if replaced is None or not _is_alike(replaced, made):
-            changes.append(TableChange(replaced, made))
+            changes.append(TableChange(replaced, made, after.has_rows_of(made)))
     changes += [TableChange(dropped, None) for _, dropped in sorted(by_name.items())]
     return changes, empty
 

@@ -63,6 +63,21 @@ def test_cascaded_keys_are_recorded_as_stored(client, charset):
     assert problems(client) == []
 
 
+@pytest.mark.parametrize("index", ["KEY (post, score)", "KEY (post, score DESC)", "KEY (post)"])
+def test_an_action_visits_children_in_the_order_of_their_index(client, index):
+    timeline = Timeline(client)
+    timeline.run(
+        "CREATE TABLE post (id INT PRIMARY KEY);; INSERT INTO post VALUES (1), (2)",
+        f"CREATE TABLE note (id CHAR(1) PRIMARY KEY, post INT, reply CHAR(1), score INT, {index}, UNIQUE (id, post), "
+        "FOREIGN KEY (post) REFERENCES post (id) ON DELETE CASCADE, "
+        "FOREIGN KEY (reply, post) REFERENCES note (id, post) ON DELETE SET NULL)",
+        "INSERT INTO note VALUES ('b', 1, NULL, 9), ('a', 1, 'b', 5), ('d', 2, NULL, 5), ('c', 2, 'd', 9)",
+        "DELETE FROM post",
+    )
+    timeline.check()
+    assert problems(client) == []
+
+
 def test_a_parent_without_its_index_does_not_cascade(cluster, client):
     if cluster.shards > 1:
         pytest.skip("with several shards, the query node runs the actions and logs them")
@@ -395,6 +410,32 @@ def test_an_unsupported_collation_affects_only_its_table(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
     assert len(run(client, "SELECT * FROM t FOR SYSTEM_TIME ALL")) == 1
     assert errno(client, "SELECT id FROM thai FOR SYSTEM_TIME ALL") == 1235
+
+
+def test_a_table_that_only_mariadb_has_altered(cluster, client):
+    if cluster.shards > 1:
+        pytest.skip("a cluster with several shards refuses these statements")
+    timeline, start = Timeline(client), now(client)
+    timeline.run(
+        "CREATE TABLE t (id INT PRIMARY KEY, n INT, s VARCHAR(9));; INSERT INTO t VALUES (1, 2, 'a')",
+        "CREATE TABLE u (a INT PRIMARY KEY, b INT);; INSERT INTO u VALUES (1, 2)",
+        "ALTER TABLE t CONVERT TO CHARACTER SET binary;; INSERT INTO t VALUES (2, 3, 'b')",
+        "ALTER TABLE u ADD x INT DEFAULT 7 AFTER a, CONVERT TO CHARACTER SET binary",
+    )
+    timeline.check()
+    assert [each["op"] for each in events(client, start, "shop.t")] == ["ddl", "c", "ddl", "t", "c", "c"]
+    [(position, _)] = run(client, "CALL fauna.changes('now', 1, 0, 'shop.t')")
+    with cluster.connect(database="shop") as other:
+        run(other, "ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_czech_ci")
+    for _ in range(2):  # the stream that is open, and a new one
+        assert errno(client, f"CALL fauna.changes('{position}', 9, 0, 'shop.t')") == 1235
+    (altered,) = events(client, f"'{position}'")
+    assert {each["inEvents"] for each in altered["tableChanges"][0]["table"]["columns"]} == {False}
+    timeline = Timeline(client)
+    timeline.run("ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_bin")
+    timeline.check()
+    assert [each["op"] for each in events(client, f"'{position}'", "shop.t")] == ["ddl", "ddl", "t", "c", "c"]
+    assert problems(client) == []
 
 
 def test_the_console_has_history(cluster, client):

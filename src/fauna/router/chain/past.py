@@ -95,8 +95,14 @@ class ClusterPast(Past):
         return list(merged.values())
 
     def must_have_history(self, table_id: int) -> None:
-        if not self.shards()[0].ledgers.call("holds", table_id):
+        ledgers = self.shards()[0].ledgers
+        if ledgers.call("holds", table_id):
+            return
+        now_us = self.now_us()
+        if self.catalog_at(now_us).table_by_id(table_id) is None:  # it has been dropped, or is being created
             self.layouts(table_id)
+        elif not ledgers.call("holds", table_id):
+            raise unsupported(_NO_HISTORY)
 
     def must_be_complete(self, shard: int, time_us: int) -> None:
         self.catch_up(time_us)  # refuses a time at which a removed shard existed

@@ -60,6 +60,21 @@ def importer(instance: Instance, ask: Ask) -> Iterator[Importer]:
         session.close()
 
 
+def _renewed_if_changed(catalog: Catalog, known: Table) -> Catalog:
+    """Make an adopted table a new one, with a new history, unless its columns are those that the history has.
+
+    The columns of an adopted table are numbered by their places, so a number no longer identifies an earlier column."""
+    table = catalog.relation(known.schema, known.name)
+    assert isinstance(table, Table)
+    forms = [
+        [(each.number, each.name, each.sql_type, each.generated, each.stored) for each in one.columns] for one in (known, table)
+    ]
+    if table.native or not known.native and forms[0] == forms[1]:
+        return catalog
+    table = replace(with_new_id(table, catalog.next_id), origin=catalog.next_id)
+    return replace(catalog.without_relation(known.schema, known.name).with_relation(table), next_id=table.id + 1)
+
+
 class Importer:
     """The reader of MariaDB's definitions.  Each method returns the catalog with one more object; nothing is executed."""
 
@@ -88,8 +103,10 @@ class Importer:
                 catalog = catalog.without_relation(*name) if known is not None else catalog
             elif isinstance(known, View):
                 catalog = catalog.with_relation(replace(known, result_columns=self.columns_of(catalog, name)))
+            elif isinstance(known, Table):
+                catalog = _renewed_if_changed(self.table(catalog, name, text, known), known)
             else:
-                catalog = self.table(catalog, name, text, known if isinstance(known, Table) else None)
+                catalog = self.table(catalog, name, text, None)
         return catalog
 
     def database(self, catalog: Catalog, name: str) -> Catalog:
