@@ -55,6 +55,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.access.change_stream_privileges import required_for_stream
 from fauna.access.privileges import NONE, RequiredPrivilege
+from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import shown
@@ -127,13 +128,10 @@ def _must_hold(session: State, name: str, right: str) -> None:
 
 def _verify(session: State, table: str | None) -> Result:
     table = table or ""
-    if table and "." not in table:
-        if session.database is None:
-            raise error("NO_DB")
-        table = f"{session.database}.{table}"
     if table:
-        must_hold(session, required_for_stream((table,)))
-        found = session.storage.catalog.relation(*table.split(".", 1))
+        name = change_streams.table_argument(session, table)
+        must_hold(session, required_for_stream((quote_name(*name),)))
+        table, found = ".".join(name), session.storage.catalog.relation(*name)
         must_see_all(session, [found] if isinstance(found, Table) else [], "fauna.verify")
     else:
         _must_hold(session, "verify", "SELECT")

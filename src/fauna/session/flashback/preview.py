@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from typing import Any, Final, NamedTuple
 
+from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID
 from fauna.catalog.sqlite.encrypted_columns import key_columns
@@ -91,7 +92,7 @@ class Preview:
 
 
 def _by_primary_key(differences: Iterable[Difference]) -> Iterator[Difference]:
-    """Pair current and restored rows by primary key where storage pairs them by a hidden id, which other rows reuse."""
+    """Pair current and restored rows by primary key where storage pairs them by a hidden id or within a shard."""
     tables: dict[int, tuple[Table, tuple[str, ...]]] = {}
     with closing(connect_to_scratch()) as connection:
         scratch: Any = connection
@@ -100,7 +101,8 @@ def _by_primary_key(differences: Iterable[Difference]) -> Iterator[Difference]:
             table = each.table
             key = {column.physical for column in key_columns(table)}
             places = [at for at, name in enumerate(each.columns) if name in key]
-            if not places or table.rowid_column is not None or each.current != each.expected:
+            is_paired = table.rowid_column is not None and {column.physical for column in placement_of(table).columns} <= key
+            if not places or is_paired or each.current != each.expected:
                 yield each
                 continue
             tables[table.id] = table, each.columns

@@ -104,6 +104,18 @@ def test_a_dry_run_shows_the_diff_and_changes_nothing(db: Database, by_time: boo
     assert db.query("SELECT * FROM t ORDER BY id") == original
 
 
+def test_a_dry_run_shows_a_row_that_changes_its_shard_as_updated(db: Database) -> None:
+    db.execute("CREATE TABLE moving (id INT PRIMARY KEY, k INT NOT NULL) PARTITION BY KEY (k)")
+    db.execute("INSERT INTO moving SELECT seq, seq FROM seq_1_to_9")
+    db.execute("SET @then = NOW(6)")
+    db.execute("UPDATE moving SET k = k + 1")
+    for undo in (f"FLASHBACK TRANSACTION '{last(db)}'", "FLASHBACK TABLE moving TO TIMESTAMP @then"):
+        rows = db.query(f"{undo} DRY RUN")
+        assert [each[1:3] for each in listed(rows)] == [("UPDATE", {"id": number}) for number in range(1, 10)]
+    db.execute(f"{undo} EXPECT '{rows[0]['digest']}'")
+    assert {row["state"] for row in db.query("CALL fauna.verify('`d`.`moving`')")} == {"ok"}
+
+
 def test_an_undo_is_refused_if_the_data_has_moved_since_the_dry_run(db: Database) -> None:
     db.execute("SET @then = NOW(6)")
     db.execute("UPDATE t SET n = 0 WHERE id < 3")
