@@ -144,6 +144,32 @@ def test_functions_that_differ_are_reported(pair: Pair, capsys: pytest.CaptureFi
     assert "d.v: may give different results" in "".join(capsys.readouterr())
 
 
+@only_mysql
+def test_a_dropped_default_is_reported(pair: Pair, capsys: pytest.CaptureFixture[str]) -> None:
+    pair.follow("CREATE TABLE t (a INT, b INT DEFAULT 2); ALTER TABLE t ALTER b DROP DEFAULT")
+    assert "drops the default of the column b" in "".join(pair.ledger.output)
+    assert main(["follow", uri(pair.source), "--check"]) == 0
+    assert "`b` has no default in the source" in "".join(capsys.readouterr())
+
+
+@only_mariadb
+def test_the_check_lists_programs_that_cannot_be_copied(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
+    run(source, "CREATE TABLE t (n INT); CREATE VIEW fine AS SELECT n FROM t; CREATE PROCEDURE good() DELETE FROM t")
+    run(source, "SET sql_mode = ORACLE; CREATE PROCEDURE p AS BEGIN NULL$ END; CREATE PACKAGE k AS PROCEDURE q$ END")
+    assert main(["follow", uri(source), "--check"]) == 0
+    left_out = [line for line in "".join(capsys.readouterr()).splitlines() if "left out" in line]
+    assert len(left_out) == 2 and "the package k" in left_out[0] and "the procedure d.p" in left_out[1]
+
+
+@only_mariadb
+@pytest.mark.parametrize("replacing", ["CREATE OR REPLACE TABLE t (a INT)", "CREATE OR REPLACE TABLE t LIKE u"])
+def test_a_replaced_table_loses_its_triggers(source: Server, replacing: str) -> None:
+    tables = "CREATE TABLE t (a INT); CREATE TABLE u (a INT); CREATE TRIGGER z BEFORE INSERT ON t FOR EACH ROW SET NEW.a = 2"
+    with promoted(source, tables, replacing) as ledger:
+        run(ledger, "INSERT INTO t VALUES (1)")
+        assert ledger.query("SELECT a FROM d.t") == ((1,),)
+
+
 def test_a_copy_of_the_programs_keeps_grants_and_overdue_events(source: Server) -> None:
     source.query("SET GLOBAL event_scheduler = OFF")
     run(source, "CREATE PROCEDURE p() DO 1; CREATE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1")
@@ -165,6 +191,8 @@ def test_ddl_in_a_versioned_comment(pair: Pair) -> None:
         "/*!80000 ALTER TABLE t ADD m INT DEFAULT 5 */",
         "/*!50700 TRUNCATE t*/",
         "RENAME TABLE u TO w /*!80000 , v TO u */",
+        "INSERT INTO t VALUES (1, 1); ALTER TABLE t ADD o INT /*!080400 DEFAULT 7 */",
+        "ALTER TABLE t ADD p INT /*!80000DEFAULT 7 */",
     ):
         pair.follow(sql, copies=True)
 

@@ -45,6 +45,9 @@ SCRIPTS = {
     # After this statement, MySQL shows the foreign key but does not run its action.
     "mariadb:renamed parent": CHILD + """SET foreign_key_checks = 0; ALTER TABLE t RENAME o, ALGORITHM = COPY;
         SET foreign_key_checks = 1; DELETE FROM o""",
+    **{f"order of children with {scores}": f"""CREATE TABLE c (id INT PRIMARY KEY, t INT, reply INT, score INT, KEY (t, score),
+        UNIQUE (id, t), FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE, FOREIGN KEY (reply, t) REFERENCES c (id, t) ON DELETE SET NULL);
+        INSERT INTO c VALUES (1, 1, NULL, {scores[0]}), (2, 1, 1, {scores[1]}); DELETE FROM t""" for scores in ((9, 5), (5, 9))},
     "implicit json": "SET sql_mode = ''; ALTER TABLE t ADD j JSON NOT NULL",
     "json default": """ALTER TABLE t ADD j JSON DEFAULT ('{"b":1,"a":2}')""",
     "fraction": "ALTER TABLE t ADD d DATETIME DEFAULT '2020-01-01 00:00:00.7'",

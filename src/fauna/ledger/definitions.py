@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Check, Column, Database, ForeignKey, Index, Relation, Sequence, Table
-from fauna.importing.definitions import from_mysql, make
+from fauna.importing.definitions import dropped_default_notes, from_mysql, make
 from fauna.ledger.dialects import adapted_table
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.generated_columns import stored_generated, with_ordinary_columns
@@ -73,7 +73,7 @@ class Translator:
         text = adapted_table(text, self._source.version)
         if not self._source.is_mariadb:
             text, lost = from_mysql(text)
-            notes += lost
+            notes += [*lost, *dropped_default_notes(text)]
         try:
             definition = self._drafted(name, text, list(notes))
             if name in self._state.uncomputed and isinstance(definition.relation, Table):

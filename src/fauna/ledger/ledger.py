@@ -26,8 +26,8 @@ from fauna.ledger.generated_columns import promotion_obstacle, stored_generated
 from fauna.ledger.preflight import (
     LOSES_CHANGES,
     UNLOGGED_REPLICA,
-    expression_notes,
     hidden_notes,
+    program_notes,
     reserved_databases,
     server_problems,
 )
@@ -313,7 +313,7 @@ class Ledger:
 
     def _warn_of_differences(self, source: Source) -> None:
         """Log what may give the application other results after the promotion."""
-        for note in expression_notes(source, self._state):
+        for note in program_notes(source, self._target, self._state):
             log.warning("%s", note)
         theirs = source.value("SELECT @@global.time_zone")
         if not is_same_zone(source.link, theirs, str(self._target.instance.variables.values["time_zone"])):

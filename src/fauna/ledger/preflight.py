@@ -11,7 +11,7 @@ from fauna.exporting.visibility import hidden_objects
 from fauna.importing.mysql_expressions import dialect_notes, difference_notes, has_expressions, is_other_dialect
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Translator, sequences_first
 from fauna.ledger.errors import CannotFollow
-from fauna.ledger.programs import read_programs
+from fauna.ledger.programs import read_programs, syntax_problem
 from fauna.ledger.source import Source
 from fauna.ledger.state import State, listed, reserved_note
 from fauna.ledger.target import Target
@@ -88,25 +88,28 @@ def hidden_notes(source: Source, databases: Iterable[str]) -> list[str]:
     return [f"{name}: left out: {hidden}" for name in databases for hidden in hidden_objects(source.definitions(name))]
 
 
-def expression_notes(source: Source, state: State) -> list[str]:
-    """Name the objects whose expressions were written for MySQL or MariaDB 11, and the known differences in them."""
-    if not is_other_dialect(source.version):
-        return []
-    texts, tables = list[tuple[str, str]](), source.tables(state)
+def program_notes(source: Source, target: Target, state: State) -> list[str]:
+    """Name the views and programs that FaunaDB cannot read, and the expressions that were written for MySQL or MariaDB 11."""
+    left_out, texts, tables = list[str](), list[tuple[str, str]](), source.tables(state)
+    is_foreign = is_other_dialect(source.version)
     for database, collation in source.databases(state).items():
         here = {name[1]: listing.kind for name, listing in tables.items() if name[0] == database}
         try:
-            programs = read_programs(source, database, collation, [name for name in here if here[name] == "VIEW"], [])
+            programs = read_programs(source, database, collation, [name for name in here if here[name] == "VIEW"], left_out)
             shown = source.definitions(database)
-            defined = {name: shown.shown("TABLE", name) for name in here if here[name] == "BASE TABLE"}
+            defined = {name: shown.shown("TABLE", name) for name in here if here[name] == "BASE TABLE" and is_foreign}
         except Error as problem:
             if problem.errno not in CHANGED_MEANWHILE:
                 raise
             continue
         texts += [(f"{database}.{name}", text) for name, text in defined.items() if has_expressions(text)]
-        texts += [(f"{database}.{each.name}", each.text) for each in programs]
+        for each in programs:
+            if reason := syntax_problem(target, database, each):
+                left_out.append(f"{each.what} {database}.{each.name}: {reason}")
+            elif is_foreign:
+                texts.append((f"{database}.{each.name}", each.text))
     known = [f"{name}: {note}" for name, text in texts if not source.is_mariadb for note in difference_notes(text)]
-    return known + dialect_notes(source.version, [name for name, _ in texts])
+    return [f"left out: {each}" for each in left_out] + known + dialect_notes(source.version, [name for name, _ in texts])
 
 
 def preflight(source: Source, target: Target, state: State, *, promotes: bool) -> Findings:
@@ -125,7 +128,7 @@ def preflight(source: Source, target: Target, state: State, *, promotes: bool) -
         except Error as problem:
             if problem.errno not in CHANGED_MEANWHILE:
                 problems.append(f"the table {listed([name])} cannot be read: {problem.message}")
-    notes += hidden_notes(source, source.databases(state)) + ([] if problems else expression_notes(source, state))
+    notes += hidden_notes(source, source.databases(state)) + ([] if problems else program_notes(source, target, state))
     if locked := [name for name, listing in tables.items() if listing.needs_lock]:
         notes.append(f"all writes on the source wait while tables without transactions are copied: {listed(locked)}")
     return Findings(problems, notes)

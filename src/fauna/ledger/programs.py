@@ -80,6 +80,18 @@ def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[s
     return [*changes, *[f"{label}: {why}" for label, why in failed.items()]]
 
 
+def syntax_problem(target: Target, database: str, program: Program) -> str:
+    """Return why FaunaDB cannot read a program's text or settings, or ''. This needs none of the tables that it uses."""
+    try:
+        target.use(database, sql_mode=program.sql_mode)
+        make(target.parse, program.text)
+    except Error as problem:
+        return problem.message
+    finally:
+        target.use("")
+    return ""
+
+
 def _create(target: Target, database: str, program: Program) -> list[str]:
     """Create or replace a program, and describe what is changed."""
     settings = {

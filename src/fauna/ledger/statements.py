@@ -39,6 +39,7 @@ from fauna.shard.shard import Statements
 log = logging.getLogger(__name__)
 _NOISE: Final = re.compile(r"/\*M?!\d*|\*/")
 _COMMENT_VERSION: Final = re.compile(rb"/\*M?!(\d{5,6})")
+_SKIPPED_HERE: Final = re.compile(r"/\*!(?:\d{6}|50[7-9]\d\d|5[1-9]\d{3}|[6-9]\d{4})")  # MySQL logs only those that it has run
 _LEADING_COMMENTS: Final = re.compile(r"\A(?:\s*(?:#[^\n]*|--\s[^\n]*|/\*(?!M?!).*?\*/))+", re.DOTALL)
 _WITH_SETTINGS: Final = re.compile(r"\ASET STATEMENT .*? FOR ")
 _SKIPPED: Final = re.compile(
@@ -86,6 +87,7 @@ class StatementApplier:
             raise _logged_as_statement(re.split(r"\W", words, maxsplit=1)[0])
         self._note_readings(logged, words)
         whole, (text, lost) = text, (text, []) if self._source.is_mariadb else from_mysql(text)
+        lost += [] if self._source.is_mariadb else _SKIPPED_HERE.findall(masked(text))
         statement = self._parsed(query, text)
         if statement is None or lost:  # a lost part can name further tables
             self._mark_stale(self._mentioned(query, _NOISE.sub(" ", whole)), "FaunaDB cannot run a DDL statement of the source")
@@ -107,19 +109,25 @@ class StatementApplier:
         is_program = not isinstance(statement, (*_OF_TABLES, *_OF_DATABASES))
         is_inexact = is_inexact or may_need_adaptation(statement, words, self._source.version, is_program=is_program)
         if reason := self._obstacle(query, statement, names):
-            self._mark_stale(names, reason)
+            self._skip(names, reason)
             return
         compare, before = None, self._target.catalog
         is_certain = is_trusted(statement, names, self._target.catalog, is_mariadb=query.is_mariadb)
         if not is_inexact and (has_fragile_text(query, statement) or not is_certain):
             compare = self._prepare_comparison(names, self._drafted(text) if isinstance(statement, ast.CreateTable) else None)
             self._parsed(query, text)  # restores the statement's settings
-        for note in [] if query.is_mariadb else difference_notes(text):
+        for note in [] if query.is_mariadb else [*difference_notes(text), *_dropped_defaults(statement)]:
             log.warning("a definition in %s %s", listed(names), note)
         if reason := self._run(query, text, statement, names, record, is_inexact, compare):
-            self._mark_stale(names, reason)
+            self._skip(names, reason)
         elif isinstance(statement, ast.CreateTable) and statement.like is not None:
             self._forget_retention((statement.table.schema or query.database, statement.table.name), before)
+
+    def _skip(self, names: set[Name], reason: str) -> None:
+        """Mark the objects of a statement that has not run here. It may have dropped or moved their triggers too."""
+        tables = [self._target.catalog.relation(*name) for name in names]
+        has_triggers = any(isinstance(table, Table) and table.triggers for table in tables)
+        self._mark_stale(names | {(database, "") for database, _ in names if has_triggers}, reason)
 
     def _forget_retention(self, name: Name, before: Catalog) -> None:
         """Keep the whole history of a table made with LIKE: the source knows nothing of its model's retention period."""
@@ -316,6 +324,11 @@ def _chosen_collation(charset: Charset, replaced: dict[int, int]) -> str:
         if built_in in COLLATIONS_BY_ID and charset_of(COLLATIONS_BY_ID[built_in].name) is charset:
             return COLLATIONS_BY_ID[chosen].name if chosen in COLLATIONS_BY_ID else f"{charset.name}_{chosen}"
     return charset.default_collation
+
+
+def _dropped_defaults(statement: ast.Statement) -> list[str]:
+    columns = [each.column for each in walk(statement) if isinstance(each, ast.AlterColumnDefault) and each.default is None]
+    return [f"drops the default of the column {name}; if it allows NULL, an INSERT may still omit it here" for name in columns]
 
 
 def _parents(relation: Relation | None) -> list[Name]:

@@ -14,7 +14,13 @@ from fauna.catalog.schema import Catalog, Column, ForeignKey, Sequence, Table
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.ledger.errors import Mismatch, OtherGeneratedValue
 from fauna.ledger.generated_columns import stored_generated
-from fauna.ledger.unlogged_effects import acting_keys, lacks_parent_index, may_follow_action, may_have_several_parents
+from fauna.ledger.unlogged_effects import (
+    acting_keys,
+    depends_on_order,
+    lacks_parent_index,
+    may_follow_action,
+    may_have_several_parents,
+)
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
 from fauna.shard.shard import Into, Statements, Written
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
@@ -105,6 +111,7 @@ class TableWriter:
         self._inserter, self._plain_inserter = Inserter(table, [*given, *derived]), Inserter(table, given)
         self._names = [column.physical for column in given]
         self._places = {column.name.lower(): place for place, column in enumerate(given)}
+        self._is_order_dependent = {each: depends_on_order(catalog, table, each) for each in ("DELETE", "UPDATE")}
         self._where = _exact_row(table, given, any_of_equal=not uncomputed)
 
     def apply(self, writer: Statements, event: Rows, *, may_be_reordered: bool) -> None:
@@ -159,6 +166,8 @@ class TableWriter:
                 continue
             if self._switches_checks():
                 raise Mismatch("a trigger or a function may have switched a foreign key action off or on")
+            if self._is_order_dependent["DELETE" if after is None else "UPDATE"]:
+                raise Mismatch("foreign keys that share a column have actions whose result depends on their order")
             if key in shared and lacks_parent_index(self.relation, key):
                 raise Mismatch(f"the foreign key {key.name} refers to columns without an index")
             if key in shared and places:
