@@ -417,7 +417,8 @@ def test_a_table_that_only_mariadb_has_altered(cluster, client):
         pytest.skip("a cluster with several shards refuses these statements")
     timeline, start = Timeline(client), now(client)
     timeline.run(
-        "CREATE TABLE t (id INT PRIMARY KEY, n INT, s VARCHAR(9));; INSERT INTO t VALUES (1, 2, 'a')",
+        "CREATE TABLE t (id INT PRIMARY KEY, n INT, s VARCHAR(9)) SYSTEM_VERSIONING_RETENTION = '9 days';; "
+        "INSERT INTO t VALUES (1, 2, 'a')",
         "CREATE TABLE u (a INT PRIMARY KEY, b INT);; INSERT INTO u VALUES (1, 2)",
         "ALTER TABLE t CONVERT TO CHARACTER SET binary;; INSERT INTO t VALUES (2, 3, 'b')",
         "ALTER TABLE u ADD x INT DEFAULT 7 AFTER a, CONVERT TO CHARACTER SET binary",
@@ -435,6 +436,7 @@ def test_a_table_that_only_mariadb_has_altered(cluster, client):
     timeline.run("ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_bin")
     timeline.check()
     assert [each["op"] for each in events(client, f"'{position}'", "shop.t")] == ["ddl", "ddl", "t", "c", "c"]
+    assert "9 days" in run(client, "SHOW CREATE TABLE t")[0][1]
     assert problems(client) == []
 
 

@@ -45,6 +45,7 @@ _COLUMN: Final = re.compile(rf"({_NAME}) (\w+(?:\((?:[^')]|'(?:[^'\\]|\\.)*')*\)
 _TWO_DIGIT_YEAR: Final = re.compile(rf"\n  {_NAME} year\(2\)")
 _COLLATION: Final = re.compile(r" CHARACTER SET \w+ COLLATE \w+")
 _TABLE_COLLATION: Final = re.compile(r"\n\) ENGINE=\w+ DEFAULT CHARSET=\w+( COLLATE=\w+)")
+_OWN_FIELDS: Final = ("row_security", "retention", "placement", "dropped_secrets")
 _VIEW: Final = re.compile(
     rf"CREATE ALGORITHM=(\w+) .*? VIEW (?:{_NAME}\.)?{_NAME} AS (.*?)(?: WITH (CASCADED|LOCAL) CHECK OPTION)?", re.DOTALL
 )
@@ -71,7 +72,7 @@ def _renewed_if_changed(catalog: Catalog, known: Table) -> Catalog:
     ]
     if table.native or not known.native and forms[0] == forms[1]:
         return catalog
-    table = replace(with_new_id(table, catalog.next_id), origin=catalog.next_id)
+    table = replace(with_new_id(table, catalog.next_id), origin=catalog.next_id, dropped_secrets=())
     return replace(catalog.without_relation(known.schema, known.name).with_relation(table), next_id=table.id + 1)
 
 
@@ -122,7 +123,7 @@ class Importer:
     # ── tables ──
 
     def table(self, catalog: Catalog, name: Name, text: str, known: Table | None, options: str | None = None) -> Catalog:
-        """Record a table from SHOW CREATE TABLE.  It continues `known`, whose policies it keeps unless `options` has others."""
+        """Record a table from SHOW CREATE TABLE.  It continues `known`, whose options it keeps unless `options` has others."""
         values = ProbedValues(self._ask, name)
         text = self._exact(name, text, values)
         has_row_key = f"`{ROW_KEY}` binary(16) NOT NULL INVISIBLE DEFAULT unhex(" in text
@@ -141,7 +142,8 @@ class Importer:
         if known is None:
             return replace(without.with_relation(table), next_id=table.id + 1)
         table = replace(with_new_id(table, known.id), origin=known.origin, created=known.created, triggers=known.triggers)
-        return without.with_relation(table if options is not None else replace(table, row_security=known.row_security))
+        unknown_to_server = {name: getattr(known, name) for name in _OWN_FIELDS if options is None}
+        return without.with_relation(replace(table, **unknown_to_server))
 
     def _exact(self, name: Name, text: str, values: ProbedValues) -> str:
         """Correct the values that MariaDB misprints, because planned writes take them from the catalog."""
