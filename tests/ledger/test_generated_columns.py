@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pymysql
 import pytest
 
 from tests.harness import faunadb
@@ -19,20 +20,27 @@ def is_generated(pair: Pair, table: str = "t") -> bool:
     return " STORED" in pair.ledger.query(f"SHOW CREATE TABLE d.{table}")[0][1]
 
 
+EXACT = ("n * 2", "CONCAT(s, '-', s)")
+
+
 @pytest.mark.parametrize(
     ("held", "expression"),
-    [("INT", "n * 2"), ("BIGINT UNSIGNED", "~n"), ("DECIMAL(30,10)", "n / 8"), ("DOUBLE", "n / 3e0"), ("FLOAT", "n / 3e0"),
+    [("INT", "n * 2"), ("VARCHAR(11)", "CONCAT(s, '-', s)"), ("BIGINT UNSIGNED", "~n"), ("DECIMAL(30,10)", "n / 8"), ("DOUBLE", "n / 3e0"), ("FLOAT", "n / 3e0"),
      ("CHAR(9) CHARSET latin1", "CONCAT(s, ' ')"), ("BINARY(20)", "UNHEX(HEX(s))"), ("DATETIME(3)", "d + INTERVAL n SECOND"),
      ("TIME", "SEC_TO_TIME(n)"), ("ENUM('a', 'b')", "IF(n > 5, 'a', 'b')"), ("BIT(8)", "n & 255"), ("JSON", "JSON_ARRAY(n, s)")],
 )  # fmt: skip
 def test_equal_values_need_no_copy(pair: Pair, held: str, expression: str) -> None:
+    is_compared = pair.source.name == "mariadb118" and expression not in EXACT
     values = ", ".join([f"({n}, 'é{n}', '2020-01-01')" for n in range(20)])
     pair.follow(
         f"CREATE TABLE t (n INT, g {held} AS ({expression}) STORED, s VARCHAR(5), d DATETIME);"
-        f"INSERT INTO t (n, s, d) VALUES {values}, (NULL, NULL, NULL); UPDATE t SET n = n + 7; DELETE FROM t WHERE n < 9"
+        f"INSERT INTO t (n, s, d) VALUES {values}, (NULL, NULL, NULL); UPDATE t SET n = n + 7; DELETE FROM t WHERE n < 9",
+        copies=is_compared or pair.source.name == "mysql84" and "TIME" in held,  # MySQL rounds times, so it is read again
     )
     pair.follow("ALTER TABLE t ADD UNIQUE (n)", copies=True)
-    pair.follow("INSERT INTO t (n) VALUES (10), (50) ON DUPLICATE KEY UPDATE s = 'x'; REPLACE t (n) VALUES (11), (51)")
+    pair.follow(
+        "INSERT INTO t (n) VALUES (10), (50) ON DUPLICATE KEY UPDATE s = 'x'; REPLACE t (n) VALUES (11), (51)", copies=is_compared
+    )
     assert is_generated(pair)
 
 
@@ -61,6 +69,29 @@ def test_a_value_from_another_time_zone_is_found_after_equal_ones(pair: Pair) ->
     assert pair.ledger.query("SELECT n FROM d.t FOR SYSTEM_TIME ALL ORDER BY n")[-4:] == ((1,), (2,), (3,), (4,))
     assert is_generated(pair)
     pair.follow(EAST + "UPDATE t SET at = '2020-01-03 03:00:00'", copies=True)
+    assert not is_generated(pair)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("running_source", ["mariadb118"], indirect=True)
+def test_an_unlogged_value_that_differs_leaves_a_gap_from_its_update(pair: Pair) -> None:
+    pair.follow("CREATE TABLE t (n INT, g CHAR(9) AS (REGEXP_REPLACE(n, '(4)', '$1')) STORED); INSERT INTO t (n) VALUES (1)")
+    pair.follow("UPDATE t SET n = 2", copies=True)
+    [(before,)], [(since,)] = (
+        pair.ledger.query("SELECT NOW(6)"),
+        pair.ledger.query("SELECT MAX(row_start) FROM d.t FOR SYSTEM_TIME ALL"),
+    )
+    pair.follow("UPDATE t SET n = 4", copies=True)
+    [(wrong,)] = pair.ledger.query(f"SELECT MIN(row_start) FROM d.t FOR SYSTEM_TIME ALL WHERE row_start > '{since}'")
+    assert pair.ledger.query(f"SELECT g FROM d.t FOR SYSTEM_TIME AS OF '{before}'") == (("2",),)
+    with pytest.raises(pymysql.MySQLError, match="1525"):
+        pair.ledger.query(f"SELECT g FROM d.t FOR SYSTEM_TIME AS OF '{wrong}'")
+
+
+@pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
+def test_an_expression_that_faunadb_refuses(pair: Pair) -> None:
+    pair.follow("CREATE TABLE t (id INT PRIMARY KEY, at DATETIME, `a``b` BIGINT AS (UNIX_TIMESTAMP(at)) STORED)", copies=True)
+    pair.follow(EAST + "INSERT INTO t (id, at) VALUES (1, '2020-01-01'); UPDATE t SET at = '2021-01-01'")
     assert not is_generated(pair)
 
 
@@ -95,7 +126,7 @@ def test_promotion_waits_until_the_source_has_no_such_column(source: Server) -> 
 def test_promotion_finds_a_value_that_was_not_logged(source: Server) -> None:
     run(source, "CREATE TABLE t (n INT, g CHAR(9) AS (REGEXP_REPLACE(n, '(4)', '$1')) STORED); INSERT INTO t (n) VALUES (1)")
     with followed(source, "--promote") as pair:
-        pair.follow("UPDATE t SET n = 2")
+        pair.follow("UPDATE t SET n = 2", copies=source.name == "mariadb118")
         run(source, "UPDATE t SET n = 4")
         source.query("SET GLOBAL read_only = ON")
         try:

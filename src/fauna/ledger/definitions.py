@@ -10,7 +10,7 @@ from fauna.catalog.schema import Catalog, Check, Column, Database, ForeignKey, I
 from fauna.importing.definitions import dropped_default_notes, from_mysql, make
 from fauna.ledger.dialects import adapted_table
 from fauna.ledger.errors import CannotFollow
-from fauna.ledger.generated_columns import stored_generated, with_ordinary_columns
+from fauna.ledger.generated_columns import stored_names, with_ordinary_columns
 from fauna.ledger.lost_members import with_known_members
 from fauna.ledger.source import Listing, Source, is_transient
 from fauna.ledger.state import Name, State, listed
@@ -75,10 +75,7 @@ class Translator:
             text, lost = from_mysql(text)
             notes += [*lost, *dropped_default_notes(text)]
         try:
-            definition = self._drafted(name, text, list(notes))
-            if name in self._state.uncomputed and isinstance(definition.relation, Table):
-                uncomputed = tuple([column.name for column in stored_generated(definition.relation)])
-                definition = self._drafted(name, with_ordinary_columns(text), notes)._replace(uncomputed=uncomputed)
+            definition = self._with_stored_columns(name, text, notes)
         except Error as problem:
             raise _refusal(name, problem.message) from None
         if isinstance(definition.relation, Table):
@@ -87,6 +84,18 @@ class Translator:
                 effect = "its foreign key actions can miss rows whose keys are equal only in the source's collation"
                 definition.notes.append(f"{listed([name])}: {effect}")
         return definition
+
+    def _with_stored_columns(self, name: Name, text: str, notes: list[str]) -> Definition:
+        """Draft a definition. Its STORED columns are ordinary ones if FaunaDB refuses them or has computed other values."""
+        stored = stored_names(text)
+        if not stored or name not in self._state.uncomputed:
+            try:
+                return self._drafted(name, text, list(notes))
+            except Error as problem:
+                if not stored:
+                    raise
+                notes = [*notes, f"its STORED generated columns become ordinary columns: {problem.message}"]
+        return self._drafted(name, with_ordinary_columns(text), notes)._replace(uncomputed=stored)
 
     def current(self, names: set[Name]) -> dict[Name, Relation | None]:
         """Return the source's present tables with these names, or None for a free name. Omit those that cannot be read."""

@@ -15,6 +15,7 @@ _CREATE: Final = (
     "end_height INTEGER) STRICT"
 )
 _INDEX: Final = f"CREATE INDEX {GAPS_TABLE}_by_table ON {GAPS_TABLE} (table_id)"
+_EXTEND: Final = f"UPDATE {GAPS_TABLE} SET start_us = min(start_us, ?1) WHERE table_id = ?2 AND end_height IS NULL"
 _END: Final = f"UPDATE {GAPS_TABLE} SET end_height = ?1 WHERE table_id = ?2 AND end_height IS NULL"
 
 
@@ -49,6 +50,11 @@ class GapRecorder:
             writer.write(f"INSERT INTO {GAPS_TABLE} (table_id, start_us) VALUES (?1, ?2)", (table_id, start_us))
             _limit(writer, table_id)
         self._open = set(table_ids)
+
+    def extend(self, writer: Statements, table_id: int, start_us: int) -> None:
+        """Make a table's open gap start at `start_us` at the latest."""
+        self._changed.add(table_id)
+        writer.write(_EXTEND, (start_us, table_id))
 
     def settle(self) -> None:
         """Make the gaps in memory equal to the committed ones."""

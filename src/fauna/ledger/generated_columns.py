@@ -13,18 +13,40 @@ from typing import Final
 from fauna.catalog.lineage import present_table
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.ledger.state import Name, listed
-from fauna.link.sql_text import replaced
+from fauna.link.sql_text import masked, replaced
+from fauna.sqltypes import INTEGERS, TEXTS, Kind
 
 _STORED: Final = re.compile(r" GENERATED ALWAYS AS \(.*\) STORED\b")
+_STORED_COLUMN: Final = re.compile(rf"(?m)^  `(_*)` .*{_STORED.pattern}")
+_NAME: Final = re.compile(r"`([^`]+)`")
+_ARITHMETIC: Final = re.compile(r"(?:`_+`|[\d.+*() -])+")
+_CONCATENATION: Final = re.compile(r"concat\((?:`_+`|'_*'|,)+\)")
 
 
 def stored_generated(table: Table) -> list[Column]:
     return [column for column in table.columns if column.generated and column.stored]
 
 
-def depends_on_zone(table: Table) -> bool:
-    """Tell whether the STORED values may depend on the time zone of the session that writes them."""
-    return bool(table.time_zone and stored_generated(table))
+def may_differ(table: Table) -> bool:
+    """Tell whether the source may compute other STORED values than FaunaDB, so that unlogged ones must be compared."""
+    return not all(_is_exact(table, column) for column in stored_generated(table))
+
+
+def _is_exact(table: Table, column: Column) -> bool:
+    """Tell whether an expression adds and multiplies exact numbers, or concatenates texts of one collation."""
+    operands = [table.column(name) for name in _NAME.findall(column.generated)]
+    if any(each is None or each.generated and not each.stored for each in operands):
+        return False
+    types = [each.sql_type for each in (column, *operands) if each is not None]
+    if _ARITHMETIC.fullmatch(masked(column.generated)):
+        return all(each.kind in INTEGERS or each.kind is Kind.DECIMAL for each in types)
+    is_text = all((each.kind is Kind.VARCHAR or each.kind in TEXTS) and each.collation == types[0].collation for each in types)
+    return is_text and column.generated.isascii() and _CONCATENATION.fullmatch(masked(column.generated)) is not None
+
+
+def stored_names(definition: str) -> tuple[str, ...]:
+    """Return the names of the STORED columns in the output of SHOW CREATE TABLE."""
+    return tuple([definition[slice(*found.span(1))].replace("``", "`") for found in _STORED_COLUMN.finditer(masked(definition))])
 
 
 def with_ordinary_columns(definition: str) -> str:
@@ -43,6 +65,6 @@ def renamed(uncomputed: Mapping[Name, list[str]], before: Catalog, after: Catalo
 
 def promotion_obstacle(names: Iterable[Name]) -> str:
     return (
-        f"the ledger cannot be promoted, because FaunaDB computes other values than the source for the STORED columns of "
+        f"the ledger cannot be promoted, because FaunaDB cannot compute the source's values for the STORED columns of "
         f"{listed(names)}; on the source, drop those columns, or make them ordinary columns that a trigger sets"
     )

@@ -14,7 +14,7 @@ from typing import Final
 
 from fauna.binlog.events import Begin, Event, Heartbeat
 from fauna.binlog.gtid import Gtid, Position
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Table
 from fauna.errors import FaunaError, StartError
 from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
@@ -176,9 +176,13 @@ class Ledger:
 
     def _stop_computing(self, name: Name) -> None:
         log.warning("%s: its STORED generated columns become ordinary columns that hold the source's values", listed([name]))
-        self._state.uncomputed[name] = []  # the copy names the columns
-        self._state.mark_stale({name}, self._target.catalog)
-        self._target.commit_state(self._state)
+        state, target, table = self._state, self._target, self._target.catalog.relation(*name)
+        state.uncomputed[name] = []  # the copy names the columns
+        state.mark_stale({name}, target.catalog)
+        target.save(state, target.writer, target.catalog)
+        if isinstance(table, Table) and table.id in state.unverified_since_us:  # any value since then may have been wrong
+            target.gaps.extend(target.writer, table.id, state.unverified_since_us[table.id])
+        target.commit()
 
     def _follow(self, source: Source) -> None:
         state = self._state
@@ -315,6 +319,8 @@ class Ledger:
         """Log what may give the application other results after the promotion."""
         for note in program_notes(source, self._target, self._state):
             log.warning("%s", note)
+        if self._state.ignored:
+            log.warning("left out: the tables that match --ignore %s", ", ".join(self._state.ignored))
         theirs = source.value("SELECT @@global.time_zone")
         if not is_same_zone(source.link, theirs, str(self._target.instance.variables.values["time_zone"])):
             wanted = zone_here(source.link, theirs)

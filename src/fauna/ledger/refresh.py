@@ -70,6 +70,10 @@ class Refresh:
         state.horizon = horizon if state.position.lacks(horizon) else None
         state.stale, state.unverified = frozenset(), state.unverified - copied
         state.mark_stale(self._postponed, target.catalog)
+        waiting = {
+            each.id for name in state.stale | state.unverified if isinstance(each := target.catalog.relation(*name), Table)
+        }
+        state.unverified_since_us = {table: since for table, since in state.unverified_since_us.items() if table in waiting}
         state.is_incomplete &= bool(state.stale)
         self._commit()
         if not state.is_incomplete:

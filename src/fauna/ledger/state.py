@@ -34,6 +34,7 @@ class State:
                    there may have hidden a difference
     unverified     the tables with STORED values that the source has not logged, and that no copy has compared since; they are
                    stale too only while they are being compared
+    unverified_since_us  by table id, the time of the first such value, until the table has been copied
     uncomputed     by table, the STORED generated columns that are ordinary columns here; see `generated_columns`
     ignored        patterns for the `database.table` names that are not followed
     """
@@ -50,6 +51,7 @@ class State:
     compared: frozenset[Name] = frozenset()
     compared_at: Position | None = None
     unverified: frozenset[Name] = frozenset()
+    unverified_since_us: dict[int, int] = field(default_factory=dict)
     uncomputed: dict[Name, list[str]] = field(default_factory=dict)
 
     @property
@@ -108,7 +110,7 @@ class State:
         others = {
             "last": self.last, "copies_all": self.copies_all, "is_incomplete": self.is_incomplete, "stale": sorted(self.stale),
             "ignored": self.ignored, "compared": sorted(self.compared), "uncomputed": sorted(self.uncomputed.items()),
-            "unverified": sorted(self.unverified),
+            "unverified": sorted(self.unverified), "unverified_since_us": sorted(self.unverified_since_us.items()),
         }  # fmt: skip
         return json.dumps(positions | {name: value for name, value in others.items() if value})
 
@@ -132,6 +134,7 @@ def load_state(shard: Shard) -> State:
     stored |= {name: frozenset(map(tuple, stored.get(name, ()))) for name in ("stale", "compared", "unverified")}
     stored["unverified"] -= stored["stale"]
     stored["uncomputed"] = {tuple(name): columns for name, columns in stored.get("uncomputed", ())}
+    stored["unverified_since_us"] = dict(stored.get("unverified_since_us", ()))
     stored["ignored"] = tuple(stored.get("ignored", ()))
     return State(**stored)
 
