@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from random import Random
 
+import pytest
+
+from fauna.backup.cluster.moment import Moment
+from fauna.backup.errors import BackupError
 from fauna.cluster.chain.commit_times import in_time_order
 from fauna.cluster.chain.stamp import CommitStamp, stamps_in
 from fauna.cluster.chain.supervisor import purge_limit_s
+from fauna.cluster.chain.windows import Group, Window
 from fauna.cluster.mariadb.settings import binlog_expiry_s
 
 
@@ -27,6 +33,14 @@ def test_a_transaction_on_several_shards_overtakes_only_what_committed_under_its
         assert [*times.values()] == sorted({*times.values()}) and min(times.values()) > 5
         for place, stamp in enumerate(stamps):
             assert all(times[each] < times[place] for each in range(stamp.after + 1 if stamp.gtrid else place))
+
+
+@pytest.mark.parametrize(("inherited", "at_us", "is_refused"), [([b"g"], 101, False), ([b"g"], 99, True), ([], 101, True)])
+def test_a_restore_accepts_a_branch_whose_stamp_precedes_the_backup(tmp_path, inherited, at_us, is_refused):
+    window = Window(tmp_path)
+    window.groups.append(Group(2, 0, stamp=CommitStamp(100), is_partial=True, completes=b"g"))
+    with window.file, pytest.raises(BackupError) if is_refused else nullcontext():
+        Moment(at_us, "0-1-1", "", inherited)._take(window)
 
 
 def test_binlogs_wait_for_the_ledger_unless_the_disk_fills(tmp_path):

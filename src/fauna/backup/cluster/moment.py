@@ -5,7 +5,7 @@ A transaction on several shards has one time on all, so each shard can be restor
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Final
@@ -69,11 +69,12 @@ def end_of_second(files: Iterable[Path], start: str, at_us: int) -> str:
 class Moment:
     """The search in the binlogs that follow a copy at the position `start`, in which the chain had this `phase`.
 
-    later  the gtrids of transactions on several shards that commit after the moment, or never
+    inherited  the gtrids of the branches that are prepared in the copy, whose stamps may precede these binlogs
+    later      the gtrids of transactions on several shards that commit after the moment, or never
     """
 
-    def __init__(self, at_us: int, start: str, phase: str) -> None:
-        self._at_us, self._start, self._phase = at_us, start, phase
+    def __init__(self, at_us: int, start: str, phase: str, inherited: Collection[bytes]) -> None:
+        self._at_us, self._start, self._phase, self._inherited = at_us, start, phase, inherited
         self._floor_us = self._last_wanted = 0
         self._unwanted: list[tuple[Group, bool]] = []  # and whether it only changes rows
         self._ends: list[Position] = []
@@ -97,7 +98,9 @@ class Moment:
         self._ends += [position for time_us, position in window.pulses if time_us > self._at_us]
         for place, time_us in in_time_order([each.number for each in groups], [each.stamp for each in groups], self._floor_us):
             group, self._floor_us = groups[place], time_us
-            if (gap := group.gap(time_us)) is not None and gap[0] <= self._at_us < gap[1]:
+            is_dated_earlier = group.completes in self._inherited and not group.stamp.gtrid
+            gap = (0, time_us) if is_dated_earlier else group.gap(time_us)
+            if gap is not None and gap[0] <= self._at_us < gap[1]:
                 raise BackupError(_NO_COMMON_TIME)
             others = [item for item in window.items(group) if isinstance(item, (bytes, Query))]
             if time_us > self._at_us:

@@ -217,6 +217,10 @@ def _internal_rows(server: Server, table: str, columns: str) -> list[dict[str, A
     return server.sql.run(f"SELECT {columns} FROM {table}", answer_s_max=60.0) if exists else []
 
 
+def _prepared(server: Server) -> set[bytes]:
+    return {row["gtrid"] for row in _internal_rows(server, REDO, "gtrid")}
+
+
 def _chain_phase(server: Server) -> str | None:
     """Return the phase of the server's chain, or None if it has none."""
     return next((row["phase"] for row in _internal_rows(server, CATALOG, "start, phase") if row["start"]), None)
@@ -224,13 +228,13 @@ def _chain_phase(server: Server) -> str | None:
 
 def _apply_until(server: Server, files: Sequence[Path], at_us: int, phase: str) -> list[tuple[int, int]]:
     """Apply the transactions committed up to a time, and discard those that were only prepared. Return `Handover.applied`."""
-    moment = Moment(at_us, copied := furthest(*server.sql.positions()), phase)
+    moment = Moment(at_us, copied := furthest(*server.sql.positions()), phase, _prepared(server))
     ranges = moment.ranges(files, server.process.place.directory)
     for start, stop in ranges:
         _apply_range(server, files, start, stop)
     if _internal_rows(server, CHECKPOINTS, "made"):  # a later one may cover omitted commits of another shard
         server.sql.run("SET sql_log_bin = 0", f"DELETE FROM {CHECKPOINTS} WHERE made > {at_us}")
-    if prepared := {row["gtrid"] for row in _internal_rows(server, REDO, "gtrid")}:
+    if prepared := _prepared(server):
         if not prepared <= moment.later or not all(gtrid[:1].isdigit() for gtrid in prepared):
             raise BackupError("an XA transaction or an interrupted commit was undecided at that time; choose another time")
         server.sql.run("SET sql_log_bin = 0", f"DELETE FROM {REDO}")
@@ -264,7 +268,7 @@ def _forget_group(server: Server, shard: int, applied: Sequence[tuple[int, int]]
     new_start = f"{shard}-0-0"
     sql.run("SET sql_log_bin = 0", f"UPDATE {CATALOG} SET start = ''")
     sql.run(f"UPDATE {CATALOG} SET start = '{new_start}'", answer_s_max=60.0)  # the first transaction of the new binlog
-    prepared = sorted({row["gtrid"].hex() for row in _internal_rows(server, REDO, "gtrid")})
+    prepared = sorted([gtrid.hex() for gtrid in _prepared(server)])
     return Handover(shard, start, applied, prepared, new_start, sql.positions()[0])
 
 

@@ -36,6 +36,7 @@ class Group:
     """A transaction or a DDL statement, with the offsets of its items in the window's file.
 
     is_partial  it is one shard's part of a transaction, whether or not its stamp says so
+    completes   the gtrid of the prepared branch that it commits, if any
     """
 
     number: int
@@ -43,6 +44,7 @@ class Group:
     end: int = 0
     stamp: CommitStamp = field(default_factory=CommitStamp)
     is_partial: bool = False
+    completes: bytes = b""
     before: Position = field(default_factory=Position)
     after: Position = field(default_factory=Position)
 
@@ -197,7 +199,7 @@ class WindowReader:
             self.prepared[row[0]] = group.stamp
             self._open.prepared.add(row[0])
         elif (table, operation, row[1:]) == ("redo", "DELETE", (0,)):
-            prepared = self.prepared.pop(row[0], group.stamp)
+            prepared, group.completes = self.prepared.pop(row[0], group.stamp), row[0]
             group.stamp = group.stamp if group.stamp.gtrid else prepared
 
     def _end_window(self, table: str, closed_us: int) -> list[Window]:
