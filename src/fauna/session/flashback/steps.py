@@ -15,6 +15,7 @@ from fauna.result import Result
 from fauna.session.audit import hooks
 from fauna.session.flashback.preview import COLUMNS, LISTED, Difference, Preview
 from fauna.shard.chained import ChainedShard
+from fauna.shard.engine_errors import InterruptedByDdl, NoSuchObject
 from fauna.shard.shard import Transaction
 from fauna.sqltypes import MustWait, Row, Stored
 from fauna.txn.history import Past
@@ -48,6 +49,9 @@ def own_transaction(session: State, mode: ast.FlashbackMode) -> Iterator[Transac
             yield transaction
     except MustWait:
         raise
+    except NoSuchObject as changed:  # FLASHBACK has no plan to keep, so it can always start again
+        session.transactions.rollback()
+        raise InterruptedByDdl(str(changed)) from None
     except BaseException:
         session.transactions.rollback()
         raise
