@@ -6,7 +6,7 @@
     sealing.py      one transaction as one block: row_changes.py, definitions.py and logged_ddl.py
     store.py        the file; tables.py: a table's form in it; commit_tags.py: the sessions of recent commits
     primary.py      the ticks and table copies that the primary's ledger writes to the binlog
-    service.py      the requests of other nodes; comparison.py: verification
+    service.py      the requests of other nodes; comparison.py: verification; expected_rows.py: the check of a copy after DDL
 
 Invariants
     - The chain is a function of the binlog alone, so the ledgers of a replica group have equal blocks.

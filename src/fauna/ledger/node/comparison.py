@@ -23,7 +23,7 @@ from fauna.clock import shown
 from fauna.errors import FaunaError
 from fauna.execute.engine import configure
 from fauna.ledger.node.node import Node, connect, value_of
-from fauna.ledger.node.store import Store
+from fauna.ledger.node.store import FROM_PRIMARY, Store
 from fauna.ledger.node.tables import LedgerTable
 from fauna.link.server_link import ServerLink
 from fauna.shard.sqlite.chain.blocks import BlockReader
@@ -67,11 +67,15 @@ class Comparison:
             if self._fold(blocks, head.height, forms):
                 for form in forms.values():
                     self._compare_with_chain(form)
-        for name, key, time_us in self._store.query(
-            "SELECT name, key, time_us FROM fauna_overwritten WHERE node = ?1", self._node.name
-        ):
+        overwritten = "SELECT node, name, key, time_us FROM fauna_overwritten WHERE node IN (?1, ?2)"
+        for node, name, key, time_us in self._store.query(overwritten, self._node.name, FROM_PRIMARY):
+            how = (
+                "on the primary until ALTER TABLE copied it into the chain"
+                if node == FROM_PRIMARY
+                else "until a commit changed it"
+            )
             if only in ("", name):
-                self._notes.append(f"{name} ({key}) differed from the chain until a commit changed it at {shown(time_us)} UTC")
+                self._notes.append(f"{name} ({key}) differed from the chain {how} at {shown(time_us)} UTC")
         return {"findings": self._findings, "notes": self._notes, "changes": self._changes, "rows": self._rows}
 
     def _found(self, height: int, table: str, key: str, what: str) -> None:

@@ -12,10 +12,12 @@ from fauna.catalog.schema import Catalog, Column, ScriptLine, Table
 from fauna.catalog.sqlite import store as records
 from fauna.catalog.values import implicit_default
 from fauna.ledger.alterations import is_predictable
+from fauna.ledger.node import expected_rows
 from fauna.ledger.node.logged_ddl import ALTERED, EMPTIED, MOVED, UNKNOWN
 from fauna.ledger.node.row_changes import RowChanges
 from fauna.ledger.node.store import ALL_TABLES, Store
 from fauna.ledger.node.tables import LedgerTable, column_text, first_rowid, has_history, key_of
+from fauna.ledger.unlogged_effects import CHANGING_ACTIONS
 
 
 class CatalogChange:
@@ -74,21 +76,42 @@ class CatalogChange:
     def _define(self, old: LedgerTable | None, new: LedgerTable) -> bool:
         """Give a table its new form, and return whether its rows are MariaDB's."""
         state, store = self._state, self._store
+        keeps_rows = old is not None and self._keeps_rows(old, new)
+        if old is not None and not keeps_rows:
+            self._expect(old, new)
         if old is not None and old.table.id == new.table.id:
-            is_exact = self._keeps_rows(old, new)
             self._alter(old, new)
-            if is_exact:
+            if keeps_rows:
                 store.cancel_gap(new.table.id)
-            return is_exact
+            return keeps_rows
         if self._before.table_by_id(new.table.id) is not None:  # it has had no history under this id
             return True
-        keeps_rows = old is not None and self._keeps_rows(old, new)
         script = [new.create(), *new.indexes().values()]
         store.define([*script, self._carrying(old, new)] if old is not None and keeps_rows else script)
         if old is not None:
             self._drop(old)
         is_empty = state.effects.get(new.name) == EMPTIED and new.name not in state.written and not self._is_whole
         return keeps_rows or is_empty
+
+    def _expect(self, old: LedgerTable, new: LedgerTable) -> None:
+        """Remember the values that an ALTER TABLE keeps, if the ledger has all of them and can tell the rows apart."""
+        state, names = self._state, {old.name, new.name}
+        is_emptied = any(state.effects.get(name) == EMPTIED for name in names)
+        if self._is_whole or is_emptied or old.table == new.table or old.table.physical in state.copying or state.written:
+            return
+        before = {column.number: column for column in old.columns}
+        cascaded = {
+            name.lower() for table in (old.table, new.table) for key in table.foreign_keys for name in key.columns
+            if key.on_update in CHANGING_ACTIONS or key.on_delete == "SET NULL"
+        }  # fmt: skip
+        kept = [
+            each.physical for each in new.columns
+            if each.number in before and is_predictable(before[each.number], each)
+            and not (each.generated or each.secret or before[each.number].secret or each.name.lower() in cascaded)
+        ]  # fmt: skip
+        key = [new.names[at] for at in new.key]
+        if key == [old.names[at] for at in old.key] and set(key) <= set(kept):
+            expected_rows.record(self._store, old, new, kept)
 
     def _keeps_rows(self, old: LedgerTable, new: LedgerTable) -> bool:
         state = self._state

@@ -17,8 +17,9 @@ from fauna.bounded_cache import BoundedCache
 from fauna.catalog.cascaded_values import cascaded_by_innodb
 from fauna.catalog.foreign_keys import in_checking_order
 from fauna.catalog.schema import ForeignKey, Table
+from fauna.ledger.node import expected_rows
 from fauna.ledger.node.logged_ddl import ALTERED
-from fauna.ledger.node.store import Store
+from fauna.ledger.node.store import FROM_PRIMARY, Store
 from fauna.ledger.node.tables import ImageDecoder, LedgerTable, first_rowid, has_history, key_of
 from fauna.ledger.unlogged_effects import CHANGING_ACTIONS, lacks_parent_index
 from fauna.sqltypes import Row
@@ -93,8 +94,14 @@ class RowChanges:
             if row is None:
                 continue
             held = self._find(form, row)
-            if not _is_same_row(form, held, before) and form.table.physical not in self._state.copying:
-                self._note_overwritten(form, row)
+            if form.table.physical in self._state.copying:
+                differs = before is not None and expected_rows.take_differs(self._store, form, before)
+                if after is not None:
+                    expected_rows.take_differs(self._store, form, after)  # the copy will find this commit's values
+            else:
+                differs = not _is_same_row(form, held, before)
+            if differs:
+                self._note_overwritten(form, row, self._node)
             self._put(form, held, after)
             if before is not None and event.cascades:
                 self._cascade(form, before, after)
@@ -124,9 +131,9 @@ class RowChanges:
             assigned = ", ".join([f"{form.names[at]} = ?" for at in changed])
             write(f"UPDATE {table.physical} SET {assigned} WHERE rowid = ?", *[row[at] for at in changed], held[-1])
 
-    def _note_overwritten(self, form: LedgerTable, row: Row) -> None:
+    def _note_overwritten(self, form: LedgerTable, row: Row, node: str) -> None:
         if form.name not in self._state.effects:
-            values = self._node, f"{form.table.schema}.{form.table.name}", form.key_text(row), self.time_us
+            values = node, f"{form.table.schema}.{form.table.name}", form.key_text(row), self.time_us
             latest = self._store.write("INSERT INTO fauna_overwritten VALUES (?1, ?2, ?3, ?4)", *values)
             self._store.write("DELETE FROM fauna_overwritten WHERE rowid <= ?1", latest - _OVERWRITTEN_MAX)
 
@@ -199,6 +206,8 @@ class RowChanges:
     def request_copy(self, table: Table) -> None:
         """Open a gap until the table has been copied. A copy that is under way no longer counts."""
         if self.form_of(table) is not None:
+            if table.physical in self._state.copying:  # a change may have been omitted
+                expected_rows.forget(self._store, table.id)
             self._store.add_gap(table.id, self.time_us, COPYING)
             self._state.copying[table.physical] = self.time_us
 
@@ -225,6 +234,8 @@ class RowChanges:
             store.write(f"DELETE {unconfirmed}")
             store.write(f"INSERT INTO fauna_unconfirmed SELECT {table.id}, rowid FROM {table.physical}")
         for row in message["rows"]:
+            if expected_rows.take_differs(store, form, row):
+                self._note_overwritten(form, row, FROM_PRIMARY)
             self._put(form, self._find(form, row), tuple(row))
         if message["is_last"]:
             store.write(f"DELETE FROM {table.physical} WHERE rowid IN (SELECT row {unconfirmed})")
@@ -232,6 +243,7 @@ class RowChanges:
 
     def end_copy(self, table: Table) -> None:
         self._store.write("DELETE FROM fauna_unconfirmed WHERE table_id = ?1", table.id)
+        expected_rows.forget(self._store, table.id)
         self._store.end_gap(table.id, self.time_us)
         self._state.copying.pop(table.physical, None)
 

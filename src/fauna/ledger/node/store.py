@@ -25,10 +25,13 @@ from fauna.txn.retention import Retention
 
 ALL_TABLES: Final = 0
 FORMAT: Final = 1
+FROM_PRIMARY: Final = "*"
+"""The node of a row in fauna_overwritten that a copy has brought from the primary."""
 _CREATE: Final = (
     "CREATE TABLE IF NOT EXISTS fauna_gaps (table_id INTEGER, start_us INTEGER, end_us INTEGER, reason TEXT)",
     "CREATE INDEX IF NOT EXISTS fauna_gaps_by_end ON fauna_gaps (table_id, end_us)",
     "CREATE TABLE IF NOT EXISTS fauna_unconfirmed (table_id INTEGER, row INTEGER, UNIQUE (table_id, row))",
+    "CREATE TABLE IF NOT EXISTS fauna_expected (table_id INTEGER, key BLOB, names TEXT, digest BLOB, UNIQUE (table_id, key))",
     "CREATE TABLE IF NOT EXISTS fauna_overwritten (node TEXT, name TEXT, key TEXT, time_us INTEGER)",
     "CREATE TABLE IF NOT EXISTS fauna_commit_tags (number INTEGER PRIMARY KEY, time_us INTEGER, tag TEXT, has_rows INTEGER)",
 )

@@ -1,0 +1,47 @@
+"""The values that an ALTER TABLE should have kept, for comparison with the copy that follows it.
+
+The copy comes from the primary's rows. Without this comparison it would put a row that was changed there without a binlog entry
+into the chain unnoticed. A difference is only reported, so nothing here influences a block.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Sequence
+from typing import Final
+
+from fauna.chain.encoding import encode_row
+from fauna.ledger.node.store import Store
+from fauna.ledger.node.tables import LedgerTable
+from fauna.sqltypes import Row, Stored
+
+_ROWS_AT_ONCE: Final = 1000
+
+
+def record(store: Store, old: LedgerTable, new: LedgerTable, kept: Sequence[str]) -> None:
+    """Remember a digest of each row of `old`. kept: the physical names of the values that stay, which include the key."""
+    key_places, names = [kept.index(new.names[at]) for at in new.key], ",".join(kept)
+    page = f"SELECT {names}, rowid FROM {old.table.physical} WHERE rowid > ?1 ORDER BY rowid LIMIT {_ROWS_AT_ONCE}"
+    last = float("-inf")
+    while rows := store.read(page, last):
+        for row in rows:
+            values = new.table.id, _digest([row[at] for at in key_places]), names, _digest(row[:-1])
+            store.write("INSERT OR REPLACE INTO fauna_expected VALUES (?1, ?2, ?3, ?4)", *values)
+        last = rows[-1][-1]
+
+
+def take_differs(store: Store, form: LedgerTable, row: Row) -> bool:
+    """Forget what is expected of the row with this key, and tell whether this row differs from it."""
+    where, params = "FROM fauna_expected WHERE table_id = ?1 AND key = ?2", (form.table.id, _digest(form.key_in(row)))
+    for names, digest in store.read(f"SELECT names, digest {where}", *params):
+        store.write(f"DELETE {where}", *params)
+        return bool(digest != _digest([row[form.names.index(name)] for name in names.split(",")]))
+    return False
+
+
+def forget(store: Store, table_id: int) -> None:
+    store.write("DELETE FROM fauna_expected WHERE table_id = ?1", table_id)
+
+
+def _digest(values: Sequence[Stored]) -> bytes:
+    return hashlib.blake2b(encode_row(values), digest_size=16).digest()
