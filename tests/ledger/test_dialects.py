@@ -152,6 +152,15 @@ def test_a_dropped_default_is_reported(pair: Pair, capsys: pytest.CaptureFixture
     assert "`b` has no default in the source" in "".join(capsys.readouterr())
 
 
+@only_mysql
+def test_the_check_names_local_check_options_and_stricter_collations(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
+    run(source, "CREATE TABLE p (k CHAR(1) PRIMARY KEY) CHARSET gb2312; CREATE VIEW v AS SELECT k FROM p WITH LOCAL CHECK OPTION")
+    run(source, "CREATE TABLE c (k CHAR(1), FOREIGN KEY (k) REFERENCES p (k) ON DELETE CASCADE) CHARSET gb2312")
+    assert main(["follow", uri(source), "--check"]) == 0
+    printed = "".join(capsys.readouterr())
+    assert "d.c: its foreign key actions can miss rows" in printed and "LOCAL CHECK OPTION does not apply" in printed
+
+
 @only_mariadb
 def test_the_check_lists_programs_that_cannot_be_copied(source: Server, capsys: pytest.CaptureFixture[str]) -> None:
     run(source, "CREATE TABLE t (n INT); CREATE VIEW fine AS SELECT n FROM t; CREATE PROCEDURE good() DELETE FROM t")

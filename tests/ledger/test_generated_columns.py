@@ -88,6 +88,14 @@ def test_an_unlogged_value_that_differs_leaves_a_gap_from_its_update(pair: Pair)
         pair.ledger.query(f"SELECT g FROM d.t FOR SYSTEM_TIME AS OF '{wrong}'")
 
 
+def test_a_product_that_needs_rounding(pair: Pair) -> None:
+    pair.follow(
+        "CREATE TABLE t (a DECIMAL(30, 20), n BIGINT, g DECIMAL(65, 30) AS (a * a * n) STORED); INSERT INTO t () VALUES ()"
+    )
+    run(pair.source, "UPDATE t SET a = 0.33333333333333333333, n = 1000000000000")
+    pair.must_be_equal()
+
+
 @pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
 def test_an_expression_that_faunadb_refuses(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (id INT PRIMARY KEY, at DATETIME, `a``b` BIGINT AS (UNIX_TIMESTAMP(at)) STORED)", copies=True)

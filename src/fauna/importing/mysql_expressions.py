@@ -37,6 +37,7 @@ _DIFFERENT: Final = {
     r"\b(?:inet6_aton|unhex|uuid_to_bin)\((?:[^()]|\([^()]*\))*\)+\s*(?:[&|^](?![&|])|<<|>>)": (
         "bit operators convert binary strings to numbers"
     ),
+    r"\bwith\s+local\s+check\s+option\b": "LOCAL CHECK OPTION does not apply the check options of inner views",
 }
 
 

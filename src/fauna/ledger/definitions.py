@@ -24,6 +24,8 @@ ENGINES: Final = frozenset({"innodb", "myisam", "aria", "memory", "csv", "archiv
 """The storage engines whose rows change only through their own table."""
 CHANGED_MEANWHILE: Final = frozenset({1049, 1054, 1146, 1305, 1347, 1360, 1412, 1539, 4089, 4091})
 """The errors for an object that was dropped or altered after it was listed."""
+_STRICTER_HERE: Final = frozenset({f"{charset}_chinese{pad}_ci" for charset in ("big5", "gb2312") for pad in ("", "_nopad")})
+"""The collations in which the source takes a few characters for equal that FaunaDB tells apart."""
 
 
 class Definition(NamedTuple):
@@ -80,7 +82,8 @@ class Translator:
             raise _refusal(name, problem.message) from None
         if isinstance(definition.relation, Table):
             self._check(name, definition.relation)
-            if _acts_on_text(definition.relation) and any(" is replaced by " in note for note in definition.notes):
+            collations, is_replaced = _acting_collations(definition.relation), " is replaced by " in "".join(definition.notes)
+            if collations and is_replaced or not collations.isdisjoint(_STRICTER_HERE):
                 effect = "its foreign key actions can miss rows whose keys are equal only in the source's collation"
                 definition.notes.append(f"{listed([name])}: {effect}")
         return definition
@@ -140,9 +143,11 @@ class Translator:
         return Definition(statements, relation, [f"{listed([name])}: left out or changed: {note}" for note in notes])
 
 
-def _acts_on_text(table: Table) -> bool:
+def _acting_collations(table: Table) -> set[str]:
+    """Return the collations of the text columns by which foreign key actions find this table's rows."""
     acting = [key for key in table.foreign_keys if not CHANGING_ACTIONS.isdisjoint((key.on_delete, key.on_update))]
-    return any(table.by_name[name.lower()].sql_type.kind in CHARS for key in acting for name in key.columns)
+    types = [table.by_name[name.lower()].sql_type for key in acting for name in key.columns]
+    return {each.collation for each in types if each.kind in CHARS}
 
 
 def _refusal(name: Name, reason: str) -> CannotFollow:

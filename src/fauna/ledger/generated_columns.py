@@ -14,12 +14,14 @@ from fauna.catalog.lineage import present_table
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.ledger.state import Name, listed
 from fauna.link.sql_text import masked, replaced
-from fauna.sqltypes import INTEGERS, TEXTS, Kind
+from fauna.sqltypes import INTEGERS, TEXTS, Kind, SqlType
 
 _STORED: Final = re.compile(r" GENERATED ALWAYS AS \(.*\) STORED\b")
 _STORED_COLUMN: Final = re.compile(rf"(?m)^  `(_*)` .*{_STORED.pattern}")
 _NAME: Final = re.compile(r"`([^`]+)`")
 _ARITHMETIC: Final = re.compile(r"(?:`_+`|[\d.+*() -])+")
+_NUMBER: Final = re.compile(r"[\d.]+")
+_INTEGER_DIGITS, _SCALE_MAX, _DIGITS_MAX = 20, 30, 65
 _CONCATENATION: Final = re.compile(r"concat\((?:`_+`|'_*'|,)+\)")
 
 
@@ -39,9 +41,20 @@ def _is_exact(table: Table, column: Column) -> bool:
         return False
     types = [each.sql_type for each in (column, *operands) if each is not None]
     if _ARITHMETIC.fullmatch(masked(column.generated)):
-        return all(each.kind in INTEGERS or each.kind is Kind.DECIMAL for each in types)
+        is_exact = all(each.kind in INTEGERS or each.kind is Kind.DECIMAL for each in types)
+        return is_exact and _needs_no_rounding(column.generated, types[1:])
     is_text = all((each.kind is Kind.VARCHAR or each.kind in TEXTS) and each.collation == types[0].collation for each in types)
     return is_text and column.generated.isascii() and _CONCATENATION.fullmatch(masked(column.generated)) is not None
+
+
+def _needs_no_rounding(expression: str, operands: list[SqlType]) -> bool:
+    """Tell whether every intermediate result fits a DECIMAL, judged by the product of all operands."""
+    numbers = [each.partition(".") for each in _NUMBER.findall(masked(expression))]
+    scales = [*[each.scale for each in operands], *[len(fraction) for _, _, fraction in numbers]]
+    wholes = [each.length - each.scale if each.kind is Kind.DECIMAL else _INTEGER_DIGITS for each in operands]
+    wholes += [len(whole) for whole, _, _ in numbers]
+    combined = sum if "*" in expression else max
+    return combined([0, *scales]) <= _SCALE_MAX and combined([0, *scales]) + combined([0, *wholes]) < _DIGITS_MAX
 
 
 def stored_names(definition: str) -> tuple[str, ...]:

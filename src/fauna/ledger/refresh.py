@@ -197,7 +197,7 @@ class Refresh:
         try:
             copy_rows(self._target, table, source_batches(self._source, table), inserted)
         except (UniqueViolation, NotNullViolation) as problem:
-            advice = "run CHECK TABLE on the source, and look for a collation that the ledger has replaced"
+            advice = "run CHECK TABLE on the source, and look for a replaced collation or a NUL character in a prefix key"
             raise RowsRefused(f"the rows of {listed([name])} violate {VIOLATIONS[type(problem)]}; {advice}") from None
         except (BinlogError, EngineError) as problem:
             raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {problem}") from None
