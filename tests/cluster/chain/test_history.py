@@ -243,6 +243,18 @@ def test_flashback_keeps_generated_values(client):
     assert rows(client, "SELECT DAY(day) FROM t") == [(2,)]
 
 
+def test_flashback_does_not_round_a_value(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, d DOUBLE, n INT)", "INSERT INTO t VALUES (1, 1.2345, 0), (2, 1.1, 0)")
+    run(client, "ALTER TABLE t MODIFY d DOUBLE(10, 2)")
+    copied(client)
+    query, then = "SELECT id, d * 10000 FROM t", now(client)
+    before = rows(client, query)
+    run(client, "UPDATE t SET n = 1 WHERE id = 2", f"FLASHBACK TABLE t TO TIMESTAMP {then}", "UPDATE t SET n = 1")
+    with suppress(pymysql.NotSupportedError):  # unless the ALTER TABLE has rounded the value
+        run(client, f"FLASHBACK TABLE t TO TIMESTAMP {then}")
+    assert rows(client, query) == before
+
+
 def test_generated_columns_follow_the_sessions_date_modes(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, d DATE, x VARCHAR(10), g DATE AS (CAST(x AS DATE)) STORED)")
     assert errno(client, "INSERT INTO t (id, x) VALUES (1, '2020-02-31')") == 1292

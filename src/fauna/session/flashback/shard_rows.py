@@ -20,7 +20,7 @@ from fauna.rowstore.store import StoreTransaction
 from fauna.shard.shard import Transaction
 from fauna.shard.spool import Spool
 from fauna.shard.sqlite_files import connect_to_scratch
-from fauna.sqltypes import Row, Stored, from_unsigned
+from fauna.sqltypes import DOUBLE_TYPE, FLOATS, Row, Stored, from_unsigned
 
 _REQUEST_CHARACTERS: Final = 1 << 18
 Change = tuple[Row | None, Row | None]
@@ -44,6 +44,16 @@ class SpooledChanges:
 
     def close(self) -> None:
         self._spool.close()
+
+
+def _inexact_values(table: Table) -> list[str]:
+    """Return advice for each kind of column in which an INSERT may store another value than the recorded one."""
+    advice = []
+    if any(column.generated and column.stored for column in table.columns):
+        advice.append("for a generated value, set the time_zone and sql_mode of its write")
+    if any(column.sql_type.kind in FLOATS and column.sql_type.scale < DOUBLE_TYPE.scale for column in table.columns):
+        advice.append("FLOAT(M,D) and DOUBLE(M,D) would round a value from before the column had that type")
+    return advice
 
 
 class ShardRows:
@@ -126,12 +136,8 @@ class ShardRows:
 
         self._send(layout.delete(self.key(row)) for row, _ in changes if row)
         self._send(layout.insert([layout.row_text(cast(Any, self._values(row)))]) for row in added())
-        has_generated = any(column.generated and column.stored for column in layout.table.columns)
-        if has_generated and any(self.current(row) != row for row in added()):
-            raise unsupported(
-                f"FLASHBACK that would change a generated value of {layout.table.name}; "
-                "set the time_zone and sql_mode with which its row was written"
-            )
+        if (advice := _inexact_values(layout.table)) and any(self.current(row) != row for row in added()):
+            raise unsupported(f"FLASHBACK that would not restore a row of {layout.table.name} exactly; {'; '.join(advice)}")
         if layout.table.auto_column is not None and isinstance(self._transaction, ShardedTransaction):
             for value in (self._values(row)[layout.auto] for row in added()):
                 self._transaction.note_id(layout.table, from_unsigned(value) if isinstance(value, bytes) else int(value))
