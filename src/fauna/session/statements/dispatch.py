@@ -355,10 +355,10 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     # rows
     ast.LoadData: Kind(_on_first_use("statements.load_data", "start"), required.load_data, writes=True),
     ast.FlashbackTable: Kind(
-        _on_first_use("flashback.table", "table"), required.flashback_table, writes=True, ends=True, long=True
+        _replanned(_on_first_use("flashback.table", "table")), required.flashback_table, writes=True, ends=True, long=True
     ),
     ast.FlashbackTransaction: Kind(
-        _on_first_use("flashback.transaction", "transaction"), checked_when_run, writes=True, ends=True, long=True
+        _replanned(_on_first_use("flashback.transaction", "transaction")), checked_when_run, writes=True, ends=True, long=True
     ),
     # the server
     ast.AdminTables: Kind(_replanned(table_maintenance.admin_tables), required.admin_tables, ends=True, long=True),
