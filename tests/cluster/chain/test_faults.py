@@ -187,8 +187,10 @@ def test_verify_names_a_row_that_was_changed_in_its_file():
 def test_history_and_streams_span_resharding():
     with started(1, 2) as cluster, _opened(cluster) as client:
         bank.create(client)
+        run(client, "CREATE TABLE rates (id INT PRIMARY KEY, n INT) BROADCAST", "INSERT INTO rates VALUES (1, 1), (2, 2)")
         timeline = Timeline(client)
         timeline.record("one shard")
+        run(client, "UPDATE rates SET n = 0")
         with bank.Bank(lambda: cluster.connect(database="shop")) as clients:
             _await_transfers(clients)
             cluster.run("add-shard")
@@ -211,6 +213,10 @@ def test_history_and_streams_span_resharding():
         _must_stream_the_balances(client)
         assert answered and problems(client) == []
         cluster.run("add-shard")
+        assert errno(client, f"FLASHBACK TABLE accounts TO TIMESTAMP {timeline.states[1][1]}") == 1235
+        run(client, f"FLASHBACK TABLE rates TO TIMESTAMP {timeline.states[1][1]}")
+        run(client, f"FLASHBACK TABLE rates TO TIMESTAMP {timeline.states[0][1]}")
+        assert rows(client, "SELECT * FROM rates") == [(1, 1), (2, 2)]
         timeline.record("three shards")
         timeline.check()
         cluster.run("remove-shard", "2")

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 def check_constraints(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
-    """Raise error 1452 if a row has no parent, 1526 if it has no partition, or 1062 if two shards share a unique value."""
+    """Raise error 1452 if a row has no parent, 1526 if it has no partition, or 1062 if two shards share a unique value.
+
+    As for any write, foreign keys are not checked under `foreign_key_checks = 0`.
+    """
     catalog = session.storage.catalog
     keys = {}
     for each in tables:
@@ -33,7 +36,7 @@ def check_constraints(session: State, transaction: Transaction, tables: Sequence
             keys[child.id, key.number] = (child, key)
         for spread in spread_keys(COMPILER, catalog, each):
             cross_shard_keys.find_duplicate(session, transaction, catalog, each, spread)
-    for child, key in keys.values():
+    for child, key in keys.values() if session.variables.values["foreign_key_checks"] else ():
         parent = child if is_self_reference(child, key) else catalog.referenced_by(key)
         if isinstance(parent, Table):
             cross_shard_keys.find_orphan(session, transaction, child, key, parent)

@@ -78,7 +78,9 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     past.check_kept(then.id, time_us)
     if _form(session, then) != _form(session, now):
         raise unsupported(f"FLASHBACK TABLE to a time before the definition of {schema}.{name.name} was changed")
-    if catalog.slots.owners != storage.catalog.slots.owners and spread_of(storage.catalog, now):
+    spread = spread_of(storage.catalog, now)
+    reads_each_shard = spread == "HASH" or spread == "BROADCAST" and session.remote is None
+    if reads_each_shard and catalog.slots.owners != storage.catalog.slots.owners:
         raise unsupported(f"FLASHBACK TABLE to a time before rows of {schema}.{name.name} moved to other shards")
     layout = _layout(past.layouts(then.id), time_us)
     if session.remote is not None and layout is not None:

@@ -12,9 +12,11 @@ import pytest
 
 from fauna.clock import shown
 from fauna.errors import SqlError
+from fauna.session.flashback import table as flashback_table
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.shard.engine_errors import NoSuchObject
 from tests.unit.session.shards.test_shards import ask, connect
 
 pytestmark = pytest.mark.configurations("node")
@@ -137,6 +139,24 @@ def test_a_parent_cannot_leave_its_children(node: Instance, session: Session) ->
     ask(session, "INSERT INTO c VALUES (1, 1)")
     refused(session, f"FLASHBACK TABLE t TO TIMESTAMP '{empty}'", 1452, "foreign key")
     assert len(rows(session)) == 1 and len(ask(session, "SELECT * FROM c")) == 1
+    ask(session, "SET foreign_key_checks = 0")
+    ask(session, f"FLASHBACK TABLE t TO TIMESTAMP '{empty}'")
+    assert rows(session) == [] and len(ask(session, "SELECT * FROM c")) == 1
+
+
+def test_a_flashback_starts_again_if_the_catalog_changes(node: Instance, session: Session, monkeypatch) -> None:
+    ask(session, "INSERT INTO t VALUES (1, 'a', 1)")
+    before, then = rows(session), now(node)
+    ask(session, "UPDATE t SET v = 'b'")
+    problems = [NoSuchObject("the catalog changed")]
+
+    def check_constraints(*_) -> None:
+        if problems:
+            raise problems.pop()
+
+    monkeypatch.setattr(flashback_table, "check_constraints", check_constraints)
+    ask(session, f"FLASHBACK TABLE t TO TIMESTAMP '{then}'")
+    assert rows(session) == before and not problems
 
 
 def test_a_transaction_is_undone(node: Instance, session: Session) -> None:
