@@ -16,6 +16,7 @@ from fauna.ledger.node.tables import LedgerTable
 from fauna.sqltypes import Row, Stored
 
 _ROWS_AT_ONCE: Final = 1000
+_BY_KEY: Final = "FROM fauna_expected WHERE table_id = ?1 AND key = ?2"
 
 
 def record(store: Store, old: LedgerTable, new: LedgerTable, kept: Sequence[str]) -> None:
@@ -30,13 +31,16 @@ def record(store: Store, old: LedgerTable, new: LedgerTable, kept: Sequence[str]
         last = rows[-1][-1]
 
 
-def take_differs(store: Store, form: LedgerTable, row: Row) -> bool:
-    """Forget what is expected of the row with this key, and tell whether this row differs from it."""
-    where, params = "FROM fauna_expected WHERE table_id = ?1 AND key = ?2", (form.table.id, _digest(form.key_in(row)))
-    for names, digest in store.read(f"SELECT names, digest {where}", *params):
-        store.write(f"DELETE {where}", *params)
+def differs(store: Store, form: LedgerTable, row: Row) -> bool:
+    """Tell whether the row differs from what is expected under its key."""
+    for names, digest in store.read(f"SELECT names, digest {_BY_KEY}", form.table.id, _digest(form.key_in(row))):
         return bool(digest != _digest([row[form.names.index(name)] for name in names.split(",")]))
     return False
+
+
+def discard(store: Store, form: LedgerTable, row: Row) -> None:
+    """Expect nothing more under the row's key."""
+    store.write(f"DELETE {_BY_KEY}", form.table.id, _digest(form.key_in(row)))
 
 
 def forget(store: Store, table_id: int) -> None:

@@ -95,9 +95,9 @@ class RowChanges:
                 continue
             held = self._find(form, row)
             if form.table.physical in self._state.copying:
-                differs = before is not None and expected_rows.take_differs(self._store, form, before)
-                if after is not None:
-                    expected_rows.take_differs(self._store, form, after)  # the copy will find this commit's values
+                differs = before is not None and expected_rows.differs(self._store, form, before)
+                for changed in filter(None, (before, after)):  # the copy will find this commit's values
+                    expected_rows.discard(self._store, form, changed)
             else:
                 differs = not _is_same_row(form, held, before)
             if differs:
@@ -234,8 +234,9 @@ class RowChanges:
             store.write(f"DELETE {unconfirmed}")
             store.write(f"INSERT INTO fauna_unconfirmed SELECT {table.id}, rowid FROM {table.physical}")
         for row in message["rows"]:
-            if expected_rows.take_differs(store, form, row):
+            if expected_rows.differs(store, form, row):
                 self._note_overwritten(form, row, FROM_PRIMARY)
+                expected_rows.discard(store, form, row)
             self._put(form, self._find(form, row), tuple(row))
         if message["is_last"]:
             store.write(f"DELETE FROM {table.physical} WHERE rowid IN (SELECT row {unconfirmed})")
