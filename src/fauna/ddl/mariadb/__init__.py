@@ -7,6 +7,7 @@ The text is written from the catalog before and after the statement, never copie
     definitions.py   columns, keys, tables, sequences and databases
     alter.py         ALTER TABLE as the difference between two definitions
     server_expressions.py  fills and refusals for expressions that would differ on a data node
+    collations.py    the collations of a table that only MariaDB has
     partitions.py    the partition actions of ALTER TABLE
     programs.py      views, and the routines and triggers that MariaDB must have
 """

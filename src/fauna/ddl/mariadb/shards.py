@@ -18,6 +18,7 @@ from fauna.catalog.placement import Placement, keeps_rows_on_shards, placement_o
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Procedure, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb.alter import alter_table, unsupported_method
+from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ddl.mariadb.definitions import (
     create_table,
     database_options,
@@ -200,6 +201,12 @@ def for_several_shards(catalog: Catalog) -> tuple[Catalog, list[Step]]:
 
     Raise error 1235 for an object that only MariaDB understands."""
     must_understand_all(catalog, "several shards")
+    for table in catalog.tables():
+        for collation in sorted(unsupported_collations(table)):
+            raise unsupported(
+                f"several shards while {quote_name(table.schema, table.name)} has the collation {collation}, which FaunaDB "
+                "lacks; convert or drop the table first"
+            )
     after, steps = catalog, []
     for database in catalog.databases.values():
         tables = [each for each in database.relations.values() if isinstance(each, Table)]

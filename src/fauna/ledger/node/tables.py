@@ -12,11 +12,11 @@ from fauna.binlog.table_map import LoggedColumn, TableMap, read_columns
 from fauna.catalog.mariadb import ROW_KEY, server_collation
 from fauna.catalog.schema import Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
+from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ledger.row_copy import selection
 from fauna.rowstore.layout import Layout, rowid_of
 from fauna.rowstore.values import held_type
-from fauna.sql.runtime.collation import is_supported
-from fauna.sqltypes import CHARS, Kind, Row, SqlType
+from fauna.sqltypes import Kind, Row, SqlType
 
 _SCRATCH_COLUMNS: Final = ("fauna_new_", f"{ROW_KEY}_new", "db_row_hash_")  # of a running ALTER TABLE, or of a long unique key
 _SHARD_BITS: Final = 48
@@ -36,8 +36,7 @@ def first_rowid(shard: int) -> int:
 
 
 def has_history(table: Table) -> bool:
-    texts = [column.sql_type for column in table.columns if column.sql_type.kind in CHARS]
-    return not table.native and all(is_supported(each.collation) for each in texts) and bool(Layout(table).key)
+    return not table.native and not unsupported_collations(table) and bool(Layout(table).key)
 
 
 def is_stored(column: Column) -> bool:

@@ -26,6 +26,7 @@ from fauna.catalog.outdated_policies import policy_advice
 from fauna.catalog.schema import Catalog, Parameter, Procedure, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import programs
+from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ddl.mariadb.script import Name, Step
 from fauna.errors import SqlError
 from fauna.link.exact_definition import decoded
@@ -35,7 +36,6 @@ from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.importing import Importer
 from fauna.router.metadata.intents import Ask, run_step, show_create, show_create_row
 from fauna.router.metadata.native_ddl import (
-    collations_of,
     declares_server_collation,
     is_self_contained,
     needs_server,
@@ -44,7 +44,6 @@ from fauna.router.metadata.native_ddl import (
 )
 from fauna.session.privileges.definers import definer_of
 from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
-from fauna.sql.runtime.collation import is_supported
 from fauna.sqltypes import Kind, SqlType
 
 log = logging.getLogger("fauna")
@@ -345,7 +344,7 @@ class Import:
 
 def _only_for_mariadb(catalog: Catalog) -> Iterator[str]:
     for table in catalog.tables():
-        if table.native or not all(map(is_supported, collations_of(table))):
+        if table.native or unsupported_collations(table):
             yield f"the table {quote_name(table.schema, table.name)}"
         yield from [f"the trigger {quote_name(table.schema, each.name)}" for each in table.triggers if each.native]
     for database in catalog.databases.values():

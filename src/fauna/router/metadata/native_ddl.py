@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from fauna.catalog import difference
 from fauna.catalog.schema import Catalog, Table, View
 from fauna.catalog.view_names import with_databases
+from fauna.ddl.mariadb.collations import unsupported_collations
 from fauna.ddl.mariadb.plan import Change
 from fauna.ddl.mariadb.script import Name, Script, Step
 from fauna.ddl.planned import DdlPlan
@@ -27,7 +28,6 @@ from fauna.session.variable_definitions import VARIABLES, must_variable
 from fauna.session.variables import checked
 from fauna.sql.bind.functions import is_native
 from fauna.sql.runtime.collation import is_supported
-from fauna.sqltypes import CHARS
 
 UNSUPPORTED_LOCALLY: Final = frozenset({1115, 1193, 1235, 1273, 1305, 1901, 4161})
 """The errors for a character set, variable, feature, collation, function or type that FaunaDB lacks."""
@@ -187,16 +187,11 @@ def _is_text_of(statement: ast.Statement, text: str, sql_mode: str) -> bool:
 
 def must_be_readable(change: Change) -> None:
     """Refuse a new collation that only MariaDB has in a table whose statements cannot pass through."""
-    known = {each for table in difference.lost_tables(change.before, change.after) for each in collations_of(table)}
+    known = {each for table in difference.lost_tables(change.before, change.after) for each in unsupported_collations(table)}
     for table in difference.made_tables(change.before, change.after):
         if change.is_sharded or _is_protected(table):
-            for collation in sorted(collations_of(table) - known):
-                if not is_supported(collation):
-                    raise unsupported(f"COLLATE {collation}")
-
-
-def collations_of(table: Table) -> set[str]:
-    return {column.sql_type.collation for column in table.columns if column.sql_type.kind in CHARS}
+            for collation in sorted(unsupported_collations(table) - known):
+                raise unsupported(f"COLLATE {collation}")
 
 
 def _is_protected(table: Table) -> bool:
