@@ -88,6 +88,20 @@ def test_an_unlogged_value_that_differs_leaves_a_gap_from_its_update(pair: Pair)
         pair.ledger.query(f"SELECT g FROM d.t FOR SYSTEM_TIME AS OF '{wrong}'")
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("running_source", ["mariadb118"], indirect=True)
+@pytest.mark.parametrize("more", ["0", "0 * LENGTH(COLUMN_CREATE(1, 1 AS INT))"], ids=["copied trigger", "omitted trigger"])
+def test_a_value_that_a_trigger_has_outdated(pair: Pair, more: str) -> None:
+    pair.follow(
+        f"""CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, g INT AS (a + b) STORED); CREATE TABLE o (id INT PRIMARY KEY);
+        INSERT INTO t (id, a, b) VALUES (1, 1, 1); INSERT INTO o VALUES (1);
+        CREATE TRIGGER x BEFORE UPDATE ON t FOR EACH ROW SET NEW.b = NEW.b + 100 + {more}""",
+        copies=more != "0",
+    )
+    pair.follow("UPDATE o STRAIGHT_JOIN t USING (id) SET a = 9", copies=True)
+    assert pair.ledger.query("SELECT g FROM d.t") == ((10,),)
+
+
 def test_a_product_that_needs_rounding(pair: Pair) -> None:
     pair.follow(
         "CREATE TABLE t (a DECIMAL(30, 20), n BIGINT, g DECIMAL(65, 30) AS (a * a * n) STORED); INSERT INTO t () VALUES ()"

@@ -17,7 +17,7 @@ from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Catalog, Sequence, Table
 from fauna.ledger.errors import CannotFollow, Mismatch
-from fauna.ledger.generated_columns import may_differ
+from fauna.ledger.generated_columns import may_differ, stored_generated
 from fauna.ledger.inner_statements import SETS_SAVEPOINT, SWITCHES_CHECKS
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State, listed
@@ -219,13 +219,17 @@ class Applier:
             cascades = event.cascades and event.operation != "INSERT"
             target.context.foreign_key_checks = cascades and isinstance(writer, TableWriter) and enforces_keys(writer.relation)
             writer.apply(target.writer, event, may_be_reordered=not self._is_mariadb and len(self._written) > 1)
-            if isinstance(writer, TableWriter) and writer.lacks_derived(event) and may_differ(writer.relation):
+            if isinstance(writer, TableWriter) and writer.lacks_derived(event) and self._may_differ(writer.relation):
                 self._state.unverified |= {name}
                 self._state.unverified_since_us.setdefault(writer.relation.id, target.now_us())
         except (Mismatch, LayoutMismatch) as problem:
             self._mark_stale({name}, str(problem))
         except EngineError as problem:
             raise CannotFollow(f"a row of {listed([name])} cannot be stored: {problem}") from None
+
+    def _may_differ(self, table: Table) -> bool:
+        """Tell whether the source may hold other STORED values than those that the ledger computes."""
+        return may_differ(table) or bool(stored_generated(table)) and self._statements.programs.has_before_trigger(table)
 
     def _writer_of(self, name: Name, logged: TableMap) -> TableWriter | SequenceWriter:
         catalog = self._target.catalog

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Table
 from fauna.ledger.source import Source
 
 SWITCHES_CHECKS: Final = "foreign_key_checks"
@@ -16,6 +16,9 @@ _PROGRAM: Final = re.compile(r"\b(?:TRIGGER|FUNCTION|PROCEDURE|PACKAGE)\b")
 _BODIES: Final = (
     "SELECT 'TRIGGER', action_statement FROM information_schema.triggers WHERE trigger_schema <> 'sys'",
     "SELECT routine_type, routine_definition FROM information_schema.routines WHERE routine_schema <> 'sys'",
+)
+_BEFORE_TRIGGERS: Final = (
+    "SELECT DISTINCT event_object_schema, event_object_table FROM information_schema.triggers WHERE action_timing = 'BEFORE'"
 )
 
 
@@ -30,9 +33,11 @@ class InnerStatements:
         self._source = source
         self._logged: set[tuple[str, str]] = set()  # pairs of a kind of program and a word
         self._found: set[str] | None = None
+        self._triggered: set[tuple[str, ...]] | None = None
 
     def note_ddl(self, words: str, text: str) -> None:
         """Note a logged statement.  words: its text in upper case, without strings and quoted names."""
+        self._triggered = None
         if words.startswith("DROP"):
             self._logged, self._found = set(), None
         elif kind := _PROGRAM.search(words):
@@ -43,6 +48,12 @@ class InnerStatements:
         if self._found is None:
             self._found = self._search(catalog)
         return word in self._found
+
+    def has_before_trigger(self, table: Table) -> bool:
+        """Tell whether a trigger may change a row of this table after MariaDB has computed its generated values."""
+        if self._triggered is None:
+            self._triggered = set(map(tuple, self._source.rows(_BEFORE_TRIGGERS)))
+        return (table.schema, table.name) in self._triggered or any(each.time == "BEFORE" for each in table.triggers)
 
     def _search(self, catalog: Catalog) -> set[str]:
         bodies = [("TRIGGER", trigger.body) for table in catalog.tables() for trigger in table.triggers]
