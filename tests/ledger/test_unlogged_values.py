@@ -49,6 +49,18 @@ def test_values_are_corrected_and_history_stays(pair: Pair, name: str) -> None:
     pair.follow("UPDATE t SET x = 5")
 
 
+@pytest.mark.parametrize(
+    "ddl", ["ALTER TABLE t MODIFY x BIGINT", "ALTER TABLE t ADD CHECK (x > 0)", "SET alter_algorithm = COPY; OPTIMIZE TABLE t"]
+)
+@pytest.mark.parametrize("kind", ["DOUBLE", "FLOAT"])
+def test_a_copy_on_the_source_rounds_values_that_an_earlier_alter_has_kept(pair: Pair, kind: str, ddl: str) -> None:
+    pair.follow(f"CREATE TABLE t (id INT PRIMARY KEY, x INT, d {kind}); {ROWS}; UPDATE t SET d = 1.2345")
+    pair.follow(f"ALTER TABLE t MODIFY d {kind}(8, 2)", copies=True)
+    pair.follow(ddl, copies=True)
+    assert rows(pair, "SELECT ROUND(d * 10000) FROM t") == ((12300,),)
+    pair.follow("INSERT INTO t VALUES (3, 3, -999999.99), (4, 4, 0.07), (5, 5, NULL); ALTER TABLE t ADD y INT")
+
+
 def test_ordinary_migrations_need_no_comparison(pair: Pair) -> None:
     pair.follow(f"CREATE TABLE t (id INT PRIMARY KEY, x INT, d DATE, e ENUM('a', 'b') DEFAULT 'b'); {ROWS}")
     pair.follow(

@@ -424,6 +424,11 @@ def has_own_text(sql_type: SqlType) -> bool:
     return sql_type.kind in FLOATS or sql_type.kind is Kind.YEAR or sql_type.zerofill
 
 
+def rounds_floats(sql_type: SqlType) -> bool:
+    """Tell whether a type is FLOAT(M,D) or DOUBLE(M,D)."""
+    return sql_type.kind in FLOATS and sql_type.scale < SCALE_NOT_FIXED
+
+
 def keeps_values(old: SqlType, new: SqlType) -> bool:
     """Return whether every stored value of `old` is a stored value of `new` with the same meaning."""
     if old == new:

@@ -7,6 +7,7 @@
     inner_statements.py  whether a trigger or a function may switch foreign key checks or set a savepoint
     statements.py    logged statements; alterations.py: which ALTER TABLE statements compute values
     trusted_ddl.py   which DDL needs no comparison with the source's definitions; trusted_values.py: with its rows
+    unrounded_floats.py  values that the source rounds whenever it copies their table
     state.py         the position and the stale tables, which are stored with every commit
     refresh.py       the copy of stale objects: definitions.py, lost_members.py, corrections.py, row_copy.py and programs.py
     dialects.py      definitions from MySQL and MariaDB 11; drift.py: the comparison of all definitions before a promotion

@@ -28,6 +28,7 @@ from fauna.ledger.state import Name, State, listed, reserved_note
 from fauna.ledger.target import Target
 from fauna.ledger.trusted_ddl import is_trusted
 from fauna.ledger.trusted_values import keeps_all_values, survives_copy
+from fauna.ledger.unrounded_floats import has_unrounded_floats
 from fauna.link.exceptions import Error
 from fauna.link.sql_text import masked
 from fauna.parser import ast
@@ -145,8 +146,14 @@ class StatementApplier:
         """Mark the tables whose values the source may have changed by copying them."""
         for name in self._mentioned(query, text):
             table = self._target.catalog.relation(*name)
-            if isinstance(table, Table) and (has_settings or name in self._state.uncomputed or not survives_copy(query, table)):
+            if not isinstance(table, Table):
+                continue
+            if has_settings or name in self._state.uncomputed or not survives_copy(query, table) or self._may_be_rounded(table):
                 self._mark_stale({name}, "OPTIMIZE TABLE may have changed values, which the source does not log")
+
+    def _may_be_rounded(self, table: Table) -> bool:
+        shard = self._target.shard
+        return has_unrounded_floats(table, lambda sql, last: list(shard.autocommit_query(sql, (last,), inline=False)))
 
     def _drafted(self, text: str) -> Catalog | None:
         """Return the catalog that a statement would leave, or None if it would fail."""
@@ -285,13 +292,14 @@ class StatementApplier:
         target, before = self._target, self._target.catalog
         named = [before.relation(*name) for name in names] if isinstance(statement, ast.AlterTable) else []
         filled = [table for table in named if isinstance(table, Table) and not is_empty(target, table)]
+        may_be_rounded = any(map(self._may_be_rounded, filled))
 
         def before_commit(writer: Statements, after: Catalog) -> None:
             made = [table for table in difference.made_tables(before, after) if (table.schema, table.name) in names]
             if is_inexact or any(self._may_differ(statement, table) for table in made):
                 self._mark_stale(names, "a definition must be compared with the source's")
             elif isinstance(statement, ast.AlterTable) and filled:
-                if not keeps_all_values(query, statement, filled[0], (made or filled)[0]):
+                if may_be_rounded or not keeps_all_values(query, statement, filled[0], (made or filled)[0]):
                     self._mark_stale(names, "ALTER TABLE may have written values, which the source does not log")
             if compare is not None:
                 compare(after)

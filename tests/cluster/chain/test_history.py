@@ -255,6 +255,16 @@ def test_flashback_does_not_round_a_value(client):
     assert rows(client, query) == before
 
 
+@pytest.mark.parametrize("ddl", ["ALTER TABLE t ADD CHECK (id > 0)", "ALTER TABLE t MODIFY n BIGINT", "OPTIMIZE TABLE t"])
+def test_history_has_the_values_that_a_rebuild_has_rounded(client, ddl):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, d DOUBLE, n INT)", "INSERT INTO t VALUES (1, 1.2345, 0), (2, 1.1, 0)")
+    for statement in ("ALTER TABLE t MODIFY d DOUBLE(10, 2)", ddl):
+        run(client, statement)
+        copied(client)
+    query = "SELECT id, d * 10000 FROM t"
+    assert rows(client, f"{query} FOR SYSTEM_TIME AS OF NOW(6)") == rows(client, query) and problems(client) == []
+
+
 def test_generated_columns_follow_the_sessions_date_modes(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, d DATE, x VARCHAR(10), g DATE AS (CAST(x AS DATE)) STORED)")
     assert errno(client, "INSERT INTO t (id, x) VALUES (1, '2020-02-31')") == 1292

@@ -10,7 +10,7 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import sqlite_literal
 from fauna.catalog.schema import Catalog, Column, ScriptLine, Table
 from fauna.catalog.sqlite import store as records
-from fauna.catalog.values import implicit_default
+from fauna.catalog.values import implicit_default, rounds_floats
 from fauna.ledger.alterations import is_predictable
 from fauna.ledger.node import expected_rows
 from fauna.ledger.node.logged_ddl import ALTERED, EMPTIED, MOVED, UNKNOWN
@@ -18,6 +18,7 @@ from fauna.ledger.node.row_changes import RowChanges
 from fauna.ledger.node.store import ALL_TABLES, Store
 from fauna.ledger.node.tables import LedgerTable, column_text, first_rowid, has_history, key_of
 from fauna.ledger.unlogged_effects import CHANGING_ACTIONS
+from fauna.ledger.unrounded_floats import has_unrounded_floats
 
 
 class CatalogChange:
@@ -104,9 +105,11 @@ class CatalogChange:
             name.lower() for table in (old.table, new.table) for key in table.foreign_keys for name in key.columns
             if key.on_update in CHANGING_ACTIONS or key.on_delete == "SET NULL"
         }  # fmt: skip
+        may_round = has_unrounded_floats(old.table, self._store.read)
         kept = [
             each.physical for each in new.columns
             if each.number in before and is_predictable(before[each.number], each)
+            and not (may_round and rounds_floats(each.sql_type))
             and not (each.generated or each.secret or before[each.number].secret or each.name.lower() in cascaded)
         ]  # fmt: skip
         key = [new.names[at] for at in new.key]
@@ -128,6 +131,9 @@ class CatalogChange:
             return False
         if not self._store.read(f"SELECT 1 FROM {old.table.physical} LIMIT 1"):
             return True
+        may_be_rebuilt = ALTERED in [state.effects.get(name) for name in (old.name, new.name)]
+        if state.rules and may_be_rebuilt and has_unrounded_floats(old.table, self._store.read):
+            return False
         before = {column.number: column for column in old.table.columns}
         is_retyped = any(each.number in before and before[each.number].sql_type != each.sql_type for each in new.table.columns)
         has_known_values = all(_is_known(before.get(each.number), each, is_retyped) for each in new.columns)

@@ -9,6 +9,7 @@ from typing import Any, Final, cast
 
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID
+from fauna.catalog.values import rounds_floats
 from fauna.chain.encoding import decode_row, encode_row
 from fauna.errors import unsupported
 from fauna.rowstore.fetching import PAGE_ROWS_MAX, Fetcher
@@ -20,7 +21,7 @@ from fauna.rowstore.store import StoreTransaction
 from fauna.shard.shard import Transaction
 from fauna.shard.spool import Spool
 from fauna.shard.sqlite_files import connect_to_scratch
-from fauna.sqltypes import DOUBLE_TYPE, FLOATS, Row, Stored, from_unsigned
+from fauna.sqltypes import Row, Stored, from_unsigned
 
 _REQUEST_CHARACTERS: Final = 1 << 18
 Change = tuple[Row | None, Row | None]
@@ -51,7 +52,7 @@ def _inexact_values(table: Table) -> list[str]:
     advice = []
     if any(column.generated and column.stored for column in table.columns):
         advice.append("for a generated value, set the time_zone and sql_mode of its write")
-    if any(column.sql_type.kind in FLOATS and column.sql_type.scale < DOUBLE_TYPE.scale for column in table.columns):
+    if any(rounds_floats(column.sql_type) for column in table.columns):
         advice.append("FLOAT(M,D) and DOUBLE(M,D) would round a value from before the column had that type")
     return advice
 

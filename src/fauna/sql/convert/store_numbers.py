@@ -207,7 +207,7 @@ def _decimal_putter(target: SqlType, reporter: Reporter) -> Callable[[int, int],
 
 
 def store_float(source: SqlType, target: SqlType, reporter: Reporter) -> Converter | None:
-    put = _float_putter(target, reporter)
+    put = float_putter(target, reporter.out_of_range)
     plain = target.kind is Kind.DOUBLE and target.scale >= SCALE_NOT_FIXED and not target.unsigned
     if is_float(source):
         return None if plain else put
@@ -233,7 +233,8 @@ def store_float(source: SqlType, target: SqlType, reporter: Reporter) -> Convert
     return convert
 
 
-def _float_putter(target: SqlType, reporter: Reporter) -> Callable[[float], float]:
+def float_putter(target: SqlType, out_of_range: Callable[[], None]) -> Callable[[float], float]:
+    """Return the function that rounds a value to the type, and clips it to the type's range after calling `out_of_range`."""
     is_float_kind, scale = target.kind is Kind.FLOAT, target.scale
     high = FLOAT_MAX if is_float_kind else DOUBLE_MAX
     fixed = scale < SCALE_NOT_FIXED
@@ -243,12 +244,12 @@ def _float_putter(target: SqlType, reporter: Reporter) -> Callable[[float], floa
 
     def put(value: float) -> float:
         if unsigned and value < 0:
-            reporter.out_of_range()
+            out_of_range()
             return 0.0
         if fixed and math.isfinite(value):
             value = round_double(value, scale)
         if not -high <= value <= high:
-            reporter.out_of_range()
+            out_of_range()
             value = -high if value < -high else high
         return single(value) if is_float_kind else value
 
