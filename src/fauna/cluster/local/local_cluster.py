@@ -15,7 +15,7 @@ from typing import Final
 from fauna.cluster.certificates import make_authority, make_certificate
 from fauna.cluster.enrollment import must_be_count
 from fauna.cluster.local.etcd_servers import etcd_members
-from fauna.cluster.local.ports import free_ports, is_free
+from fauna.cluster.local.ports import free_ports, is_free, reserve
 from fauna.cluster.local.programs import Program
 from fauna.cluster.local.zookeeper_servers import zookeeper_members
 from fauna.cluster.mariadb.run_as import must_find_all
@@ -78,6 +78,7 @@ class LocalCluster:
     @classmethod
     def _made(cls, directory: Path, nodes: int, service: str, port: int, shards: int) -> LocalCluster:
         must_find_all(_OF_DATA_NODES)
+        reserve(port)
         service, coordinators = _coordinators(directory, service)
         address = CoordinatorAddress(service, tuple((_HOST, each.port) for each in coordinators), _NAME)
         make_authority(directory / CERTIFICATES / AUTHORITY)
