@@ -111,6 +111,14 @@ def test_past_rows_of_a_migrated_versioned_table_are_not_changes(cluster, client
     assert problems(client) == []
 
 
+@pytest.mark.parametrize("action", ["ANALYZE", "CHECK", "OPTIMIZE", "REPAIR", "/* tidy */ repair"])
+def test_maintenance_leaves_no_gap(client, action):
+    timeline = Timeline(client)
+    timeline.run(f"CREATE TABLE t (id INT PRIMARY KEY, n INT);; INSERT INTO t {SIX}", f"{action} TABLE t", "UPDATE t SET n = 0")
+    timeline.check()
+    assert len(rows(client, "SELECT * FROM t FOR SYSTEM_TIME ALL")) == 12 and run(client, "SHOW WARNINGS") == []
+
+
 def test_history_follows_ddl(client):
     timeline = Timeline(client)
     timeline.run(

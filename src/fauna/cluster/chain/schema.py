@@ -38,8 +38,8 @@ MOVING_GAP: Final = "rows were moving between shards"
 """The reason of the gap that lasts as long as that phase. Ledgers store it, and query nodes recognize the gap by it."""
 RULES: Final = 1
 """The revision of the rules by which ledgers make blocks. Query nodes announce it with each catalog, and a binlog without it
-still gives the blocks of revision 0. Revision 1 empties a table that gains a column with unknown values, and runs a foreign key
-action in the order of InnoDB's index."""
+still gives the blocks of revision 0. Revision 1 empties a table that gains a column with unknown values, runs a foreign key
+action in the order of InnoDB's index, copies an altered table that has unrounded floats, and ignores REPAIR TABLE."""
 SKEW_US_MAX: Final = 1_000_000
 """How far a query node's time may be ahead of a primary's. A chain's time never goes back, so one wrong clock must not set it."""
 _NOW_US: Final = "CAST(@@timestamp * 1000000 AS SIGNED)"

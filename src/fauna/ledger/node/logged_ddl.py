@@ -26,9 +26,9 @@ _PREAMBLE: Final = re.compile(r"\A(?:/\*fauna_stamp\w*\*/|SET STATEMENT [^`]*? F
 _MARKERS: Final = ("renaming", "renamed")  # the internal tables that take part in a swap of names
 
 
-def effects_of(query: Query, catalog: Catalog) -> dict[str, str]:
+def effects_of(query: Query, catalog: Catalog, rules: int) -> dict[str, str]:
     text = _PREAMBLE.sub("", query.text.decode(errors="replace"))
-    if not query.has_effect or _HARMLESS.match(text):
+    if not query.has_effect or _HARMLESS.match(text) or rules and text.startswith("REPAIR"):  # InnoDB has no repair
         return {}
     try:
         statement = parse(text)

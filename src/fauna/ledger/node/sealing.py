@@ -77,7 +77,7 @@ class WindowSealer:
 
     def _note_ddl(self, query: Query) -> None:
         store, state = self._store, self._state
-        for name, effect in sorted(effects_of(query, store.catalog).items()):
+        for name, effect in sorted(effects_of(query, store.catalog, state.rules).items()):
             table = store.catalog.relation(*name.split("\0"))
             if state.phase:
                 state.effects[name] = combined(state.effects.get(name), effect)
