@@ -409,6 +409,8 @@ def test_no_instant_of_the_history_has_a_wrong_sum(source: Server, script: str) 
 
     with followed(source) as pair:
         pair.follow(transfer)
+        with closing(pair.ledger.connect()) as connection:  # the first copy is no gap in the history
+            assert len(ask(connection, "SELECT * FROM d.a FOR SYSTEM_TIME ALL")) == 2 and not ask(connection, "SHOW WARNINGS")
         run(source, f"{script}; {transfer * 5}")
         pair.must_be_equal()
         pair.follow(transfer)
@@ -416,7 +418,7 @@ def test_no_instant_of_the_history_has_a_wrong_sum(source: Server, script: str) 
         assert set(found) == {((100,),), 1525, 1146} and found[-2:] == [((100,),)] * 2
         with closing(pair.ledger.connect()) as connection:
             for clause, errnos in [("ALL", {1525}), ("BETWEEN NOW(6) AND NOW(6)", set())] * 2:
-                ask(connection, f"SELECT * FROM d.a FOR SYSTEM_TIME {clause}")
+                ask(connection, f"SELECT * FROM d.a FOR SYSTEM_TIME {clause} JOIN d.b FOR SYSTEM_TIME {clause}")
                 assert {row[1] for row in ask(connection, "SHOW WARNINGS")} == errnos
         pair.ledger.stop()
         with faunadb.start("--promote", data=pair.ledger.directory) as server:

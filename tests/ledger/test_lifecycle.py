@@ -250,3 +250,10 @@ def test_a_stale_table_prevents_promotion_until_it_is_ignored(pair: Pair) -> Non
         Pair(pair.source, ledger).catch_up()
         assert ledger.query("SHOW TABLES FROM d") == (("t",),)
     promote(Settings(data=pair.ledger.directory))
+
+
+@pytest.mark.long
+def test_a_row_without_a_partition_is_explained(pair: Pair) -> None:
+    pair.follow("CREATE TABLE t (d DATE) PARTITION BY RANGE (TO_DAYS(d)) (PARTITION a VALUES LESS THAN (737790))")
+    run(pair.source, "SET sql_mode = ''; INSERT INTO t VALUES ('2024-05-00')")
+    assert "none of the table's partitions accepts a row" in pair.stopped()

@@ -225,7 +225,7 @@ class Applier:
         except (Mismatch, LayoutMismatch) as problem:
             self._mark_stale({name}, str(problem))
         except EngineError as problem:
-            raise CannotFollow(f"a row of {listed([name])} cannot be stored: {problem}") from None
+            raise CannotFollow(f"a row of {listed([name])} cannot be stored: {target.explained(problem)}") from None
 
     def _may_differ(self, table: Table) -> bool:
         """Tell whether the source may hold other STORED values than those that the ledger computes."""

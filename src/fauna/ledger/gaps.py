@@ -7,7 +7,7 @@ from typing import Final, cast
 
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Statements, locked
-from fauna.txn.history_gaps import GAPS_TABLE, Gaps, has_gaps_table
+from fauna.txn.history_gaps import FIRST_COPY_US, GAPS_TABLE, Gaps, has_gaps_table
 
 _PER_TABLE_MAX: Final = 1000  # beyond it, the two oldest gaps become one
 _CREATE: Final = (
@@ -69,7 +69,7 @@ class GapRecorder:
 
 
 def _limit(writer: Statements, table_id: int) -> None:
-    sql = f"SELECT id, start_us FROM {GAPS_TABLE} WHERE table_id = ?1 ORDER BY id"
+    sql = f"SELECT id, start_us FROM {GAPS_TABLE} WHERE table_id = ?1 AND start_us > {FIRST_COPY_US} ORDER BY id"
     rows = list(writer.query(sql, (table_id,), (), inline=False))
     if len(rows) > _PER_TABLE_MAX:
         writer.write(f"DELETE FROM {GAPS_TABLE} WHERE id = ?1", (rows[0][0],))

@@ -29,6 +29,7 @@ from fauna.link.exceptions import Error
 from fauna.progress import Progress
 from fauna.shard.engine_errors import EngineError, NotNullViolation, UniqueViolation
 from fauna.sqltypes import INT64_MAX
+from fauna.txn.history_gaps import FIRST_COPY_US
 
 log = logging.getLogger(__name__)
 
@@ -143,8 +144,8 @@ class Refresh:
                 target.run(statement)
             for note in definition.notes if self._has_readers else ():
                 log.warning("%s", note)
-        if created:
-            self._commit()  # which puts the new tables into a gap
+        if created:  # the commit puts the new tables into a gap
+            target.commit_state(state, self._began_us if self._has_readers else FIRST_COPY_US)
 
     def _define_database(self, name: str) -> None:
         ours, collation = self._target.catalog.database(name), self._databases.get(name)
@@ -200,7 +201,7 @@ class Refresh:
             advice = "run CHECK TABLE on the source, and look for a replaced collation or a NUL character in a prefix key"
             raise RowsRefused(f"the rows of {listed([name])} violate {VIOLATIONS[type(problem)]}; {advice}") from None
         except (BinlogError, EngineError) as problem:
-            raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {problem}") from None
+            raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {self._target.explained(problem)}") from None
 
 
 def copy_counter(source: Source, target: Target, table: Table) -> None:

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.sqlite.violations import explain_violation
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.errors import SqlError
 from fauna.ledger.gaps import GapRecorder
@@ -86,6 +87,13 @@ class Target:
         if relations or self.gaps.has_open:
             table_ids = {each.id for each in relations if isinstance(each, Table)}
             self.gaps.record(writer, table_ids, since_us or self.now_us())
+
+    def explained(self, problem: Exception) -> str:
+        """Describe a failed write. The engine's own message names physical objects."""
+        violation = explain_violation(self.catalog, str(problem))
+        if violation is not None and violation.kind == "partition":
+            return "none of the table's partitions accepts a row here; add a MAXVALUE partition or remove the row on the source"
+        return str(problem)
 
     def now_us(self) -> int:
         """Return a time after all commits and historical reads so far."""

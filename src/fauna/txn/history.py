@@ -111,7 +111,7 @@ class Past:
         kept_us = self.kept_from(table_id)
         if time_us < kept_us:
             raise not_kept(time_us, kept_us)
-        if (gap := self.gaps.first(table_id, time_us, time_us)) is not None:
+        if (gap := self.gaps.at(table_id, time_us)) is not None:
             raise gap.refusal(time_us)
 
     def now_us(self) -> int:

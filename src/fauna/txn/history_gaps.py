@@ -16,6 +16,8 @@ from fauna.shard.chained import ChainedShard
 
 GAPS_TABLE: Final = "ledger_gaps"
 """Its rows have a table's id, the start of a gap, and the height of the block that ends it (NULL while it lasts)."""
+FIRST_COPY_US: Final = 1
+"""The start of the gap that ends with a ledger's first copy. The history begins there, so the gap hides no part of it."""
 _REASON: Final = "the ledger was waiting for the table's rows from its source"
 
 
@@ -27,8 +29,10 @@ class Gap(NamedTuple):
     reason: str = _REASON
 
     def __str__(self) -> str:
-        start = shown(self.start_us)
-        period = f"since {start}" if self.end_us == CURRENT else f"from {start} to {shown(self.end_us)}"
+        start, is_open = shown(self.start_us), self.end_us == CURRENT
+        if self.start_us == FIRST_COPY_US:
+            return f"until the ledger's first copy {'ends' if is_open else f'ended at {shown(self.end_us)} UTC'}"
+        period = f"since {start}" if is_open else f"from {start} to {shown(self.end_us)}"
         return f"{period} UTC: {self.reason}"
 
     def refusal(self, time_us: int) -> SqlError:
@@ -47,10 +51,14 @@ class Gaps:
     def __init__(self) -> None:
         self._by_table: dict[int, tuple[Gap, ...]] = {}
 
+    def at(self, table_id: int, time_us: int) -> Gap | None:
+        return next((gap for gap in self._by_table.get(table_id, ()) if gap.start_us <= time_us < gap.end_us), None)
+
     def first(self, table_id: int, from_us: int, until_us: int) -> Gap | None:
-        """Return a table's first gap that overlaps a period, which includes its end."""
+        """Return the first gap that may hide a table's row versions of a period, which includes its end."""
         for gap in self._by_table.get(table_id, ()):
-            if gap.start_us <= until_us and from_us < gap.end_us:
+            precedes_history = gap.start_us == FIRST_COPY_US and gap.end_us <= until_us and gap.end_us != CURRENT
+            if gap.start_us <= until_us and from_us < gap.end_us and not precedes_history:
                 return gap
         return None
 
