@@ -1,13 +1,11 @@
 # Development tasks. Everything is installed in .venv, which is created if it is missing and updated when pyproject.toml changes.
 
-# The newest Python that runs; a version manager may put shims on the PATH that do not.
-# Of one version, the system's build comes first: version managers omit profile-guided optimization by default.
+# The version in .python-version, or else any later one. A version manager may put shims on the PATH that do not run, and links
+# in a home directory that the tests' unprivileged servers cannot enter, so the interpreter reports its real path.
 ifndef PYTHON
-IS_COMPLETE := import ensurepip, sys, sysconfig; open(sysconfig.get_path("include") + "/Python.h"); \
-	sys.exit(sys.version_info < (3, 11))
-PYTHON := $(shell for p in python3.13 python3.12 python3.11 python3; do \
-	"/usr/bin/$$p" -c '$(IS_COMPLETE)' >/dev/null 2>&1 && echo "/usr/bin/$$p" && break; \
-	"$$p" -c 'import sys; sys.exit(sys.version_info < (3, 11))' >/dev/null 2>&1 && echo "$$p" && break; done)
+REAL_PATH := import os, sys; sys.exit(1) if sys.version_info < (3, 14) else print(os.path.realpath(sys.executable))
+PYTHON := $(shell for p in "python$$(cat .python-version)" python3 python3.15; do \
+	"$$p" -c '$(REAL_PATH)' 2>/dev/null && break; done)
 endif
 BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
@@ -82,7 +80,7 @@ clean: ## remove the files that these targets created
 
 # Independent steps run in parallel: the C extension with the environment, and the bytecode with the packages.
 .venv/bin/python:
-	@test -n "$(PYTHON)" || { echo "Python 3.11 or newer is needed (PYTHON=... names it)"; exit 1; }
+	@test -n "$(PYTHON)" || { echo "Python 3.14 or newer is needed (PYTHON=... names it)"; exit 1; }
 	@$(QUIETLY) "creating .venv and compiling the C extension" sh -c \
 		'$(PYTHON) tools/compile.py --native & $(PYTHON) -m venv .venv; made=$$?; wait; exit $$made' 2>/dev/null || { \
 		rm -rf .venv; test "$$(id -u)" = 0 && \

@@ -27,7 +27,7 @@ class Build(ParallelBuild):
             compiling.build(compiling.SOURCES, compiling.MODULES, Path(self.build_lib))
 
 
-# One build works on Python 3.11 and later.  Without a compiler, Python fallbacks are used.
+# One build works on Python 3.14 and later.  Without a compiler, Python fallbacks are used.
 NATIVE = Extension(
     "fauna.native.library",
     sources=sorted(str(path.relative_to(ROOT)) for path in compiling.NATIVE.glob("*.c")),

@@ -1,30 +1,9 @@
-/* Declarations shared by the whole module. It uses only Python's stable ABI, so one build serves every Python from 3.11. */
+/* Declarations shared by the whole module. It uses only Python's stable ABI, so one build serves every Python from 3.14. */
 #ifndef FAUNA_MODULE_H
 #define FAUNA_MODULE_H
 
-#define PY_SSIZE_T_CLEAN
-#define Py_LIMITED_API 0x030b0000
+#define Py_LIMITED_API 0x030e0000
 #include <Python.h>
-
-/* Later headers assume their own interpreter in two places.  Before 3.13, only these entry points accept the format "#". */
-#if PY_VERSION_HEX >= 0x030d0000
-PyAPI_FUNC(int) _PyArg_ParseTuple_SizeT(PyObject *, const char *, ...);
-PyAPI_FUNC(PyObject *) _Py_BuildValue_SizeT(const char *, ...);
-PyAPI_FUNC(PyObject *) _PyObject_CallFunction_SizeT(PyObject *, const char *, ...);
-PyAPI_FUNC(PyObject *) _PyObject_CallMethod_SizeT(PyObject *, const char *, const char *, ...);
-#define PyArg_ParseTuple _PyArg_ParseTuple_SizeT
-#define Py_BuildValue _Py_BuildValue_SizeT
-#define PyObject_CallFunction _PyObject_CallFunction_SizeT
-#define PyObject_CallMethod _PyObject_CallMethod_SizeT
-#endif
-
-/* Before 3.12, None, True and False are reference-counted. */
-#undef Py_RETURN_NONE
-#undef Py_RETURN_TRUE
-#undef Py_RETURN_FALSE
-#define Py_RETURN_NONE return Py_NewRef(Py_None)
-#define Py_RETURN_TRUE return Py_NewRef(Py_True)
-#define Py_RETURN_FALSE return Py_NewRef(Py_False)
 
 #include "buffer.h"
 #include "sqlite_api.h"
