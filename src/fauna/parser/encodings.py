@@ -152,7 +152,7 @@ def _several_bytes_codec(name: str, charset: str) -> codecs.CodecInfo:
             codecs.register_error(own_name, lambda problem: handled(problem, errors))
         return own_name
 
-    def handled(problem: UnicodeError, errors: str) -> tuple[str | bytes, int]:
+    def handled(problem: Any, errors: str) -> tuple[str | bytes, int]:
         if isinstance(problem, UnicodeDecodeError):
             data, start = problem.object, problem.start
             for size in (2, 3):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import io
 import os
+from collections.abc import Buffer
 from functools import cache
 from pathlib import Path
 from typing import IO, Final, cast
@@ -87,8 +88,8 @@ class _Image(apsw.VFSFile):
     def xRead(self, amount: int, offset: int) -> bytes:  # noqa: N802
         return self._chunks.read(amount, offset)
 
-    def xWrite(self, data: bytes, offset: int) -> None:  # noqa: N802
-        self._chunks.write(data, offset)
+    def xWrite(self, data: Buffer, offset: int) -> None:  # noqa: N802
+        self._chunks.write(memoryview(data), offset)
 
     def xTruncate(self, size: int) -> None:  # noqa: N802
         self._chunks.truncate(size)

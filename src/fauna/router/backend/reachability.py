@@ -14,7 +14,7 @@ import logging
 import ssl
 import time
 from collections.abc import Callable
-from typing import Final
+from typing import Any, Final
 
 from fauna.cluster.admin import group_of, switch_over
 from fauna.cluster.failover.leader_election import LEASE_S
@@ -108,5 +108,5 @@ class Reachability:
         prefix = query_lease("")
         nodes = {self._node, *(lease.name.removeprefix(prefix) for lease in self._coordinator.leases(prefix))}
         stored = [self._coordinator.read(_report_of(node, self._primary.shard)) for node in nodes]
-        reports = [json.loads(each.value) if each is not None else {} for each in stored]
+        reports: list[dict[str, Any]] = [json.loads(each.value) if each is not None else {} for each in stored]
         return set.intersection(*[set(report.get("reached", ()) if report.get("epoch") == epoch else ()) for report in reports])

@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, suppress
 from dataclasses import asdict, replace
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fauna.catalog.mariadb import SHARED
 from fauna.catalog.slot_map import SlotMap
@@ -133,7 +133,7 @@ class ClusterMover:
             return _Stored(int(token or 0), Goal.load(goal or b""), progress)
         return _Stored()
 
-    def _report(self, stored: _Stored, *, ends: bool = False, **changes: str | int) -> None:
+    def _report(self, stored: _Stored, *, ends: bool = False, **changes: Any) -> None:
         progress = _literal(Progress(**asdict(stored.progress) | changes))
         goal = "NULL" if ends else "goal"
         self._ask(f"UPDATE {_STATE} SET progress = {progress}, goal = {goal} WHERE token = {stored.token} AND goal IS NOT NULL")

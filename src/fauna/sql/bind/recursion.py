@@ -174,14 +174,14 @@ def _with_boxes(member: BoundSelect, boxed: set[int], sql_name: str, outputs: tu
         return member
     aliases = [source.alias for source in _sources(member.source) if isinstance(source, CteSource) and source.cte == sql_name]
     columns = {(alias, outputs[place].alias) for alias in aliases for place in boxed}
-    member = rewritten(
+    unboxed: BoundSelect = rewritten(
         member, lambda node: _unboxed(node) if isinstance(node, ColumnRef) and (node.source, node.physical) in columns else None
     )
     given = [
         replace(each, expr=Op(_DEPTH_TYPE, False, "BOXED", (each.expr,), CallbackFunction("boxed_"))) if place in boxed else each
-        for place, each in enumerate(member.outputs)
+        for place, each in enumerate(unboxed.outputs)
     ]
-    return replace(member, outputs=tuple(given))
+    return replace(unboxed, outputs=tuple(given))
 
 
 _DEPTH_TYPE: Final = varchar(20).with_(collation=ANY_DEPTH)

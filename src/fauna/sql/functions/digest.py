@@ -109,7 +109,7 @@ def _folded_key(key: bytes, size: int) -> bytes:
     return bytes(folded)
 
 
-def _cipher(key: bytes, mode_name: str, vector: bytes) -> Cipher[Any]:
+def _cipher(key: bytes, mode_name: str, vector: bytes) -> Cipher[modes.CBC | modes.CTR | modes.ECB]:
     _, bits, mode = mode_name.lower().split("-")
     algorithm = algorithms.AES(_folded_key(key, int(bits) // 8))
     if mode == "cbc":

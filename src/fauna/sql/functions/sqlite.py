@@ -264,8 +264,9 @@ def _automaton(pattern: str, collation: str) -> bytes | None:
     return automaton(pattern, collation)
 
 
+_OFFSET: Final[Call] = partial(steady_offset_s, zone_of)
 _LOOKUPS: Final[dict[str, Call]] = {
-    **dict.fromkeys(("f_convert_tz", "f_unix_timestamp", "f_from_unixtime"), partial(steady_offset_s, zone_of)),
+    **dict.fromkeys(("f_convert_tz", "f_unix_timestamp", "f_from_unixtime"), _OFFSET),
     "f_regexp_like": _automaton,
 }
 

@@ -60,7 +60,7 @@ def as_str(text: Text) -> str:
     return text if isinstance(text, str) else text.decode("latin-1")
 
 
-def _same(first: Text, *others: Text) -> tuple[Any, ...]:
+def _same(first: Text, *others: Text) -> tuple[Text, ...]:
     """Return the texts, all str or all bytes."""
     texts = (first, *others)
     if any(isinstance(text, bytes) for text in texts):
@@ -468,6 +468,7 @@ def _padder(name: str, *, left: bool) -> Callable[..., Text | None]:
         is_narrow = isinstance(text, bytes) or text.isascii() and all(each.isascii() for each in pad)
         if not fits(size if is_narrow else size * 4, name):
             return None
+        fill: Any
         text, fill = _same(text, pad[0] if pad else " ")
         missing = size - len(text)
         if missing <= 0:

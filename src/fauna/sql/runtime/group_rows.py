@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import marshal
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
 from fauna.errors import unsupported
 from fauna.sqltypes import Row, Stored
@@ -19,7 +19,7 @@ class GroupRows:
     def __init__(self) -> None:
         self._rows = bytearray()
 
-    def step(self, *values: Stored) -> None:
+    def step(self, *values: Any) -> None:
         self._rows += marshal.dumps(values)
         if len(self._rows) > GROUP_BYTES_MAX:
             raise unsupported(f"a group of more than {GROUP_BYTES_MAX >> 20} MiB for a stored aggregate function")

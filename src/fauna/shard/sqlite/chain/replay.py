@@ -342,7 +342,7 @@ class _Table:
 
     def expect(self, change: Change) -> None:
         """Check that the row has the change's old values."""
-        found = self._run(self._select, self._key(change, change.row_before)).fetchall()
+        found: list[Any] = self._run(self._select, self._key(change, change.row_before)).fetchall()
         if not found:
             raise _Misfit(f"table {self._name}, row {change.key}: the row to change, {change.row_before}, does not exist")
         if encode_row(found[0]) != change.before:
@@ -363,7 +363,7 @@ class _Table:
     def _check_generated(self, change: Change) -> None:
         if len(self._written) < self._columns:
             row, _ = decode_row(change.after)
-            found = self._run(self._select, self._key(change, row)).fetchall()
+            found: list[Any] = self._run(self._select, self._key(change, row)).fetchall()
             if [encode_row(each) for each in found] != [change.after]:
                 raise _Recomputed(f"table {self._name}, row {change.key}: expected {row}, computed {found}")
 

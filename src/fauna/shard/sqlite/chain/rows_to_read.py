@@ -41,7 +41,7 @@ class RowsToRead:
             if table in again:
                 continue
             sql = f'SELECT {self._tables.layout(table).columns} FROM "{table}" WHERE rowid = ?1'
-            after = self._execute(sql, (key,)).fetchall()
+            after: list[Any] = self._execute(sql, (key,)).fetchall()
             before = self._before(table, key, sql)
             if before is None:
                 again.add(table)

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, cast
 
 from apsw import no_change
 
@@ -185,7 +185,7 @@ class TableMetadataCache:
         self._handle.guard.start(None, inline=False)
         with leniently() if shape.computed else nullcontext():
             rows = self._handle.connection.execute(f'SELECT {shape.image} FROM "{table}" WHERE rowid = ?', (rowid,)).fetchall()
-        return rows[0] if rows else None
+        return cast("Sequence[Stored]", rows[0]) if rows else None
 
     def _comparable(self, value: Stored, part: KeyPart) -> Stored:
         value = key_prefix(value, part.length)
@@ -197,7 +197,7 @@ class TableMetadataCache:
         names = ", ".join(f'"{name}"' for i, name in enumerate(shape.columns) if i not in shape.computed)
         self._handle.guard.start(None, inline=False)
         rows = self._handle.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', (rowid,)).fetchall()
-        return rows[0] if rows else None
+        return cast("Sequence[Stored]", rows[0]) if rows else None
 
     def rows(self, table: str, rowids: Sequence[int]) -> list[Sequence[Stored] | None]:
         """Return the result of `row` for each rowid."""
