@@ -35,7 +35,7 @@ class Order(Base):
     customer_id: Mapped[int] = mapped_column(ForeignKey("customer.id"), primary_key=True)
     id: Mapped[UUID] = mapped_column(primary_key=True)
     total: Mapped[Decimal]
-    lines: Mapped[list["Line"]] = relationship(lazy="selectin", order_by="Line.sku")
+    lines: Mapped[list[Line]] = relationship(lazy="selectin", order_by="Line.sku")
 
 
 class Line(Base):

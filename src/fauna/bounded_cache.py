@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Generic, TypeVar
 
-Key = TypeVar("Key")
-Value = TypeVar("Value")
-
-
-class BoundedCache(Generic[Key, Value]):
+class BoundedCache[Key, Value]:
     """A mapping of at most `limit` entries. When it is full, `put` evicts the eighth of them that were put longest ago.
 
     `get` does not reorder entries, so that a hit costs one dictionary lookup; a caller that wants LRU order puts what it got.

@@ -14,7 +14,7 @@ PIECE: Final = 1 << 18
 """The number of characters that the slowest of these operations handles in a few milliseconds."""
 
 
-def pieces_of(text: AnyStr) -> Iterator[AnyStr]:
+def pieces_of[AnyStr: (bytes, str)](text: AnyStr) -> Iterator[AnyStr]:
     for start in range(0, len(text), PIECE):
         yield text[start : start + PIECE]
 
@@ -24,7 +24,7 @@ def by_pieces(change: Callable[[str], str], text: str) -> str:
     return change(text) if len(text) <= PIECE else "".join(map(change, pieces_of(text)))
 
 
-def replaced(text: AnyStr, old: AnyStr, new: AnyStr) -> AnyStr:
+def replaced[AnyStr: (bytes, str)](text: AnyStr, old: AnyStr, new: AnyStr) -> AnyStr:
     """Return `text.replace(old, new)`; `old` is not empty."""
     size = max(PIECE, 4 * len(old))
     parts: list[AnyStr] = []

@@ -98,7 +98,7 @@ def until_open(open_it: Callable[[], object]) -> None:
         try:
             open_it()
             return
-        except (OSError, FaunaError):
+        except OSError, FaunaError:
             assert time.monotonic() < ends
             time.sleep(0.1)
 

@@ -66,7 +66,7 @@ def test_a_replica_in_another_zone_copies_the_converted_rows(monkeypatch):
             try:
                 sql = nodes.server(replica).sql
                 return "datetime" in sql.run("SHOW CREATE TABLE d.t")[0]["Create Table"] and sql.run("SELECT ts FROM d.t")
-            except (MySQLError, ServerFailed):
+            except MySQLError, ServerFailed:
                 return None
 
         assert [str(row["ts"]) for row in until(converted, 120, "the replica has the new definition")] == [NOON]

@@ -123,7 +123,7 @@ def differences(ports: Sequence[int], first_seed: int, count: int) -> Iterator[D
         for start in range(first_seed, first_seed + count, _CALLS_PER_QUERY):
             seeds = range(start, min(start + _CALLS_PER_QUERY, first_seed + count))
             calls = [call_of(seed) for seed in seeds]
-            outcomes = map(Difference, seeds, calls, _results(peer, calls), _results(server, calls))
+            outcomes = map(Difference, seeds, calls, _results(peer, calls), _results(server, calls), strict=False)
             yield from (each for each in outcomes if each.expected != each.actual)
 
 

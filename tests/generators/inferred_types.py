@@ -194,7 +194,7 @@ def expression(dice: Random, depth: int) -> str:
 def _keeps(row: tuple[object, ...] | None, value: str) -> bool:
     try:
         return row is not None and Decimal(row[0].decode() if isinstance(row[0], bytes) else str(row[0])) == Decimal(value)
-    except (InvalidOperation, UnicodeDecodeError):
+    except InvalidOperation, UnicodeDecodeError:
         return False
 
 

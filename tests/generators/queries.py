@@ -44,7 +44,7 @@ def answer(client: Client, sql: str) -> list[str]:
         with client.connection.cursor() as cursor:
             cursor.execute(sql)
             doubles = [column[1] == FIELD_TYPE.DOUBLE for column in cursor.description]
-            return sorted(repr([*map(_shown, row, doubles)]) for row in cursor.fetchall())
+            return sorted(repr([*map(_shown, row, doubles, strict=False)]) for row in cursor.fetchall())
     except pymysql.MySQLError as problem:
         return [f"error {problem.args[0]}"]
 

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeVar
-
-Step = TypeVar("Step")
 
 
-def shrink(
+def shrink[Step](
     steps: Sequence[Step],
     fails: Callable[[list[Step]], bool],
     simpler: Callable[[Step], Iterable[Step]] = lambda step: (),
@@ -35,7 +32,7 @@ def shrink(
     return current
 
 
-def _remove_chunks(steps: list[Step], fails: Callable[[list[Step]], bool]) -> list[Step]:
+def _remove_chunks[Step](steps: list[Step], fails: Callable[[list[Step]], bool]) -> list[Step]:
     """Remove ever smaller chunks, last first, because later steps depend on earlier ones."""
     size = len(steps) // 2
     while size:
@@ -47,7 +44,9 @@ def _remove_chunks(steps: list[Step], fails: Callable[[list[Step]], bool]) -> li
     return steps
 
 
-def _simplify(steps: list[Step], fails: Callable[[list[Step]], bool], simpler: Callable[[Step], Iterable[Step]]) -> list[Step]:
+def _simplify[Step](
+    steps: list[Step], fails: Callable[[list[Step]], bool], simpler: Callable[[Step], Iterable[Step]]
+) -> list[Step]:
     for index in range(len(steps)):
         while True:
             candidates = ([*steps[:index], step, *steps[index + 1 :]] for step in simpler(steps[index]))

@@ -162,7 +162,7 @@ class Workload:
                 with connection.cursor() as cursor:
                     cursor.execute(f"SET SESSION TRANSACTION ISOLATION LEVEL {self.isolation}")
                 return connection
-            except (pymysql.MySQLError, OSError):
+            except pymysql.MySQLError, OSError:
                 if time.monotonic() > deadline:
                     raise
                 time.sleep(random.uniform(0.02, 0.1))  # nobody says when the port will be there again

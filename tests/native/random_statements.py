@@ -346,7 +346,7 @@ def _number(value: int | float, dice: random.Random) -> tuple[int, bytes] | None
     kind, flag, code = dice.choice(_WHOLE)
     try:
         return kind | flag, struct.pack(code, value)
-    except (struct.error, OverflowError):
+    except struct.error, OverflowError:
         return None
 
 

@@ -54,7 +54,11 @@ def progress(clients, readers):
 
 
 def wait_for_progress(clients, readers, moved, sums):
-    until(lambda: all(map(operator.ge, progress(clients, readers), (moved, sums))), "the clients make no progress", 120)
+    until(
+        lambda: all(map(operator.ge, progress(clients, readers), (moved, sums), strict=False)),
+        "the clients make no progress",
+        120,
+    )
 
 
 @pytest.mark.timeout(600)

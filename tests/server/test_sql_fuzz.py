@@ -86,7 +86,7 @@ class Fuzzer:
                     raise AssertionError(f"no new connection ({refused}) after: {sql}") from None
             elif errno == 1105 or any(word in str(message) and word not in sql for word in FORBIDDEN):
                 self.bad.append(f"{errno} {message}: {sql}")
-        except (UnicodeDecodeError, ValueError):
+        except UnicodeDecodeError, ValueError:
             self.counts["answers"] += 1
 
 

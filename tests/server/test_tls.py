@@ -129,7 +129,7 @@ def test_accounts_may_require_a_certificate(server: Server, authority: Authority
         try:
             with pymysql.connect(host="localhost", port=server.port, user=user, password="pw", ssl=options) as connection:
                 return connection.open
-        except (pymysql.err.MySQLError, ssl.SSLError, OSError):
+        except pymysql.err.MySQLError, ssl.SSLError, OSError:
             return False
 
     assert [comes_in("ann", files) for files in (own, bob, foreign, late, None)] == [True, False, False, False, False]

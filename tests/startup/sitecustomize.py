@@ -20,7 +20,7 @@ def _exec(source, *namespaces):
     try:
         with open(path, "rb", buffering=0) as file:
             code = marshal.loads(file.readall())
-    except (OSError, EOFError, ValueError):
+    except OSError, EOFError, ValueError:
         code = compile(source, "<string>", "exec", dont_inherit=True)
         _save(path, code)
     exec(code, *namespaces)

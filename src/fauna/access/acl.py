@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import compress
 from operator import is_not, or_
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from fauna.access.granting import merged
 from fauna.access.hosts import fits, needs_host_name, rank
@@ -24,8 +24,6 @@ USER_CHARACTERS_MAX: Final = 128
 PUBLIC: Final = "PUBLIC"
 NO_PRIVILEGES: Final = GrantedPrivileges(())
 Option = str | int | float | bool
-_Key = TypeVar("_Key")
-_Value = TypeVar("_Value")
 
 
 class Name(NamedTuple):
@@ -277,10 +275,13 @@ class AclSnapshot:
         return self.with_document(to, replace(document, roles=roles))
 
 
-def _unshared(old: Mapping[_Key, _Value], new: Mapping[_Key, _Value]) -> tuple[dict[_Key, _Value], dict[_Key, _Value]]:
+def _unshared[Key, Value](old: Mapping[Key, Value], new: Mapping[Key, Value]) -> tuple[dict[Key, Value], dict[Key, Value]]:
     """Return the entries of each mapping that the other lacks or maps to a different object."""
     # A changed copy keeps the order, so only the entries that differ by position are looked up.
-    moved = [*map(or_, map(is_not, old, new), map(is_not, old.values(), new.values())), *[True] * abs(len(old) - len(new))]
+    moved = [
+        *map(or_, map(is_not, old, new, strict=False), map(is_not, old.values(), new.values(), strict=False), strict=False),
+        *[True] * abs(len(old) - len(new)),
+    ]
     keys = [key for key in dict.fromkeys([*compress(old, moved), *compress(new, moved)]) if old.get(key) is not new.get(key)]
     return {key: old[key] for key in keys if key in old}, {key: new[key] for key in keys if key in new}
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import replace
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from fauna.access.privilege_names import ON_DATABASE, ON_ROUTINE, ON_SERVER, ON_TABLE
 from fauna.access.privileges import NONE, Grants, Privileges
 
-Key = TypeVar("Key", bound=Hashable)
 Granted = Mapping[str, tuple[str, ...]]
 """Privileges, each with the columns that it applies to; () means the whole object."""
 
@@ -92,7 +91,7 @@ def _with(grants: Grants, level: Level, privileges: Privileges) -> Grants:
     return replace(grants, server=privileges)
 
 
-def _put(into: dict[Key, Privileges], key: Key, privileges: Privileges) -> None:
+def _put[Key: Hashable](into: dict[Key, Privileges], key: Key, privileges: Privileges) -> None:
     if privileges:
         into[key] = privileges
     else:
@@ -113,7 +112,7 @@ def merged(all_of: Iterable[Grants]) -> Grants:
     return together
 
 
-def _united(some: Mapping[Key, Privileges], others: Mapping[Key, Privileges]) -> Mapping[Key, Privileges]:
+def _united[Key: Hashable](some: Mapping[Key, Privileges], others: Mapping[Key, Privileges]) -> Mapping[Key, Privileges]:
     if not some or not others:
         return some or others
     return {**some, **{key: some.get(key, NONE) | names for key, names in others.items()}}

@@ -17,7 +17,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import dataclass
 from time import monotonic
-from typing import Final, TypeVar
+from typing import Final
 
 from fauna.access.hosts import LOCALHOST
 
@@ -31,7 +31,6 @@ UNDELAYED_FAILURES: Final = 30  # failures reported without delay
 DELAY_PER_FAILURE_S: Final = 0.05  # delay per further failure; it grows with the number already waiting
 REPLY_DELAY_MAX_S: Final = 8.0  # includes the earlier delay, so drivers with a 10 s timeout still get the error
 _LONG_AGO_S: Final = float("-inf")
-T = TypeVar("T")
 Who = tuple[str, str]
 """A user and a host; "" stands for any."""
 
@@ -95,7 +94,7 @@ class LoginDelays:
         return found
 
 
-def _keep(kept: OrderedDict[Who, T], who: Who, value: T) -> None:
+def _keep[T](kept: OrderedDict[Who, T], who: Who, value: T) -> None:
     kept[who] = value
     kept.move_to_end(who)
     if len(kept) > KEPT_MAX:

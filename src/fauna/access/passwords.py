@@ -82,7 +82,7 @@ def _parse_caching_sha2(text: str) -> tuple[int, bytes, str] | None:
         return None
     try:
         return int(text[3:6], 16) * 1000, text[7:27].encode("latin-1"), text[27:]
-    except (ValueError, UnicodeEncodeError):
+    except ValueError, UnicodeEncodeError:
         return None
 
 

@@ -72,7 +72,7 @@ def without(hidden: Hidden, text: str, flags: int) -> str:
     is_cut, text = len(text) > READ_MAX, text[:READ_MAX]
     try:
         tokens = tokenize(text, flags & ~ANSI_QUOTES)
-    except (SqlError, ValueError):
+    except SqlError, ValueError:
         return MASK
     doubtful = _first_doubtful(tokens, is_cut=is_cut)
     parts: list[str] = []
@@ -94,7 +94,7 @@ def has_doubtful_quote(text: str, flags: int) -> bool:
     """Return whether a quote in the text seems to end a string too early or too late, as in `'O'Hara'`."""
     try:
         return _first_doubtful(tokenize(text[:READ_MAX], flags & ~ANSI_QUOTES), is_cut=False) is not None
-    except (SqlError, ValueError):
+    except SqlError, ValueError:
         return True
 
 

@@ -171,7 +171,7 @@ class FileReader:
             header = json.loads(encoded)
             if "salt" in header:
                 bytes.fromhex(header["salt"])
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             header = None
         if not isinstance(header, dict):
             raise Damaged(f"'{self.path}' is damaged: its header is invalid")

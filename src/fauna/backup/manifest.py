@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, fields
 from hashlib import sha256
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.backup.container import TEMPORARY
 from fauna.backup.errors import BackupError, Damaged
@@ -24,7 +24,6 @@ FULL: Final = "full"
 BLOCKS: Final = "blocks"
 KEYS: Final = "row keys"
 _SIZE_MAX: Final = 1 << 30
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +136,7 @@ def read_sealed(
         if path.stat().st_size > _SIZE_MAX:
             raise Damaged(f"'{path}' has more than {_SIZE_MAX:,} bytes")
         encoded = path.read_bytes()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         what = "does not exist" if not directory.exists() else f"is not a backup: it has no {NAME}"
         raise BackupError(f"'{directory}' {what}") from None
     except OSError as failed:
@@ -145,7 +144,7 @@ def read_sealed(
     try:
         found = json.loads(encoded)
         number = found["format"]
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         raise Damaged(f"'{path}' is damaged: it is not a valid manifest") from None
     if number not in (FORMAT, newest):
         raise BackupError(
@@ -171,11 +170,11 @@ def read_sealed(
     return found, encryption, key
 
 
-def parsed(directory: Path, parse: Callable[[], T]) -> T:
+def parsed[T](directory: Path, parse: Callable[[], T]) -> T:
     """Return `parse()`; raise Damaged if a field is missing or invalid."""
     try:
         return parse()
-    except (KeyError, TypeError, ValueError, AttributeError):
+    except KeyError, TypeError, ValueError, AttributeError:
         raise Damaged(f"'{directory / NAME}' is damaged: a field is missing or invalid") from None
 
 

@@ -112,7 +112,7 @@ class Encryption:
             ):
                 raise BackupError(f"the backup's scrypt parameters are out of range: n={n}, r={r}, p={p}")
             return Encryption(kdf, bytes.fromhex(found["salt"]), bytes.fromhex(found["check"]), n, r, p)
-        except (KeyError, TypeError, ValueError, AttributeError):
+        except KeyError, TypeError, ValueError, AttributeError:
             raise BackupError("the backup's encryption parameters are damaged") from None
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Final, TypeVar, cast
+from typing import Final, cast
 
 from fauna.errors import error
 from fauna.parser import ast
@@ -12,7 +12,6 @@ from fauna.parser.trees import rebuilt, walk
 
 # Calls that the normalised text writes as operators, so that a default made of one needs parentheses.
 _OPERATOR_CALLS: Final = frozenset({"DATE_ADD", "DATE_SUB"})
-_Tree = TypeVar("_Tree", ast.Expr, ast.Query)
 
 
 def names_in(expr: ast.Expr) -> list[str]:
@@ -29,7 +28,7 @@ def has_subquery(expr: ast.Expr) -> bool:
     return any(isinstance(node, ast.Query) for node in walk(expr))
 
 
-def with_sequences_in(expr: _Tree, database: str) -> _Tree:
+def with_sequences_in[Tree: (ast.Expr, ast.Query)](expr: Tree, database: str) -> Tree:
     """Qualify the names of sequences that have no database."""
 
     def qualified(node: object) -> object:
@@ -37,7 +36,7 @@ def with_sequences_in(expr: _Tree, database: str) -> _Tree:
             return replace(node, sequence=replace(node.sequence, schema=database))
         return node
 
-    return cast(_Tree, rebuilt(expr, qualified)) if database else expr
+    return cast(Tree, rebuilt(expr, qualified)) if database else expr
 
 
 def rename_columns(expr: ast.Expr, names: Mapping[str, str]) -> ast.Expr:

@@ -110,7 +110,7 @@ def first_day(function: str, bound: str) -> str:
         return bound
     try:
         day = date(int(bound), 1, 1) if function == "year" else date.fromordinal(int(bound) - _DAYS_BEFORE_ORDINALS)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return f"'{date.min.isoformat()}'" if int(bound) <= _DAYS_BEFORE_ORDINALS else f"'{date.max.isoformat()} 23:59:59.999999'"
     return f"'{day.isoformat()}'"
 

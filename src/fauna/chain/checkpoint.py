@@ -109,7 +109,7 @@ class Checkpoint:
                 )
         try:
             Ed25519PublicKey.from_public_bytes(self.public_key).verify(self.signature, self.signed_bytes())
-        except (InvalidSignature, ValueError):
+        except InvalidSignature, ValueError:
             raise CheckpointError(
                 "the checkpoint's signature does not match its content", "the checkpoint has been modified"
             ) from None

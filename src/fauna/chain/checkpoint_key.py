@@ -60,7 +60,7 @@ def _load(path: Path) -> Ed25519PrivateKey:
         data = file.read(_KEY_MAX)
     try:
         key = serialization.load_pem_private_key(data, password_of(path, data))
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         key = None
     if not isinstance(key, Ed25519PrivateKey):
         raise CheckpointError(

@@ -100,7 +100,7 @@ def from_hex(what: str, found: Any, size: int | None = None) -> bytes:
     expected = f"{size * 2} hexadecimal digits" if size is not None else "hexadecimal digits, two for each byte"
     try:
         data = bytes.fromhex(found)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise ProofError(f"{what} must be {expected}, not {_shown(found)}") from None
     if (size is not None and len(data) != size) or data.hex() != found:
         raise ProofError(f"{what} must be {expected} in lower case, not {_shown(found)}")

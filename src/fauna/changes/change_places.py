@@ -54,7 +54,7 @@ def of_event(source: ChangeSource, text: str) -> list[Place]:
     return of_new + of_old
 
 
-def _changes_of(source: ChangeSource, pending: PendingEvent) -> Generator[tuple[Place, Change], None, None]:
+def _changes_of(source: ChangeSource, pending: PendingEvent) -> Generator[tuple[Place, Change]]:
     """Yield the changes that the event's transaction has made to its table."""
     shards = source.shards()
     for number in dict.fromkeys([pending.header.shard, *pending.header.shards]):

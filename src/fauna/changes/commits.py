@@ -47,7 +47,7 @@ class Summary:
     tables: tuple[TableSummary, ...]
 
 
-def newest_first(source: ChangeSource, since_us: int, until_us: int) -> Generator[Summary, None, None]:
+def newest_first(source: ChangeSource, since_us: int, until_us: int) -> Generator[Summary]:
     """Yield the commits from `until_us`, which must be settled, back to `since_us`. The caller closes the iterator."""
     chains = [shard.chain.open() for shard in source.shards()]
     try:

@@ -80,7 +80,7 @@ def time_us_of(text: str) -> int:
     try:
         moment = datetime.fromisoformat(text)
         since = (moment if moment.tzinfo is not None else moment.replace(tzinfo=UTC)) - datetime(1970, 1, 1, tzinfo=UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise StartError(f"invalid --to-time {text!r}: expected YYYY-MM-DD HH:MM:SS, such as '2026-12-01 09:30:00'") from None
     return since // timedelta(microseconds=1)
 

@@ -22,7 +22,7 @@ from contextvars import ContextVar
 from datetime import date, datetime
 from itertools import islice
 from types import TracebackType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from weakref import WeakSet
 
 from fauna.client import database
@@ -33,7 +33,6 @@ from fauna.link.row import Row, Rows
 
 __all__ = ["AsOf", "Database", "Pool", "Stream", "Transaction", "connect", "pool"]
 
-Returned = TypeVar("Returned")
 
 STREAMED_ROWS: Final = 100  # rows fetched at a time
 _SAVEPOINTS: Final[ContextVar[tuple[asyncio.Lock, ...]]] = ContextVar("savepoints", default=())
@@ -218,7 +217,7 @@ class Database(_Queries):
         async with _entered(self._worker, self._blocking.transaction(isolation, read_only=read_only)) as blocking:
             yield Transaction(blocking, self._worker)
 
-    async def run(
+    async def run[Returned](
         self, work: Callable[[Transaction], Awaitable[Returned]], *, attempts: int = 5, isolation: str | None = None
     ) -> Returned:
         """Run `await work(tx)` in a transaction, retrying from the start after a retryable error."""

@@ -110,7 +110,7 @@ class _UnownedReader(io.RawIOBase):
 def _zip_member(file: IO[bytes]) -> IO[bytes]:
     try:
         return _only_member(file)
-    except (ValueError, OSError):
+    except ValueError, OSError:
         raise zipfile.BadZipFile("a name or offset in the zip archive is damaged") from None
 
 

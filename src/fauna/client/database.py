@@ -25,7 +25,7 @@ from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.client.changes import ChangeEvent, ChangeStream
 from fauna.client.executemany import run_many
@@ -57,7 +57,6 @@ __all__ = [
     "Transaction", "connect", "pool",
 ]  # fmt: skip
 
-Returned = TypeVar("Returned")
 
 ISOLATIONS: Final = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 MAIN: Final = "main"  # the default database when a framework names only the directory
@@ -358,7 +357,9 @@ class Database(_Queries):
                 # The connection is lost: the server rolls back.  What the caller must see is the first error.
                 self._link.close()
 
-    def run(self, work: Callable[[Transaction], Returned], *, attempts: int = 5, isolation: str | None = None) -> Returned:
+    def run[Returned](
+        self, work: Callable[[Transaction], Returned], *, attempts: int = 5, isolation: str | None = None
+    ) -> Returned:
         """Run `work(tx)` in a transaction and return its value, retrying from the start after a retryable error.
 
         `work` must have no effects outside the database that are unsafe to repeat.

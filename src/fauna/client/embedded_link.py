@@ -288,7 +288,7 @@ def open_link(
         return EmbeddedLink(
             path, database, settings, local_infile=local_infile, multi_statements=multi_statements, found_rows=found_rows
         )
-    except (Error, StartError):
+    except Error, StartError:
         raise
     except OSError as problem:
         raise OperationalError(0, f"{path}: {problem.strerror}") from None

@@ -11,7 +11,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from types import TracebackType
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from fauna.link.exceptions import Error, InterfaceError, OperationalError
 
@@ -27,10 +27,7 @@ class Connection(Protocol):
     def close(self) -> None: ...
 
 
-Pooled = TypeVar("Pooled", bound=Connection)
-
-
-class Pool(Generic[Pooled]):
+class Pool[Pooled: Connection]:
     """A thread-safe connection pool. Connections are opened on demand and reused."""
 
     def __init__(self, connect: Callable[[], Pooled], size: int, wait_s: float, closed: Callable[[], None] | None = None) -> None:

@@ -5,10 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, ParamSpec, TypeVar
-
-Given = ParamSpec("Given")
-Returned = TypeVar("Returned")
+from typing import Any
 
 
 class WorkerThread:
@@ -23,7 +20,9 @@ class WorkerThread:
         self.is_running = True
         self._is_stopping = False
 
-    async def run(self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs) -> Returned:
+    async def run[Returned, **Given](
+        self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs
+    ) -> Returned:
         """Run `call` and return its result. If the task is cancelled, `interrupt` the statement and wait for it to end."""
         running = self._executor.submit(call, *args, **named)
         ended = asyncio.wrap_future(running)
@@ -34,7 +33,9 @@ class WorkerThread:
                 await self._stop(ended)
             raise
 
-    async def finish(self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs) -> Returned:
+    async def finish[Returned, **Given](
+        self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs
+    ) -> Returned:
         """Run a clean-up to its end. A cancellation takes effect only afterwards."""
         ended = asyncio.wrap_future(self._executor.submit(call, *args, **named))
         if await _outlast_cancellation(ended):
@@ -53,7 +54,7 @@ class WorkerThread:
         await _outlast_cancellation(asyncio.get_running_loop().run_in_executor(None, self.interrupt))
         await _outlast_cancellation(ended)
 
-    def until_cancelled(self, items: Iterable[Returned]) -> Iterator[Returned]:
+    def until_cancelled[Returned](self, items: Iterable[Returned]) -> Iterator[Returned]:
         """Yield the items to a call that runs several statements; an interrupt between two of them would be lost."""
         for item in items:
             if self._is_stopping:

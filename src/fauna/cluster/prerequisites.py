@@ -56,6 +56,6 @@ def _version(program: Path) -> str:
         done = subprocess.run(
             [program, "--no-defaults", "--version"], capture_output=True, text=True, check=False, timeout=_ANSWER_S_MAX
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return ""
     return done.stdout.partition(" Ver ")[2]  # the program's path comes first, and may contain numbers

@@ -65,7 +65,7 @@ def _decoded(stored: Versioned | None, shard: int) -> list[RoleChange]:
     try:
         found = json.loads(stored.value) if stored is not None else []
         return [RoleChange(each["time"], each["node"], each["kind"], each["epoch"], each["message"], shard) for each in found]
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         return []  # a damaged history must not stop an agent; the next change replaces it
 
 

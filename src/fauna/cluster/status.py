@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.cluster.admin import group_of, groups_of
 from fauna.cluster.peer_client import Peers
@@ -25,7 +25,6 @@ ANSWER_S_MAX: Final = 1.5
 NEARLY_FULL: Final = 0.8  # the share of a connection limit from which `cluster check` warns
 _CONNECT_S_MAX: Final = 1.0
 _THREADS: Final = 16
-_Value = TypeVar("_Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,7 +165,7 @@ class ClusterTarget:
         """Return the shards that no data node has joined; none if the coordinator is unavailable."""
         return sorted(set(range(self._read(shard_count, nodes) or 0)) - set(shards_in(nodes)))
 
-    def _read(self, read: Callable[[Coordinator], _Value], nodes: list[NodeStatus]) -> _Value | None:
+    def _read[Value](self, read: Callable[[Coordinator], Value], nodes: list[NodeStatus]) -> Value | None:
         """Read from the coordinator; return None if it does not answer or `nodes` shows it without a quorum."""
         members = [node.state == "up" for node in nodes if node.kind == "coordinator"]
         if 2 * sum(members) <= len(members):

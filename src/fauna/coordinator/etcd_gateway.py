@@ -100,7 +100,7 @@ class EtcdGateway:
             while line := response.readline():
                 if line.strip():
                     yield json.loads(line)
-        except (OSError, HTTPException, ValueError):
+        except OSError, HTTPException, ValueError:
             return
         finally:
             if connection is not None:

@@ -54,7 +54,7 @@ class EtcdWatches:
             try:
                 for message in self._gateway.stream("/v3/watch", {"create_request": create}, _IDLE_S):
                     self._take(message.get("result", {}))
-            except (CoordinatorClosed, CoordinatorUnreachable):
+            except CoordinatorClosed, CoordinatorUnreachable:
                 pass
             if not self._is_working and time.monotonic() > polled_s + _IDLE_S and not self._closed.is_set():
                 polled_s = time.monotonic()

@@ -74,7 +74,7 @@ def decision(verdict: str, participants: str) -> Decision | None:
     try:
         shards, _, writes = participants.partition("\n")
         return Decision(Verdict(verdict), tuple(map(int, shards.split())), writes)
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         return None
 
 

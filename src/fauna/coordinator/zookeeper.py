@@ -71,7 +71,7 @@ class ZooKeeperCoordinator(Coordinator):
                 return Versioned(value, stat.version + 1)
             self._session.call_once(lambda: client.create_async(path, value, makepath=True))
             return Versioned(value, 1)
-        except (BadVersionError, NodeExistsError, NoNodeError):
+        except BadVersionError, NodeExistsError, NoNodeError:
             return None
 
     def watch(self, name: str, changed: Callable[[], None]) -> Callable[[], None]:

@@ -173,7 +173,7 @@ class ZooKeeperLeases:
         for each in held:
             try:
                 each.session.close()
-            except (FaunaError, KazooException):
+            except FaunaError, KazooException:
                 continue
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from fauna.catalog.expressions import has_subquery, with_bare_columns, with_json_type
 from fauna.catalog.literals import NAME_MAX
@@ -24,7 +24,6 @@ from fauna.parser.trees import rebuilt, replaced, walk
 from fauna.sql.show.policies import fits_comment
 
 POLICIES_MAX: Final = 256  # of a table
-_Defining = TypeVar("_Defining", CreatePolicy, AlterPolicy)
 
 # ── the statements ───────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -112,7 +111,7 @@ def _table(work: DdlWork, name: ast.TableName) -> Table:
     return table
 
 
-def _placed(work: DdlWork, table: Table, statement: _Defining) -> _Defining:
+def _placed[Defining: (CreatePolicy, AlterPolicy)](work: DdlWork, table: Table, statement: Defining) -> Defining:
     """Qualify the tables that the policy reads if the current database is not the table's."""
     database = work.context.database
     if database is None or database == table.schema:

@@ -7,7 +7,7 @@ SQLAlchemy calls the same functions with and without an event loop; each of them
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from sqlalchemy import util
 from sqlalchemy.engine import AdaptedConnection
@@ -16,8 +16,6 @@ import fauna
 from fauna.client.dbapi import Connection, Cursor
 from fauna.client.stream_cursor import StreamCursor
 from fauna.client.worker_thread import WorkerThread
-
-Returned = TypeVar("Returned")
 
 _await: Final[Callable[[Awaitable[Any]], Any]] = getattr(util, "await_", None) or util.await_only  # its name before 2.1
 
@@ -101,7 +99,7 @@ class AsyncConnection(AdaptedConnection):
         self._worker.end()
 
 
-def _waited(worker: WorkerThread, call: Callable[..., Returned], *arguments: Any) -> Returned:
+def _waited[Returned](worker: WorkerThread, call: Callable[..., Returned], *arguments: Any) -> Returned:
     returned: Returned = _await(worker.run(call, *arguments))
     return returned
 

@@ -76,13 +76,13 @@ def read_key(directory: Path, given: bytes) -> DirectoryKey:
         raise StartError(
             f"cannot read '{path}': {failed.strerror}", "the data directory cannot be opened without this file"
         ) from None
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise StartError(
             f"'{path}' is damaged", "restore it from a copy of the directory: nothing can be opened without it"
         ) from None
     try:
         files = AESGCM(_wrapping(given, salt, parameters)).decrypt(wrapped[:_NONCE_BYTES], wrapped[_NONCE_BYTES:], _PURPOSE)
-    except (InvalidTag, ValueError):
+    except InvalidTag, ValueError:
         raise StartError(
             f"wrong key for '{directory}'; nothing in it was changed",
             "give the key that it was last encrypted with",

@@ -97,7 +97,7 @@ class Chunks:
     def _opened(self, stored: bytes, number: int) -> bytes:
         try:
             return self._cipher.decrypt(stored[:_NONCE], stored[_NONCE:], number.to_bytes(8, "big"))
-        except (InvalidTag, ValueError):
+        except InvalidTag, ValueError:
             raise OSError(f"a temporary file is damaged at byte {number * _STORED}") from None
 
 

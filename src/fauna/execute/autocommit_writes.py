@@ -101,7 +101,7 @@ class AutocommitWriter:
             self._run.must_be_current()
             try:
                 rows = self._rows(plans)
-            except (SqlError, ConstantRefused):
+            except SqlError, ConstantRefused:
                 if self._run.context.row == 1:
                     raise
                 return None  # an earlier row may fail in the engine, and uses up AUTO_INCREMENT values if it does not
@@ -184,7 +184,7 @@ class AutocommitWriter:
                 written = shard.write(sql, params, self._watch, inline=self._run.inline)
             else:
                 written = _INSERTED if shard.insert(sql, rows, self._watch, inline=self._run.inline) else None
-        except (NoSuchObject, Overflow):
+        except NoSuchObject, Overflow:
             raise
         except EngineError:
             written = None

@@ -220,7 +220,7 @@ class Inserter:
                 self._check_unwritten(row, taken.shard)
                 raise taken.problem(plan.table)
             written = self._write(plan.insert, row, shards, inline=run.inline)
-        except (MustMove, NoSuchObject):
+        except MustMove, NoSuchObject:
             numbering.take_back()
             raise
         except EngineError as problem:
@@ -383,7 +383,7 @@ class Inserter:
                 written = home.write_many(self.plan.insert, numbered, self.plan.into)
             except NoSuchObject:
                 raise
-            except (EngineError, CounterExhausted):
+            except EngineError, CounterExhausted:
                 numbering.rewind_to(before)
                 self._row_by_row(batch, begin)
                 continue
@@ -782,7 +782,7 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         inserter.insert_all(rows)
         inserter.finish()
         kept = True
-    except (MustMove, ConstantRefused, NarrowOverflow):  # the statement starts again
+    except MustMove, ConstantRefused, NarrowOverflow:  # the statement starts again
         inserter.numbering.take_back()
         raise
     except MustWait as waiting:

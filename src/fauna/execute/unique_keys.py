@@ -120,6 +120,6 @@ def lock_key(table: Table, key: CrossShardKey, values: Sequence[Stored]) -> tupl
         return (table.physical, values[0])
     parts = [
         equal_key(collation, value) if isinstance(value, str) and collation else value
-        for value, collation in zip(map(key_prefix, values, key.lengths), key.collations, strict=True)
+        for value, collation in zip(map(key_prefix, values, key.lengths, strict=False), key.collations, strict=True)
     ]
     return (table.physical, key.index, *parts)

@@ -52,6 +52,6 @@ def is_standard(document: str | bytes) -> bool:
     """Tell whether a JSON value can be embedded.  MariaDB also accepts some that other parsers refuse, such as `1.`."""
     try:
         json.loads(document, parse_int=str, parse_float=str)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True

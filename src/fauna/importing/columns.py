@@ -372,7 +372,7 @@ def is_encoded(value: str) -> bool:
         return False
     try:
         json.loads(value)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True
 

@@ -116,7 +116,7 @@ def _checksums(link: Link, view: str, columns: list[Column]) -> Checksums:
     found, selected = Checksums(columns), ", ".join(column.selected for column in columns)
     answer = link.run(f"SELECT {selected} FROM {quote_name(view)} LIMIT {ROWS_MAX + 1}", stream=True, as_text=True)
     with contextlib.closing(answer):
-        deque(found.passing(tuple(map(_normalized, row, columns)) for row in answer.rows), maxlen=0)
+        deque(found.passing(tuple(map(_normalized, row, columns, strict=False)) for row in answer.rows), maxlen=0)
     return found
 
 
@@ -128,5 +128,5 @@ def _normalized(value: Any, column: Column) -> Any:
         if column.is_floating:
             return f"{float(value):.{_DIGITS}g}"
         return json.dumps(json.loads(value), sort_keys=True) if column.is_json else value
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return "nan" if column.is_floating else value

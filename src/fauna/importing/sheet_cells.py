@@ -113,7 +113,7 @@ def _parser(source: Any, strings: Any) -> Any:
                 if element.get("t") == "s" and element.findtext(VALUE_TAG, "").lstrip().startswith("-"):
                     raise IndexError  # Python would count from the last shared string
                 cell = super().parse_cell(element)
-            except (ValueError, IndexError, OverflowError):
+            except ValueError, IndexError, OverflowError:
                 raise InvalidSheet(
                     f"the cell {element.get('r', 'without an address')} has an invalid value, style or address"
                 ) from None

@@ -76,7 +76,7 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
     if encoding is not None:
         try:
             "".encode(encoding)  # refuses codecs that are not text encodings
-        except (LookupError, ValueError):
+        except LookupError, ValueError:
             raise InterfaceError(
                 0, f"unknown encoding {encoding!r}; common encodings are utf-8, cp1252, gb18030, shift_jis"
             ) from None

@@ -308,7 +308,7 @@ def _serial_text(cell: Any, book: Any) -> str | None:
                 return _duration_text(passed)
             passed += timedelta(days=1)
         moment: datetime = book.epoch + passed  # LibreOffice writes dates before 1900 as negative numbers
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         return None
     return moment.date().isoformat() if moment.time() == time() else moment.isoformat(" ")
 

@@ -217,7 +217,7 @@ class Source:
 
     # ── the binlog ──
 
-    def events(self, position: Position) -> Generator[Event, None, None]:
+    def events(self, position: Position) -> Generator[Event]:
         link = ServerLink(replace(self._address, read_timeout=_SILENCE_MAX_S))
         self._links.append(link)
         try:

@@ -28,7 +28,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntFlag
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from fauna.errors import error
 from fauna.parser import lexer, routine_bodies
@@ -38,8 +38,6 @@ from fauna.parser.expressions import operation
 from fauna.parser.query import nested_query
 from fauna.parser.statements import statement
 from fauna.parser.types import type_name
-
-T = TypeVar("T")
 
 
 class ParseMode(IntFlag):
@@ -112,7 +110,7 @@ def parse_full(text: str, mode: int = 0, *, markers: bool = True) -> Parsed:
     return Parsed(found, literals, p.markers, structural, tuple(sorted(p.naming_literals)), tuple(sorted(p.naming_spans)))
 
 
-def _read(p: Stream, rule: Callable[[Stream], T]) -> T:
+def _read[T](p: Stream, rule: Callable[[Stream], T]) -> T:
     """Apply a grammar rule.  A program that embeds the database may have less stack than `core.DEPTH_MAX` needs."""
     try:
         return rule(p)

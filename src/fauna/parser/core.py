@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final, NoReturn, TypeVar
+from typing import Final, NoReturn
 
 from fauna.errors import SqlError, error
 from fauna.parser import lexer
@@ -34,8 +34,6 @@ POWER: Final = 14
 CONCAT: Final = 15
 UNARY: Final = 16
 TOP: Final = 99
-
-T = TypeVar("T")
 
 
 class Stream:
@@ -189,14 +187,14 @@ class Stream:
 
     # ── lists ──
 
-    def list_of(self, item: Callable[[], T]) -> tuple[T, ...]:
+    def list_of[T](self, item: Callable[[], T]) -> tuple[T, ...]:
         """Parse item {, item}."""
         items = [item()]
         while self.accept(","):
             items.append(item())
         return tuple(items)
 
-    def parenthesised(self, item: Callable[[], T]) -> tuple[T, ...]:
+    def parenthesised[T](self, item: Callable[[], T]) -> tuple[T, ...]:
         """Parse ( item {, item} )."""
         self.expect("(")
         items = self.list_of(item)

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from fauna.parser import ast
 from fauna.parser.trees import replaced, walk
-
-_Tree = TypeVar("_Tree")
 
 
 def cte_names(tree: object) -> frozenset[str]:
@@ -17,7 +15,7 @@ def cte_names(tree: object) -> frozenset[str]:
     return frozenset([node.name.lower() for node in walk(tree) if isinstance(node, ast.Cte)])
 
 
-def with_changed_tables(tree: _Tree, change: Callable[[ast.NamedTable, bool], ast.NamedTable]) -> _Tree:
+def with_changed_tables[Tree](tree: Tree, change: Callable[[ast.NamedTable, bool], ast.NamedTable]) -> Tree:
     """Apply `change` to each reference to a table or view, but not to those to a WITH query.
 
     The second argument of `change` tells whether a WITH query in scope would hide the table without its database's name.
@@ -39,7 +37,7 @@ def with_changed_tables(tree: _Tree, change: Callable[[ast.NamedTable, bool], as
 
         return replaced(part, changed)
 
-    found: _Tree = visit(tree, frozenset())
+    found: Tree = visit(tree, frozenset())
     return found
 
 
@@ -57,7 +55,7 @@ def table_references(tree: object) -> list[tuple[ast.TableName, bool]]:
     return found
 
 
-def with_database(tree: _Tree, schema: str, only: frozenset[str] | None = None) -> _Tree:
+def with_database[Tree](tree: Tree, schema: str, only: frozenset[str] | None = None) -> Tree:
     """Add `schema` to the unqualified tables of a tree; with `only`, to those that have one of these lower-case names."""
 
     def qualify(node: ast.NamedTable, _: bool) -> ast.NamedTable:

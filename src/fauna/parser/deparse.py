@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from decimal import Decimal
-from typing import Final, TypeVar
+from typing import Final
 
 from fauna.parser.ast import (
     AggregateCall,
@@ -750,11 +750,10 @@ def _default_value(expr: DefaultValue) -> tuple[str, int]:
     return ("default" if expr.column is None else f"default({_names(expr.column.parts)})"), _ATOM
 
 
-_ExprT = TypeVar("_ExprT", bound=Expr)
 _Printer = Callable[[Expr], tuple[str, int]]
 
 
-def _entry(kind: type[_ExprT], printer: Callable[[_ExprT], tuple[str, int]]) -> tuple[type[Expr], _Printer]:
+def _entry[ExprT: Expr](kind: type[ExprT], printer: Callable[[ExprT], tuple[str, int]]) -> tuple[type[Expr], _Printer]:
     return kind, printer  # type: ignore[return-value]
 
 

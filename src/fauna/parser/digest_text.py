@@ -29,7 +29,7 @@ def digest_text(text: str, flags: int) -> str:
     text = text[:READ_MAX]
     try:
         tokens = tokenize(text, flags)
-    except (SqlError, ValueError):
+    except SqlError, ValueError:
         return UNREADABLE
     parts: list[str] = []
     end = 0

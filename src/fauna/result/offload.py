@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final, NamedTuple, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, Protocol
 
 from fauna.operating_system import processors
 from fauna.result.packets import PacketQuery
@@ -86,15 +86,12 @@ class OffloadWorker(Protocol):
     def offloads(self) -> int: ...
 
 
-_Worker = TypeVar("_Worker", bound=OffloadWorker)
-
-
 def threads_max() -> int:
     """Return the number of worker threads allowed of each kind: one per processor."""
     return min(processors(), THREADS_MAX)
 
 
-def least_busy(threads: list[_Worker], most: int, start: Callable[[], None]) -> _Worker | None:
+def least_busy[Worker: OffloadWorker](threads: list[Worker], most: int, start: Callable[[], None]) -> Worker | None:
     """Return the thread with the fewest offloads. If all have a client, first call `start`, which adds a thread if it can."""
     if len(threads) < most and all(thread.offloads() for thread in threads):
         start()

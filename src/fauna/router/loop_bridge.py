@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, Generic, NoReturn, TypeVar
+from typing import Any, Final, NoReturn
 
 from fauna.errors import error
 from fauna.rowstore.steps import Request, Steps, finish
@@ -15,10 +15,9 @@ from fauna.sqltypes import MustMove
 
 _POLL_INTERVAL_S: Final = 0.25
 _UNWATCHED_S: Final = 0.05  # the time for which a request with `on_wait` is awaited without a thread
-Given = TypeVar("Given")
 
 
-class Call(Generic[Given]):
+class Call[Given]:
     """Work on the event loop, as a `rowstore.steps.Request`. A bare lock costs much less than a `concurrent.futures.Future`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, on_wait: Callable[[], None] | None = None) -> None:
@@ -61,7 +60,7 @@ def _shut_down() -> NoReturn:
     raise error("SERVER_SHUTDOWN")
 
 
-class LoopSteps(Generic[Given]):
+class LoopSteps[Given]:
     """The execution of steps on the event loop, for as long as they do not block.
 
     then  gets a function that returns their result or raises their error, and whether that function has to run in a thread
@@ -115,7 +114,7 @@ class LoopBridge:
         if threading.get_ident() == self._loop_thread:
             raise MustMove
 
-    def wait_for(self, work: Callable[[], Coroutine[Any, Any, Given]], on_wait: Callable[[], None] | None = None) -> Given:
+    def wait_for[Given](self, work: Callable[[], Coroutine[Any, Any, Given]], on_wait: Callable[[], None] | None = None) -> Given:
         """Run a coroutine on the event loop, and block until it ends. Raise MustMove on the loop itself.
 
         on_wait  is called in this thread a few times per second meanwhile"""
@@ -128,7 +127,7 @@ class LoopBridge:
         self.soon(lambda: call.after(run(), call.end))
         return call.result()
 
-    def complete(self, steps: Steps[Given]) -> Given:
+    def complete[Given](self, steps: Steps[Given]) -> Given:
         """Run steps to their end, on the event loop as far as possible, which spares each request two changes of thread.
 
         Raise MustMove on the loop itself."""

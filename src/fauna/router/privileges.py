@@ -63,7 +63,7 @@ class PrivilegeChecker:
                     statement, session.storage.catalog, session.database or "", partial(lacks, session),
                     session.instance.accounts.acl,
                 )  # fmt: skip
-        except (SqlError, MustMove):
+        except SqlError, MustMove:
             return False
 
     def _is_held(self, statement: ast.Statement) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
@@ -33,7 +33,6 @@ _COMMANDS: Final = {
     Effect.WRITES_AND_COMMITS: DDL,
 }
 _NO_PRIMARY: Final = 1429
-_Result = TypeVar("_Result")
 
 
 class Target(NamedTuple):
@@ -197,7 +196,7 @@ class Link:
         yield exchange
         return self._replies(exchange, effect)
 
-    def complete(self, steps: Steps[_Result]) -> _Result:
+    def complete[Result](self, steps: Steps[Result]) -> Result:
         return self._bridge.complete(steps)
 
     def _send(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> _Exchange:

@@ -501,7 +501,7 @@ class RouterSession:
         outcome, last_id = None, backend.end.insert_id if backend is not None else 0
         try:
             outcome = await read_outcome(backend) if backend is not None else None
-        except (BackendClosed, SqlError):
+        except BackendClosed, SqlError:
             pass
         if earlier is not None:
             await earlier

@@ -190,7 +190,7 @@ class _Writer(ExpressionWriter):
         if type(insert_id) is not int or plan.auto >= 0 and insert_id <= 0:
             raise NotPushable
         shard = place.shard_of([row[position] for position in place.positions]) if place is not None else 0
-        require(not any(map(Codec.has_two_codes, layout.codecs, values)))
+        require(not any(map(Codec.has_two_codes, layout.codecs, values, strict=False)))
         return DirectWrite(shard, layout, layout.insert([layout.row_text(values)]), insert_id=insert_id)
 
     # ── operands ──

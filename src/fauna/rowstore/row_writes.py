@@ -183,7 +183,7 @@ class RowWriter:
             try:
                 (reply,) = self._send(layout, [layout.insert(rows[start:end])], self._has_enum_error)
                 _warn(layout, reply, numbers[start:end])
-            except (UniqueViolation, CheckViolation, RaisedByTrigger):
+            except UniqueViolation, CheckViolation, RaisedByTrigger:
                 if end - start == 1:
                     current().row = numbers[start]
                     raise

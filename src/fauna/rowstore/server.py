@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from enum import Enum
-from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from fauna.errors import SqlError, error
 
@@ -19,7 +19,6 @@ COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
 ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 WITHOUT_TIME_LIMIT: Final = "SET STATEMENT max_statement_time=0 FOR"
 _INTERRUPTED: Final = 1317
-_Result = TypeVar("_Result")
 
 
 class Effect(Enum):
@@ -82,7 +81,7 @@ class Server(Protocol):
         """Do what `run` does, as steps, which the event loop may run too."""
         ...
 
-    def complete(self, steps: Steps[_Result]) -> _Result:
+    def complete[Result](self, steps: Steps[Result]) -> Result:
         """Run steps on any connections, and block until they end. Raise MustMove on the event loop."""
         ...
 
@@ -189,7 +188,9 @@ def checked(replies: list[Reply]) -> list[Reply]:
     return replies
 
 
-def together(starts: Sequence[Callable[[], Callable[[], _Result]]], on_error: Callable[[], None] = lambda: None) -> list[_Result]:
+def together[Result](
+    starts: Sequence[Callable[[], Callable[[], Result]]], on_error: Callable[[], None] = lambda: None
+) -> list[Result]:
     """Start requests on different connections, and wait for them all, even after an error. Then raise the first error."""
     waits, results, problems = [], [], []
     try:

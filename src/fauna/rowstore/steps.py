@@ -8,9 +8,7 @@ A thread just resumes it, and so blocks. A handler that yields must not catch Ge
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
-from typing import Final, Protocol, TypeVar, cast
-
-_Result = TypeVar("_Result")
+from typing import Final, Protocol, cast
 
 
 class Request(Protocol):
@@ -25,24 +23,24 @@ class Request(Protocol):
     is_done: bool
 
 
-Steps = Generator[Request | None, None, _Result]
+type Steps[Result] = Generator[Request | None, None, Result]
 MAY_BLOCK: Final = None
 
 
-def finish(steps: Steps[_Result]) -> _Result:
+def finish[Result](steps: Steps[Result]) -> Result:
     """Run the remaining steps in this thread, and return their result."""
     try:
         while True:
             next(steps)
     except StopIteration as end:
-        return cast(_Result, end.value)
+        return cast(Result, end.value)
 
 
-def all_of(work: Sequence[Steps[_Result]]) -> Steps[list[_Result]]:
+def all_of[Result](work: Sequence[Steps[Result]]) -> Steps[list[Result]]:
     """Run steps on different connections at once, each to its end, even after an error. Then raise the first error."""
     if len(work) == 1:
         return [(yield from work[0])]
-    results: dict[int, _Result] = {}
+    results: dict[int, Result] = {}
     problems: list[Exception] = []
     running = dict(enumerate(work))
     while running:

@@ -252,7 +252,7 @@ class RemoteTransaction:
         if self.is_open and self.begun:
             try:
                 self._server.complete(self.rolling_back())
-            except (MustMove, SqlError):
+            except MustMove, SqlError:
                 self.begun = False
                 self._server.abandon()
         self._end_local("ROLLBACK")

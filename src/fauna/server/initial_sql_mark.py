@@ -71,7 +71,7 @@ class ClusterMark:
                 if not self._holds_claim():
                     raise _taken_over()
                 return
-            except (CoordinatorUnreachable, OutcomeUnknown):
+            except CoordinatorUnreachable, OutcomeUnknown:
                 if time.monotonic() > deadline_s:
                     raise
                 time.sleep(_POLL_INTERVAL_S)

@@ -61,7 +61,7 @@ class TlsLayer:
                 piece = self._object.read(_RECORD_BYTES)
             except ssl.SSLWantReadError:
                 return b"".join(plain)
-            except (ssl.SSLZeroReturnError, ssl.SSLEOFError):
+            except ssl.SSLZeroReturnError, ssl.SSLEOFError:
                 piece = b""
             if not piece:
                 return b"".join(plain) or None

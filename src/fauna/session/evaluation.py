@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.charsets import string_codec
 from fauna.catalog.values import text_of, to_python
@@ -26,7 +26,6 @@ from fauna.sqltypes import FLOATS, INT64_MAX, INTEGERS, Kind, MustMove, MustWait
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_Found = TypeVar("_Found")
 _REPLANS_MAX: Final = 8
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))
 _BATCH_ROWS: Final = 512
@@ -46,7 +45,7 @@ def evaluate_all(session: State, exprs: Sequence[ast.Expr]) -> None:
     _replanned(session, lambda: queried(session, query))
 
 
-def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
+def _replanned[Found](session: State, attempt: Callable[[], Found]) -> Found:
     saved = session.variables.save()
     try:
         for _ in range(_REPLANS_MAX):
@@ -59,7 +58,7 @@ def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
             must_be_repeatable(session)
             session.variables.restore(saved)
         return attempt()
-    except (MustWait, MustMove):
+    except MustWait, MustMove:
         session.variables.restore(saved)
         raise
 

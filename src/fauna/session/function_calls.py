@@ -17,7 +17,7 @@ from fauna.sql.bind.functions import is_always_native
 from fauna.sqltypes import MustMove, MustWait
 
 if TYPE_CHECKING:
-    from fauna.session.state import Found, State
+    from fauna.session.state import State
 
 _WRITES: Final = ("INSERT", "UPDATE", "DELETE")
 _STATEFUL: Final = frozenset({"LAST_INSERT_ID", "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS"})
@@ -86,7 +86,7 @@ class AtomicCalls:
             end_calls(self._session)
 
 
-def atomically(session: State, evaluate: Callable[[], Found]) -> Found:
+def atomically[Found](session: State, evaluate: Callable[[], Found]) -> Found:
     """Call `evaluate` under `AtomicCalls`, and again if one of its queries must be replanned."""
 
     def attempt() -> Found:

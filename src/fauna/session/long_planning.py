@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, current, using
 from fauna.session.statement import Statement
@@ -22,7 +22,6 @@ from fauna.shard.supervisor import supervised_after
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-Result = TypeVar("Result")
 LONG_CHARACTERS: Final = 16_384
 """The text length above which parsing is supervised."""
 _GRACE_S: Final = 0.06
@@ -34,7 +33,7 @@ def supervise_planning() -> None:
     _IN_SERVER.set()
 
 
-def bound(session: State, bind: Callable[..., Result], *arguments: Any) -> Result:
+def bound[Result](session: State, bind: Callable[..., Result], *arguments: Any) -> Result:
     """Call the binder.  Whatever it calls back that takes a lock or changes the session must be `shielded`."""
     with own_context(session):
         if not (_IN_SERVER.is_set() and session.statement.runs):
@@ -58,14 +57,14 @@ def own_context(session: State) -> AbstractContextManager[None]:
     return using(context)
 
 
-def scanned(session: State, scan: Callable[..., Result], text: str, *others: Any) -> Result:
+def scanned[Result](session: State, scan: Callable[..., Result], text: str, *others: Any) -> Result:
     """Call a pure function that parses or normalizes `text`."""
     if len(text) <= LONG_CHARACTERS or not session.statement.runs:
         return scan(text, *others)
     return scanned_under(session.watch, scan, text, *others)
 
 
-def scanned_under(watch: Watch, scan: Callable[..., Result], text: str, *others: Any) -> Result:
+def scanned_under[Result](watch: Watch, scan: Callable[..., Result], text: str, *others: Any) -> Result:
     """Parse or normalize `text` under the limits of `watch`.  A query node does so before any session runs the text."""
     if len(text) <= LONG_CHARACTERS or not _IN_SERVER.is_set():
         return scan(text, *others)

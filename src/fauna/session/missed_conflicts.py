@@ -74,7 +74,7 @@ def _holds_in_snapshot(session: State, transaction: Transaction, search: Search,
     try:
         with closing(reading.read(session, transaction, *search)) as rows:
             return test(rows)
-    except (SqlError, EngineError):
+    except SqlError, EngineError:
         if not transaction.is_open:
             raise
         return False  # an expression failed on an old row, which the statement itself does not evaluate

@@ -45,7 +45,7 @@ def leaving_snapshot_provisional(session: State, transaction: Transaction | None
     saved = {snapshot: snapshot.save_reads() for snapshot in transaction.snapshots}
     try:
         yield
-    except (MustWait, Postponed):  # the next attempt must see what the awaited transaction commits
+    except MustWait, Postponed:  # the next attempt must see what the awaited transaction commits
         for snapshot in transaction.snapshots:
             snapshot.restore_reads(saved.get(snapshot))
         raise

@@ -700,7 +700,7 @@ def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]
     try:
         computed = f"SELECT {text} FROM (SELECT {source})"
         rows = list(session.storage.shards[SINGLE_SHARD].autocommit_query(computed, [v for _, v in known], inline=False))
-    except (EngineError, SqlError):
+    except EngineError, SqlError:
         return None
     return held(rows[0][0])
 

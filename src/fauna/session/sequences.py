@@ -192,7 +192,7 @@ class Sequences:
             for sql, params in [line for number in numbers for line in self.release(number)]:
                 branch.statements.write(sql, params)
             branch.commit().wait()
-        except (FaunaError, MustWait):
+        except FaunaError, MustWait:
             branch.rollback()
 
     def forget(self, number: int) -> None:

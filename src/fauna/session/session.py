@@ -52,7 +52,7 @@ from fauna.session.routines import functions
 from fauna.session.routines.replans import RestartCaller, must_be_repeatable, prepare_restart, reserve_more
 from fauna.session.sequences import NoValuesLeft
 from fauna.session.session_values import supplied
-from fauna.session.state import Found, State
+from fauna.session.state import State
 from fauna.session.state_changes import StateChanges, state_changes
 from fauna.session.statement import Batch, Params, Statement
 from fauna.session.statements import bulk, dispatch, set_statement_for
@@ -152,7 +152,7 @@ class Session(State):
             except UnicodeEncodeError:  # a literal has invalid bytes: it is a binary string, and the plan is not cached
                 self.transactions.statement_failed()
                 return self._run_uncached()
-        except (MustWait, MustMove):
+        except MustWait, MustMove:
             self._mark_retried(running)
             raise
         except BaseException as problem:  # noqa: BLE001
@@ -297,16 +297,16 @@ class Session(State):
     def stored_function(self, schema: str, name: str, text: str, signature: str, values: tuple[Any, ...]) -> Stored:
         return functions.value_of(self, schema, name, text, signature, values)
 
-    def guarded(self, attempt: Callable[[], Found]) -> Found:
+    def guarded[Found](self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; retry if the schema changed, a DECIMAL did not fit 64 bits, or a sequence ran out of reserved values."""
         saved = self.variables.save()
         try:
             return self._attempts(attempt, saved)
-        except (MustWait, MustMove):
+        except MustWait, MustMove:
             self.variables.restore(saved)
             raise
 
-    def _attempts(self, attempt: Callable[[], Found], saved: Saved) -> Found:
+    def _attempts[Found](self, attempt: Callable[[], Found], saved: Saved) -> Found:
         statement = self.statement
         used = statement.used
         for wanted in range(REPLANS_MAX):
@@ -320,7 +320,7 @@ class Session(State):
                 postponed.release_for_wait()
             except RestartCaller as restart:
                 prepare_restart(self, restart, wanted)
-            except (RowsMoved, InterruptedByDdl):
+            except RowsMoved, InterruptedByDdl:
                 self.transactions.statement_failed()
                 self.scope_is_old = True
             except NoSuchObject:
@@ -334,7 +334,7 @@ class Session(State):
                     if self.transactions.explicit or not self.transactions.autocommit:  # its snapshot is older
                         raise error("TABLE_DEF_CHANGED") from None
                     raise
-            except (NarrowOverflow, Overflow):
+            except NarrowOverflow, Overflow:
                 if statement.wide:
                     raise error("DATA_OUT_OF_RANGE", "DECIMAL", "the expression") from None
                 statement.wide = True
@@ -431,7 +431,7 @@ class Session(State):
             elsewhere = statement.home is not None and statement.home != home
             with self.prepared.at_home(statement.home) if elsewhere and statement.home else contextlib.nullcontext():
                 return self.guarded(lambda: bulk.run(self, statement, rows))
-        except (MustWait, MustMove):
+        except MustWait, MustMove:
             self._mark_retried(running)
             raise
         except BaseException as problem:  # noqa: BLE001
@@ -467,7 +467,7 @@ class Session(State):
                 result = self._run_again(statement, params)
                 return result if result is not None else self.run_cached(statement, params, self.packet_forms)
             return dispatch.run(self, statement.statement)
-        except (MustWait, MustMove):
+        except MustWait, MustMove:
             self._mark_retried(running)
             raise
         except BaseException as problem:  # noqa: BLE001
@@ -502,7 +502,7 @@ class Session(State):
             self.variables.restore(saved)
             postponed.release_for_wait()
             raise
-        except (MustWait, MustMove):
+        except MustWait, MustMove:
             self.variables.restore(saved)
             raise
         except REPLAN_ERRORS as problem:

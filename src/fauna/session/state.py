@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from fauna import native
 from fauna.access.privileges import RequiredPrivilege
@@ -66,7 +66,6 @@ STATUS_AUTOCOMMIT = 0x0002
 STATUS_NO_BACKSLASH_ESCAPES = 0x0200
 SELECT_LIMIT_NONE = (1 << 63) - 1
 
-Found = TypeVar("Found")
 """The result type of an attempt."""
 
 
@@ -511,6 +510,6 @@ class State:
         """Return the plan, possibly cached, for parameters of these types."""
         raise NotImplementedError
 
-    def guarded(self, attempt: Callable[[], Found]) -> Found:
+    def guarded[Found](self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; retry if the schema changed, a DECIMAL did not fit 64 bits, or a sequence ran out of reserved values."""
         raise NotImplementedError

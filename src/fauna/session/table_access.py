@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Final, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
@@ -18,7 +18,6 @@ from fauna.ticket import TimedWait
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_T = TypeVar("_T")
 _WRITING: Final = frozenset({"INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "ALTER", "INDEX", "TRIGGER"})
 _ROUTINES: Final = ("mysql", "proc")
 # The only DDL statements that a session may run while it holds table locks.
@@ -91,7 +90,7 @@ def retires_table(statement: ast.Statement) -> bool:
     return isinstance(statement, (ast.RenameTable, ast.TruncateTable, ast.DropTable))
 
 
-def in_turn(session: State, run: Callable[[], _T]) -> _T:
+def in_turn[T](session: State, run: Callable[[], T]) -> T:
     """Make one attempt at a statement that `retires_table`.  It keeps its turn through waits, except for rows: the
     transactions that hold those must be able to go on."""
     keeps = False

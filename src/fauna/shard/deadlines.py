@@ -8,7 +8,7 @@ from __future__ import annotations
 import heapq
 import threading
 from collections.abc import Callable
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Final, Protocol
 
 from fauna.clock import Clock
 
@@ -24,10 +24,7 @@ class Waiting(Protocol):
     def is_waiting(self) -> bool: ...
 
 
-T = TypeVar("T", bound=Waiting)
-
-
-class Deadlines(Generic[T]):
+class Deadlines[T: Waiting]:
     """A timer that calls `refuse(ticket)` at a ticket's deadline, without its own lock. `refuse` must recheck that it waits."""
 
     def __init__(self, refuse: Callable[[T], None], clock: Clock, *, timer: bool = True) -> None:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, NoReturn, Protocol
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.result.packets import PacketForm, PacketQuery, Packets, ShardPacketSource
@@ -922,10 +922,7 @@ class Shard(Protocol):
     def close(self) -> None: ...
 
 
-T = TypeVar("T")
-
-
-def waited(call: Callable[[], T]) -> T:
+def waited[T](call: Callable[[], T]) -> T:
     """Run `call` in a thread that may block, waiting and retrying after each MustWait."""
     while True:
         try:

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import wraps
 from operator import length_hint
-from typing import Any, Final, ParamSpec, TypeVar
+from typing import Any, Final
 
 from fauna.errors import SqlError
 from fauna.shard.interrupt import Watch
@@ -25,8 +25,6 @@ from fauna.shard.process_memory import give_back, used_bytes
 from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, work_meter_of
 from fauna.sqltypes import MustMove
 
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
 _POLL_INTERVAL_S: Final = 0.02
 _GIVEN_BACK_BYTES: Final = 64 << 20
 _IMPORT_FRAMES_MAX: Final = 100  # between a module's code and the import that runs it
@@ -181,7 +179,7 @@ def supervised_after(grace_s: float, watch: Watch, function: Callable[..., Any],
     return _SUPERVISOR.run(_Call(watch, round(grace_s / _POLL_INTERVAL_S), moves), function, arguments)
 
 
-def shielded(function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
+def shielded[**Arguments, Result](function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
     """Wrap an impure function that supervised code calls: that code is not stopped before the function has returned."""
 
     @wraps(function)

@@ -15,7 +15,7 @@ import time
 from collections import deque
 from collections.abc import Callable
 from enum import Enum
-from typing import Final, TypeVar
+from typing import Final
 
 from fauna.clock import Clock, SystemClock
 from fauna.errors import FaunaError, error
@@ -24,7 +24,6 @@ from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.lock_report import LockWait
 from fauna.ticket import OneShot
 
-_T = TypeVar("_T")
 COMMIT_WAIT_S: Final = 365.0 * 24 * 3600
 """The effectively unlimited time that a commit waits for the write lock. KILL ends the wait."""
 _STATEMENT_S: Final = 0.25
@@ -216,7 +215,7 @@ class WriteQueue:
                 self._leave_grace(self._grace)
             return True
 
-    def while_offered(self, give_up: Callable[[], None], look: Callable[[], _T]) -> _T | None:
+    def while_offered[T](self, give_up: Callable[[], None], look: Callable[[], T]) -> T | None:
         """Return `look()`, during which the caller's offer cannot be taken, or None if it was already taken."""
         with self._lock:
             return look() if self._offer == give_up else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from fauna.catalog.values import text_of
 from fauna.parser import ast
@@ -12,7 +12,6 @@ from fauna.parser.trees import replaced, walk
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 
-_Tree = TypeVar("_Tree")
 CLOCK_FUNCTIONS: Final = ("NOW", "SYSDATE", "CURTIME", "UTC_TIME", "UTC_TIMESTAMP")
 _ROUNDING: Final = ("ROUND", "TRUNCATE")
 _KEEPING_FRACTIONS: Final = ("TIME", "TIMESTAMP", "TIMEDIFF", "TIME_TO_SEC", "UNIX_TIMESTAMP", "CONVERT_TZ")
@@ -24,7 +23,7 @@ _TEMPORAL: Final = {
 }
 
 
-def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]], zone: str = "UTC") -> _Tree:
+def filled[Tree](tree: Tree, params: Mapping[int, tuple[SqlType, Stored]], zone: str = "UTC") -> Tree:
     """Return `tree` with literals for the markers that `params` has.  In a query a routine's variable keeps its type.
 
     zone: in which a routine's TIMESTAMP variable is written elsewhere.
@@ -44,7 +43,7 @@ def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]], zone: str 
             return literal(*as_local_time(*params[node.index], zone))
         return literal(*params[node.index]) if isinstance(node, ast.Marker) and node.index in params else None
 
-    return cast(_Tree, replaced(tree, fill))
+    return cast(Tree, replaced(tree, fill))
 
 
 def literal(sql_type: SqlType, value: Stored) -> ast.Expr:

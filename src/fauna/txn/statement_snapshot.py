@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import REPEATABLE_READ, Transaction
 from fauna.txn.storage import Storage
 
-_Reader = TypeVar("_Reader")
 _WAIT_S: Final = 1.0  # a read-only snapshot holds no locks
 
 
@@ -48,12 +47,12 @@ class StatementSnapshot:
         if not self.depth:
             self.release()
 
-    def reader(self, opening: Callable[[], AbstractContextManager[_Reader]]) -> _Reader:
+    def reader[Reader](self, opening: Callable[[], AbstractContextManager[Reader]]) -> Reader:
         """Return the transaction that holds the snapshot, opening it on first use."""
         if self._reader is None:
             self._opened = self._opened or ExitStack()
             self._reader = self._opened.enter_context(opening())
-        return cast(_Reader, self._reader)
+        return cast(Reader, self._reader)
 
     def nested_statements(self) -> AbstractContextManager[None]:
         """Let a stored function query the snapshot in the middle of the query that calls it."""

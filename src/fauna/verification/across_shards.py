@@ -54,7 +54,7 @@ def _check_counterparts(scope: Scope, shard: ShardResults, other: int, differ: s
         for height in range(1, shard.height + 1):
             try:
                 header = decode_header(reader.header(height) or b"")
-            except (apsw.Error, FaunaError, TypeError):
+            except apsw.Error, FaunaError, TypeError:
                 continue  # already reported
             value = scope.own.hashes.of(header.gtrid, header.time_us, *header.shards)
             if other not in header.shards or value % BUCKETS not in differ:
@@ -67,7 +67,7 @@ def _check_counterparts(scope: Scope, shard: ShardResults, other: int, differ: s
                     continue  # it is completed when the server resumes
                 if header.gtrid in decisions and decisions[header.gtrid].writes:
                     continue  # likewise
-            except (apsw.Error, FaunaError, TypeError):
+            except apsw.Error, FaunaError, TypeError:
                 pass  # damaged, so it counts as missing
             what = f"the transaction is not on shard {other}, or has a different commit time there"
             scope.find(shard.number, what, block=header.height, transaction=header.transaction)
@@ -96,7 +96,7 @@ def _ddl_count(scope: Scope, number: int, engine: Engine, first: Engine | None) 
     try:
         if [(row[0], type(json.loads(without_digest(row[1])))) for row in scripts] != [(1, dict)]:
             raise ValueError
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         scope.find(number, "the script of the latest DDL statement cannot be read", table="definition_script")
 
 

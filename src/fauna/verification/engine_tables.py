@@ -44,7 +44,7 @@ def check_engine(scope: Scope, shard: ShardResults) -> None:
     for gtrid, record in engine.prepared:
         try:
             PreparedRecord.load(record)
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             scope.find(number, f"the prepared transaction {gtrid!r} cannot be read", table="fauna_prepared")
 
 

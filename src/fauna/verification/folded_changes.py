@@ -157,5 +157,5 @@ def _tables_in(row: tuple[Stored, ...] | None) -> list[Table]:
     """Return the table that a catalog row defines, if it defines one and can be read."""
     try:
         return load_tables([row])
-    except (AttributeError, LookupError, TypeError, ValueError, FaunaError):
+    except AttributeError, LookupError, TypeError, ValueError, FaunaError:
         return []  # reported when the catalog is read

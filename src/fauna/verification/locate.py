@@ -150,7 +150,7 @@ class RowLocator:
                         if suspect is not None:
                             before, after = (suspect.base.short(row) if row else row for row in (change.before, change.after))
                             yield suspect, place, header.time_us, change.kind, before, after
-            except (apsw.Error, FaunaError, TypeError, UnicodeDecodeError):
+            except apsw.Error, FaunaError, TypeError, UnicodeDecodeError:
                 continue  # already reported
 
     def _sum(self) -> None:

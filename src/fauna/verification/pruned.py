@@ -96,5 +96,5 @@ def shown_or_number(time_us: int) -> str:
     """Format a time, or return the bare number if it is out of range."""
     try:
         return f"{shown(time_us)} UTC"
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         return str(time_us)

@@ -80,8 +80,8 @@ def checksum(data: bytes, running: Sum, order: str) -> Sum:
     """Compute s0 += x[i] + s1; s1 += x[i+1] + s0 over the word pairs, as a sum whose coefficients depend only on the length."""
     words = struct.unpack(f"{order}{len(data) // 4}I", data)
     of_words_0, of_words_1, (a, b, c, d) = _coefficients(len(words))
-    s0 = a * running[0] + b * running[1] + sum(map(mul, of_words_0, words))
-    s1 = c * running[0] + d * running[1] + sum(map(mul, of_words_1, words))
+    s0 = a * running[0] + b * running[1] + sum(map(mul, of_words_0, words, strict=False))
+    s1 = c * running[0] + d * running[1] + sum(map(mul, of_words_1, words, strict=False))
     return s0 & _MASK, s1 & _MASK
 
 

@@ -208,7 +208,7 @@ class Worker:
             if encoded is not None:
                 header = decode_header(encoded)
                 return block_hash(encoded), header.time_us, header.schema
-        except (apsw.Error, FaunaError, TypeError, UnicodeDecodeError):
+        except apsw.Error, FaunaError, TypeError, UnicodeDecodeError:
             pass  # reported by the task that reads that block
         return b"", 0, 0 if first == 1 else -1
 

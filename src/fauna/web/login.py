@@ -122,7 +122,7 @@ def read_credentials(header: str) -> tuple[str, str] | None:
         return None
     try:
         user, colon, password = base64.b64decode(encoded.strip(), validate=True).decode().partition(":")
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return None
     return (user[:USER_CHARACTERS_MAX], password) if colon else None
 

@@ -197,7 +197,7 @@ def _document(value: Any) -> Any:
     """Return a JSON column's value for embedding, without white space between tokens; invalid JSON becomes a string."""
     try:
         json.loads(value, parse_int=str, parse_float=str, parse_constant=_no_constant)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return str(value)
     return _Document(_SPACE_OR_STRING.sub(r"\1", value))
 
@@ -215,7 +215,7 @@ def read_query(request: Request) -> Query:
         raise bad_request(f"/query takes no URL parameters; {_FORM}")
     try:
         asked = json.loads(request.body, parse_float=Decimal, parse_constant=_no_constant)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise bad_request(_FORM) from None
     if not isinstance(asked, dict) or not isinstance(asked.get("sql"), str):
         raise bad_request(_FORM)

@@ -180,5 +180,5 @@ def number(session: Session, name: str, default: int) -> int:
     """Return a numeric session variable, or `default` if it cannot be read."""
     try:
         return int(str(session.variable(name)))
-    except (SqlError, ValueError):
+    except SqlError, ValueError:
         return default

@@ -38,7 +38,7 @@ def rows_of(data: bytes, position: int, decoder: ParamDecoder) -> list[BulkRow]:
                 else:
                     row.append((declared[i], None) if indicator == _NULL else _ABSENT[indicator])
             rows.append(row)
-    except (SqlError, IndexError, KeyError):
+    except SqlError, IndexError, KeyError:
         raise _refused() from None
     if not rows:
         raise _refused()

@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from fauna.result.offload import Offload, OffloadedSocket
 from fauna.serving.offload import Offloads
@@ -23,7 +23,6 @@ STREAK_MIN: Final = 8
 STREAK_MAX: Final = 2048
 BREAK_EVEN: Final = 32
 """The number of statements that make an offload worth its cost."""
-Offloaded = TypeVar("Offloaded", bound=Offload)
 
 
 def next_streak(streak: int, answered: int) -> int:
@@ -63,7 +62,7 @@ class SocketOffloader:
         self._streak_end = command
         return self._streak >= self._streak_wanted and self._layers.can_offload
 
-    def offload_socket(
+    def offload_socket[Offloaded: Offload](
         self, accept_socket: Callable[[OffloadedSocket], Offloaded | None], take_count: Callable[[Offloaded], int]
     ) -> None:
         """Offload the socket, provided that no data is in flight in either direction.

@@ -195,7 +195,7 @@ def utf8_cell(value: Any) -> bytes:
         return NULL
     try:
         data: bytes = value.encode()
-    except (AttributeError, UnicodeEncodeError):
+    except AttributeError, UnicodeEncodeError:
         return _fallback(value)
     size = len(data)
     if size < 251:
@@ -234,7 +234,7 @@ def _text_cell(text_of: Callable[[Any], str]) -> CellEncoder:
             return NULL
         try:
             data = text_of(value).encode()
-        except (TypeError, ValueError, AttributeError):
+        except TypeError, ValueError, AttributeError:
             return _fallback(value)
         return LENGTHS[len(data)] + data if len(data) < 251 else lenenc(data)
 
@@ -260,7 +260,7 @@ def _enum_cell(members: tuple[str, ...], charset: Charset) -> CellEncoder:
             return NULL
         try:
             return cells[value]  # type: ignore[no-any-return]
-        except (TypeError, IndexError):
+        except TypeError, IndexError:
             return _fallback(value)
 
     return cell

@@ -45,14 +45,14 @@ def written(coordinator: Coordinator, value: bytes) -> Versioned:
             stored = coordinator.compare_and_set("topology", coordinator.read("topology"), value)
             if stored is not None:
                 return stored
-        except (OutcomeUnknown, CoordinatorUnreachable):
+        except OutcomeUnknown, CoordinatorUnreachable:
             assert time.monotonic() < ends
 
 
 def renewed(coordinator: Coordinator, lease: Lease) -> bool:
     try:
         return coordinator.renew_lease(lease, 2)
-    except (CoordinatorUnreachable, OutcomeUnknown):
+    except CoordinatorUnreachable, OutcomeUnknown:
         return False
 
 

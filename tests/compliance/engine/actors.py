@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 import pytest
 
@@ -11,8 +10,6 @@ from fauna.errors import SqlError
 from fauna.shard.shard import Branch, Isolation, MatchCheck, TableAccess, TransactionOptions
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
-
-T = TypeVar("T")
 
 
 def make_tables(shard: SqliteShard) -> None:
@@ -115,7 +112,7 @@ def waits(call: Callable[[], object]) -> MustWait:
     return raised.value
 
 
-def waiting(call: Callable[[], T]) -> T:
+def waiting[T](call: Callable[[], T]) -> T:
     """Run `call`, waiting for locks without a time limit, as a caller in its own thread does."""
     while True:
         try:

@@ -113,7 +113,7 @@ def transactions() -> None:
         try:
             with transaction.atomic():
                 wrong()
-        except (IntegrityError, django.db.utils.OperationalError):
+        except IntegrityError, django.db.utils.OperationalError:
             continue
         raise AssertionError("a wrong row was accepted")
     with transaction.atomic():

@@ -6,11 +6,8 @@ import json
 import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 from fauna.errors import SqlError, error
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -98,7 +95,7 @@ class ListReader:
     def close(self) -> None:
         self._alone(lambda: setattr(self, "closed", True))
 
-    def _alone(self, call: Callable[[], T]) -> T:
+    def _alone[T](self, call: Callable[[], T]) -> T:
         """The contract: never two calls at once, none after close."""
         assert self._used.acquire(blocking=False), "two calls at the same time"
         try:

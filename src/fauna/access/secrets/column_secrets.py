@@ -363,7 +363,7 @@ class ColumnSecrets:
             cipher = self._cipher_of(packed)
             value = cipher.decrypt(packed, place(column.partition(" ")[0], row)) if cipher is not None else None
             return inet6.text(value) if isinstance(value, str) and column.endswith(inet6.SECRET_SUFFIX) else value
-        except (InvalidCiphertext, TypeError):
+        except InvalidCiphertext, TypeError:
             raise error("ENCRYPTED_VALUE_DAMAGED", f"a value of column {column}") from None
 
     # -- shredding

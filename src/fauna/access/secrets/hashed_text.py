@@ -56,7 +56,7 @@ def is_of(stored: str, text: str) -> bool:
         return False
     try:
         return verify_secret(stored.encode("ascii"), as_bytes(text), Type.ID)
-    except (Argon2Error, InvalidHashError):
+    except Argon2Error, InvalidHashError:
         return False
 
 

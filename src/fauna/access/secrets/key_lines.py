@@ -32,7 +32,7 @@ def take_over(keys: RowKeys, given: Iterable[str | bytes]) -> None:
         head: dict[str, Any] = json.loads(next(found))
         given_keys = (_key(json.loads(line)) for line in found)
         keys.take_over(given_keys, bytes.fromhex(head["salt"]), str(head["master"]), int(head["change"]))
-    except (StopIteration, RuntimeError, ValueError, TypeError, KeyError):
+    except StopIteration, RuntimeError, ValueError, TypeError, KeyError:
         raise DamagedKeys("the keys of encrypted columns are damaged") from None
 
 

@@ -58,7 +58,7 @@ def read(path: Path, database: str) -> ShreddedKeys:
         read = ShreddedKeys(str(found["database"]), int(found["as_of_us"]), keys)
     except OSError as failed:
         raise DamagedList(f"cannot read '{path}': {failed.strerror}") from None
-    except (ValueError, TypeError, KeyError, AttributeError):
+    except ValueError, TypeError, KeyError, AttributeError:
         raise DamagedList(f"'{path}' is not a list of destroyed keys, as fauna.shred writes to shredded-keys.json") from None
     if found.get("format") != _FORMAT or check != _check(found):
         raise DamagedList(f"'{path}' has been altered since it was written, or a newer version wrote it")

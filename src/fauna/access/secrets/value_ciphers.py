@@ -85,7 +85,7 @@ class RowCipher:
         """Decrypt a value; raise InvalidCiphertext if it was not encrypted for this location with this key."""
         try:
             return decode(self._cipher.decrypt(stored[_HEAD : _HEAD + _NONCE_BYTES], stored[_HEAD + _NONCE_BYTES :], bound))
-        except (InvalidTag, ValueError):
+        except InvalidTag, ValueError:
             raise InvalidCiphertext from None
 
 
@@ -112,7 +112,7 @@ class ColumnCipher:
         """Decrypt a value, like `RowCipher.decrypt`."""
         try:
             return decode(self._cipher.decrypt(stored[_EQUAL if stored[0] == _FOLDED else _HEAD :], [bound]))
-        except (InvalidTag, ValueError):
+        except InvalidTag, ValueError:
             raise InvalidCiphertext from None
 
     def has_made(self, stored: object, bound: bytes) -> bool:
@@ -135,7 +135,7 @@ def unpacked(stored: object) -> bytes:
     if isinstance(stored, str) and len(stored) > _EQUAL_CHARACTERS:
         try:
             return base64.b64decode(stored, validate=True)
-        except (binascii.Error, ValueError):
+        except binascii.Error, ValueError:
             raise InvalidCiphertext from None
     if not isinstance(stored, bytes):
         raise InvalidCiphertext

@@ -305,7 +305,7 @@ class Backup:
                                 _remove(self._target / f"{LEDGER}-{replaced.number}")
                             self._ledgers[id_] = History(number, 0, id_, group.chain_id, start, since, "", (file,))
                         return
-                except (CannotWrite, Stopped):
+                except CannotWrite, Stopped:
                     raise
                 except FaunaError as problem:
                     _remove(self._target / f"{LEDGER}-{number}")
@@ -333,7 +333,7 @@ class Backup:
         for id_, copy in sorted(self._ledgers.items(), key=lambda each: each[1].number):
             try:
                 taken = self._fetch(id_, HISTORY, copy.number, copy.since, backup.runs_of(id_)[-1].gtid, key)
-            except (CannotWrite, Stopped):
+            except CannotWrite, Stopped:
                 raise
             except BackupError as problem:
                 _remove(self._target / f"{LEDGER}-{copy.number}")

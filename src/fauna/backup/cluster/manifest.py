@@ -195,7 +195,7 @@ def is_of_cluster(directory: Path) -> bool:
     """Return whether the directory looks like a cluster backup, without validating it."""
     try:
         return "cluster" in json.loads((directory / NAME).read_bytes())
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return False
 
 

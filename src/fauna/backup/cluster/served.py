@@ -69,7 +69,7 @@ class ServedCluster:
             backup, _ = read(target, secret or directory_secret(self._data))
             with self._opened(target, unwatched) as writer:
                 return _latest(backup) if self._is_current(writer, backup) else None
-        except (FaunaError, OSError):  # the run that follows reports the reason
+        except FaunaError, OSError:  # the run that follows reports the reason
             return None
 
     def _is_current(self, writer: Backup, backup: GroupBackup) -> bool:

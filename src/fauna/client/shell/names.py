@@ -82,7 +82,7 @@ class NameReader:
                 self._names = read_names(link, database)
             finally:
                 link.close()
-        except (FaunaError, OSError):
+        except FaunaError, OSError:
             pass  # a failure of completion must not disturb the user
         finally:
             self._ready.set()

@@ -87,7 +87,7 @@ def interact(shell: Shell, form: str = "", greeting: str = "") -> int:
                 shell.run_typed(lines_of(text.encode("utf-8", "surrogateescape")))
         except KeyboardInterrupt:
             continue
-        except (EOFError, Leave):
+        except EOFError, Leave:
             shell.output.say("Bye")
             return 0
 

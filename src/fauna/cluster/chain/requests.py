@@ -81,7 +81,7 @@ class LedgerConnection:
             while (line := self._replies.readline()) == WORKING:
                 working()
             reply: dict[str, Any] = decoded(line)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             raise Unreachable("the ledger process, which keeps this node's history, does not answer") from None
         if "error" in reply:
             raise SqlError(*reply["error"])

@@ -52,7 +52,7 @@ def read_processes(directory: Path) -> dict[str, Process]:
     """Return the recorded processes that are alive, by program name."""
     try:
         found = json.loads((directory / FILE_NAME).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return {name: process for name, each in found.items() if (process := Process(*each)).is_alive()}
 

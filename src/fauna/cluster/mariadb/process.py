@@ -181,7 +181,7 @@ class ServerProcess:
         try:
             pid = int((self.place.data / "pid").read_text())
             ours = Path(f"/proc/{pid}/cwd").samefile(self.place.data) and b"mariadbd" in Path(f"/proc/{pid}/cmdline").read_bytes()
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return
         if ours:
             os.kill(pid, signal.SIGKILL)

@@ -24,7 +24,7 @@ def end_of_log(data: Path, log: str) -> str:
     try:
         name = (data / f"{log}.index").read_text().split()[-1]
         return f"{name}:{(data / name).stat().st_size}"
-    except (OSError, IndexError):
+    except OSError, IndexError:
         return ""
 
 

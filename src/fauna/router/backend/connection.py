@@ -177,7 +177,7 @@ class BackendConnection(asyncio.Protocol):
                 raise ValueError
         except BackendRefused as refused:
             self._greeted.set_exception(refused)
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             self._greeted.set_exception(BackendClosed("the peer is not a data node of this cluster"))
         else:
             self.end = ResponseParser(self.deprecate_eof)

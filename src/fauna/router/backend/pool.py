@@ -153,7 +153,7 @@ class Pool:
         """Reset a returned connection immediately, because an open transaction holds locks."""
         try:
             await self._reset(backend)
-        except (BackendClosed, SqlError):
+        except BackendClosed, SqlError:
             self._drop(backend)
         finally:
             self._cleaning.discard(backend)

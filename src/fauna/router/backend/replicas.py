@@ -119,7 +119,7 @@ class Replicas:
                     return True
                 assert isinstance(session, ReplicaSession)
                 return await session.wait_for(position)
-        except (FaunaError, BackendClosed, TimeoutError):
+        except FaunaError, BackendClosed, TimeoutError:
             return False
 
     async def stop(self, session: BackendSession) -> None:

@@ -441,7 +441,7 @@ class BackendSession:
         try:
             async with asyncio.timeout(_CONFIRM_S_MAX if self._backends.is_connected else 0):
                 current = await self.catalog.at_proxy()
-        except (TimeoutError, SqlError):
+        except TimeoutError, SqlError:
             return
         if self._catalog_version < current:
             raise StaleCatalog(current)

@@ -155,7 +155,7 @@ class GroupCatalog:
     async def _has_orphans(self) -> bool:
         try:
             return bool(self.cache.foreign_reservations() and await asyncio.to_thread(self._reservations.orphans))
-        except (BackendClosed, FaunaError):  # there is no primary
+        except BackendClosed, FaunaError:  # there is no primary
             return False
 
     def _maintain(self) -> bool:

@@ -111,7 +111,7 @@ class ClusterDdl:
                         raise
                 work = self._planned(session, statement, plan, copies_view=False)
                 return self._run(session, statement, runner, work)
-        except (BackendClosed, Conflict):
+        except BackendClosed, Conflict:
             if work is None or not self._has_taken_effect(session, work):
                 raise error("OUTCOME_UNKNOWN") from None
             return work.plan
@@ -135,7 +135,7 @@ class ClusterDdl:
                 float(session.variables.values["lock_wait_timeout"]), session.watch.stop_reason
             ) as runner:
                 self._intents.recover(runner)
-        except (BackendClosed, Conflict, SqlError):
+        except BackendClosed, Conflict, SqlError:
             return False
         now, entries = self._cache.loaded.catalog, work.intent.entries
         return bool(entries) and not store.changed_entries(now, store.with_entries(now, entries))

@@ -93,7 +93,7 @@ class DdlConnection:
     def _unlock(self) -> None:
         try:
             self.run(f"DO RELEASE_LOCK({self._name})")
-        except (BackendClosed, SqlError):
+        except BackendClosed, SqlError:
             self.disconnect()
 
     def disconnect(self) -> None:

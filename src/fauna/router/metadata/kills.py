@@ -153,7 +153,7 @@ class Kills:
         """Wait until a replica has everything that was committed so far; raise error 1180 if the primary is lost first."""
         try:
             await self._control.ask(f"REPLACE INTO {KILLS} VALUES (0, 0, 0, '', '{secrets.token_hex(4)}')")
-        except (BackendClosed, SqlError):
+        except BackendClosed, SqlError:
             raise error("OUTCOME_UNKNOWN") from None
 
 

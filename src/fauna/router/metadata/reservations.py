@@ -71,7 +71,7 @@ class Reservations:
         try:
             self._stored.release(owner)
             self._cache.refresh()
-        except (BackendClosed, Conflict, FaunaError):
+        except BackendClosed, Conflict, FaunaError:
             raise error("OUTCOME_UNKNOWN") from None
 
     def orphans(self) -> list[Reservation]:

@@ -59,7 +59,7 @@ def _shard_of(session: State, plan: Plan | None, args: Sequence[Stored]) -> int 
     try:
         with own_context(session):
             step = to_read(plan.distribution, args, session.supply, session.scope.slots.shards)
-    except (SqlError, MustMove):
+    except SqlError, MustMove:
         return None
     return step.shard if isinstance(step, OnOneShard) else None
 

@@ -8,15 +8,12 @@ commits that are under way.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.statements import has_new_rules, shape_of
 from fauna.shard.engine_errors import NoSuchObject
-
-_Reply = TypeVar("_Reply")
 
 
 class _DdlIsRunning(Exception):
@@ -35,7 +32,7 @@ class PinnedTables:
     def ids(self) -> list[int]:
         return list(self._tables)
 
-    def using(self, table: Table, request: Callable[[Callable[[], None]], _Reply]) -> _Reply:
+    def using[Reply](self, table: Table, request: Callable[[Callable[[], None]], Reply]) -> Reply:
         """Make a request on a table. It calls the function that it is given whenever it is about to send."""
         while True:
             try:
@@ -46,13 +43,13 @@ class PinnedTables:
                 self.pin(table)
                 return reply
 
-    def start_using(
-        self, table: Table, start: Callable[[Callable[[], None]], Callable[[], _Reply]]
-    ) -> Callable[[], _Reply | None]:
+    def start_using[Reply](
+        self, table: Table, start: Callable[[Callable[[], None]], Callable[[], Reply]]
+    ) -> Callable[[], Reply | None]:
         """Start a request on a table. Its result is None if it was not sent, because `using` would have to wait for DDL."""
         pending = start(lambda: self._must_be_usable(table))
 
-        def result() -> _Reply | None:
+        def result() -> Reply | None:
             try:
                 reply = pending()
             except _DdlIsRunning:

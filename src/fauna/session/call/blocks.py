@@ -120,7 +120,7 @@ def _height(cut: Cut, shard: int) -> int:
 _HEADERS_AT_ONCE_MAX: Final = 1000
 
 
-def _rows(shard: ChainedShard, first: int, last: int, max_bytes: int) -> Generator[Row, None, None]:
+def _rows(shard: ChainedShard, first: int, last: int, max_bytes: int) -> Generator[Row]:
     with shard.chain.reading() as reader:
         if not max_bytes:
             last = min(last, first + _HEADERS_AT_ONCE_MAX - 1)

@@ -180,7 +180,7 @@ class ProcedureCall:
         """Run `step` after the previous rows are sent; a failure ends the statement as in `execute`."""
         try:
             return self.step(inline=inline)
-        except (MustWait, MustMove):
+        except MustWait, MustMove:
             self._session.calls.procedure = None  # the caller repeats this method, not CALL
             raise
         except Exception as problem:  # noqa: BLE001 (sent to the client)

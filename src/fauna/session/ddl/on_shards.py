@@ -133,7 +133,7 @@ def _with_entry(read: Callable[[str], Iterable[Row]], violation: Violation, befo
     for query, typed in duplicate_queries(violation, before):
         try:
             rows = list(read(query))
-        except (EngineError, SqlError):
+        except EngineError, SqlError:
             continue
         if rows:
             return typed.to_error(rows[0], altering=True)

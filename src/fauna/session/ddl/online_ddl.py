@@ -13,7 +13,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final, Generic, Self, TypeVar
+from typing import TYPE_CHECKING, Final, Self
 
 from fauna.catalog.schema import SHADOW_IDS
 from fauna.ddl.planned import DdlPlan
@@ -35,8 +35,6 @@ _DEADLOCK: Final = 1213
 _DEADLOCKS_MAX: Final = 100
 STARTS_MAX: Final = 3
 
-_Kind = TypeVar("_Kind", bound=AnyShadow)
-
 
 class NotReady(Exception):
     """The shadows need more batches before the cutover."""
@@ -46,7 +44,7 @@ def shadow_id() -> int:
     return SHADOW_IDS + secrets.randbits(48)
 
 
-class OnlineDdl(ABC, Generic[_Kind]):
+class OnlineDdl[Kind: AnyShadow](ABC):
     """The state of one statement across its attempts.
 
     copy_id  the id that is reserved for the rebuilt or new table, or 0
@@ -56,7 +54,7 @@ class OnlineDdl(ABC, Generic[_Kind]):
         self._session = session
         self._verb = verb
         self._plan: ShadowPlan | None = None
-        self._shadows: list[_Kind] = []
+        self._shadows: list[Kind] = []
         self._starts = 0
         self._deadlocks = 0
         self._row_waits = RowWaits(session.storage.starts, session.statement.text)

@@ -113,7 +113,7 @@ def _run(
         try:
             with session.transactions.keeping_next() if is_outside else nullcontext():
                 return attempt(None)
-        except (SqlError, EngineError):
+        except SqlError, EngineError:
             if ends_transaction and session.transactions.explicit and not session.transactions.within:
                 session.transactions.rollback()  # with autocommit off, the statement has begun this one itself
             raise
@@ -561,6 +561,6 @@ def drop_temporaries(session: State) -> None:
         tables += left
         writer.execute_ddl([(f"DROP TABLE IF EXISTS {t.physical}", ()) for t in tables], [t.physical for t in tables])
         session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
-    except (SqlError, EngineError, MustWait):
+    except SqlError, EngineError, MustWait:
         session.transactions.rollback()
         sessions.temporaries_left += tables

@@ -59,7 +59,7 @@ def bulk_insert(session: State, text: str) -> BulkInsert | None:
         raise MustMove
     try:
         return _planned(session, library, text, *first)
-    except (SqlError, ListOutOfPlace, NotSeparable, UnicodeEncodeError):
+    except SqlError, ListOutOfPlace, NotSeparable, UnicodeEncodeError:
         if (reason := session.watch.stop_reason()) is not None:
             raise reason from None
         return None  # the general path reports an error for the whole statement

@@ -150,7 +150,7 @@ def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
     context.null_fails = context.strict
     try:
         outcome = _change(session, transactions.for_writing(), kept.change, rowid, values)
-    except (MustWait, MustMove):
+    except MustWait, MustMove:
         statement.retried = True
         return None  # the general executor continues
     except Exception as problem:  # noqa: BLE001

@@ -104,7 +104,7 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
             packets = session.storage.shards[SINGLE_SHARD].answer(read.query, packet, session.watch)
         else:
             packets = transaction.reader(SINGLE_SHARD).answer(read.query, packet)
-    except (MustMove, NoSuchObject, Overflow, NarrowOverflow):  # a new plan may succeed
+    except MustMove, NoSuchObject, Overflow, NarrowOverflow:  # a new plan may succeed
         statement.retried = True
         return None
     except BaseException as problem:  # noqa: BLE001

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING, Final, TypeVar, cast
+from typing import TYPE_CHECKING, Final, cast
 
 from fauna.errors import SqlError
 from fauna.execute import scatter_gather
@@ -30,7 +30,6 @@ _PASSES_MAX: Final = 5
 _DEADLOCK: Final = 1213
 _REBUILT: Final = 1412  # the table is newer than the snapshot
 _Expect = Callable[[int, str, Params], None]
-_Found = TypeVar("_Found")
 
 
 class RemoteRows:
@@ -242,7 +241,7 @@ class RemoteRows:
         with self._planned_catalog():
             return self._restarting(write_all) if is_repeatable else write_all()
 
-    def _restarting(self, run: Callable[[], _Found]) -> _Found:
+    def _restarting[Found](self, run: Callable[[], Found]) -> Found:
         """Have the session repeat an autocommit statement after a deadlock, a failover or the rebuild of one of its tables."""
         transactions, store = self._session.transactions, self._store
         if transactions.explicit or transactions.within:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.pinning import with_programs_of
@@ -12,7 +12,6 @@ from fauna.sqltypes import Stored
 
 _HOPS_MAX: Final = 64
 KEPT_MAX: Final = 128
-Linked = TypeVar("Linked")
 
 
 class RoutineCache:
@@ -53,7 +52,7 @@ class RoutineCache:
         value: Stored = self.frame.values[slot][1]
         return value
 
-    def of(self, defined: object, link: Callable[[], Linked]) -> Linked:
+    def of[Linked](self, defined: object, link: Callable[[], Linked]) -> Linked:
         """Return the linked body of a routine, trigger or event; `link` builds it on a cache miss."""
         found = self._kept.get(id(defined))
         if found is None or found[0] is not defined:

@@ -112,7 +112,7 @@ class Running:
         this_thread.context = session.diagnostics.context  # it may go on in a thread that has served another session
         try:
             result = self._instructions()
-        except (MustWait, MustMove):
+        except MustWait, MustMove:
             self._pause()
             raise
         except BaseException:
@@ -157,7 +157,7 @@ class Running:
                 instruction = instructions[frame.at]
                 self.suppresses_warnings = False
                 done = _ACTIONS[type(instruction)](self, frame, instruction)
-            except (MustWait, MustMove, Postponed, RestartCaller):
+            except MustWait, MustMove, Postponed, RestartCaller:
                 raise
             except BaseException as problem:  # noqa: BLE001 (raised again unless a handler is for it)
                 frame = self._handled(problem)

@@ -83,7 +83,7 @@ def _signature(call: Callable[..., Any]) -> tuple[int, int, list[object]]:
     """Return the minimum and maximum argument counts, and the annotations of the arguments and the result."""
     try:
         signature = inspect.signature(call, eval_str=True)
-    except (TypeError, ValueError, NameError):  # for example, a C function
+    except TypeError, ValueError, NameError:  # for example, a C function
         return 0, ANY_COUNT, [None]
     annotations: list[object] = []
     low = high = 0
@@ -140,7 +140,7 @@ def value_of(function: ProgramFunction, given: Sequence[tuple[SqlType, Stored]])
         result = json.dumps(result, ensure_ascii=False)
     try:
         source, stored = from_python(result)
-    except (SqlError, TypeError, ValueError):
+    except SqlError, TypeError, ValueError:
         raise error(
             "UDF_ERROR", function.name, f"the function returned a {type(result).__name__}, which cannot be represented in SQL"
         ) from None

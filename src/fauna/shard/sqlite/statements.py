@@ -511,7 +511,7 @@ class SqliteStatements:
         branch = self.branch
         try:
             written = self._write(sql, params, branch.terms.watch, inline=inline)
-        except (EngineError, SqlError):
+        except EngineError, SqlError:
             if branch.work.locked:
                 branch.rely_on((TableAccess(table),))
             raise

@@ -53,7 +53,7 @@ def rebuild_outdated(connection: apsw.Connection, path: Path, *, always: bool = 
     if is_complete != is_recorded:
         try:
             connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION if is_complete else 0}")
-        except (apsw.FullError, apsw.IOError):
+        except apsw.FullError, apsw.IOError:
             log.warning("The disk of '%s' is full; its indexes are checked again at the next start", path)
 
 

@@ -571,7 +571,7 @@ class Writer:
         try:
             self.handle.guard.start(None, inline=False)
             self.handle.execute(f"{verb} OR REPLACE {rest}", params).fetchall()
-        except (apsw.Error, FaunaError):
+        except apsw.Error, FaunaError:
             pass  # it also fails for another reason, so no conflicting row is known
         finally:
             self._connection.preupdate_hook(self.change_capture.note)

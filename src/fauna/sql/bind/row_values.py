@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from fauna.errors import error
 from fauna.ir.expressions import (
@@ -34,7 +34,7 @@ from fauna.sql.bind.volatile import all_evaluated_once, evaluated_once
 from fauna.sqltypes import BIGINT_TYPE, INTEGERS, NULL_TYPE
 
 _QUERIES: Final = (BoundSelect, BoundSetOperation, BoundValues)
-Row: TypeAlias = "Typed | list[Row]"
+type Row = Typed | list[Row]
 """A bound operand: one value, or a row of operands."""
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 from dataclasses import replace
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import (
@@ -35,7 +35,6 @@ from fauna.sqltypes import INT64_MAX, INTEGERS, Kind, SqlType
 OF_ROW: Final = "row"
 OF_RESULT: Final = "result"
 """The placeholders: of a row of FROM, and of a row of the result, which may be a group."""
-_Write = TypeVar("_Write", ast.Update, ast.Delete)
 _TYPE: Final = SqlType(Kind.BIGINT, 21, unsigned=True)
 _POSITION: Final = WindowOp(_TYPE, False, Op(_TYPE, False, "ROW_NUMBER", (), Window("ROW_NUMBER")), (), (), "")
 
@@ -64,7 +63,7 @@ def _is_plain(statement: ast.Update | ast.Delete) -> bool:
     return isinstance(statement.source, ast.NamedTable) and not statement.order_by and not statement.ignore
 
 
-def with_rownum_as_limit(context: BindContext, statement: _Write) -> _Write:
+def with_rownum_as_limit[Write: (ast.Update, ast.Delete)](context: BindContext, statement: Write) -> Write:
     """Turn `WHERE … AND ROWNUM() <= n` of an UPDATE or DELETE into LIMIT n."""
     if statement.where is None or statement.limit is not None or not _is_plain(statement):
         return statement

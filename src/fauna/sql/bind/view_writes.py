@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from typing import Final, Literal, TypeVar, cast
+from typing import Final, Literal, cast
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Column, Table, View
@@ -51,7 +51,6 @@ from fauna.sql.updatable_views import is_updatable, reads_own_table
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
 _LEAVES: Final = (Table, Column, SqlType)
-Tree = TypeVar("Tree")
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,7 +234,7 @@ class ViewMerger:
         terms = conditions if where is None else [*conditions, behind(conditions, self.substituted(where))]
         return source, all_of(terms) if terms else None
 
-    def substituted(self, tree: Tree, assigned: Mapping[tuple[str, str], Typed] | None = None) -> Tree:
+    def substituted[Tree](self, tree: Tree, assigned: Mapping[tuple[str, str], Typed] | None = None) -> Tree:
         """Return `tree` with the columns of merged views replaced by their expressions.
 
         assigned  new values, by table alias and physical column, which these expressions read instead of the old ones"""
@@ -300,7 +299,7 @@ class ViewMerger:
                         merged.values[alias] = if_present(merged.tables[0].alias, value)
 
 
-def changed_columns(tree: Tree, aliases: Sequence[str], *, outer: bool = False, alias: str | None = None) -> Tree:
+def changed_columns[Tree](tree: Tree, aliases: Sequence[str], *, outer: bool = False, alias: str | None = None) -> Tree:
     """Return `tree` with the columns of the tables `aliases` marked as outer references, or under another alias."""
 
     def change(node: object) -> object:

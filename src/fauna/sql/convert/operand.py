@@ -326,7 +326,7 @@ def to_double(source: SqlType) -> Converter | None:
             number = float(value)  # the common case: nothing but a number
             if math.isfinite(number) and value[-1:].isdigit() and "_" not in value and value.isascii() and value >= " ":
                 return number
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             pass
         text = read(value)
         number, rest = double_prefix(text)

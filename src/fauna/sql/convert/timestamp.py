@@ -59,7 +59,7 @@ def zone(name: str) -> datetime.tzinfo:
         return datetime.timezone(size if offset[1] == "+" else -size)
     try:
         return ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         if (known := zone_names().get(name.lower(), name)) != name:
             return zone(known)
         raise error("UNKNOWN_TIME_ZONE", name) from None
@@ -93,7 +93,7 @@ def zone_of_tz(value: str) -> datetime.tzinfo | None:
         # The content counts: a container's /etc/localtime is mounted over the file that the link names.
         with open(value, "rb") if value.startswith("/") else _of_rule(value) as file:
             found = ZoneInfo.from_file(file)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return datetime.UTC if found.utcoffset(None) == _NO_TIME else found  # only a zone with a fixed offset answers for None
 
@@ -158,7 +158,7 @@ def timestamp_to_utc(text: str, tz_name: str, latest: str = TIMESTAMP_MAX) -> st
                 text = str(datetime.datetime.fromisoformat(text[:19]) - offset) + text[19:]
             else:
                 text = _to_utc(text[:19], zone(tz_name)) + text[19:]
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return None
     return text if TIMESTAMP_MIN <= text[:19] <= latest else None
 

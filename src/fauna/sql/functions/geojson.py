@@ -48,7 +48,7 @@ def _from_geojson(text: str, option: int = 1, srid: int = 0) -> bytes | None:
         return None
     try:
         return stored(_read(tree, 0), srid)
-    except (KeyError, TypeError, ValueError, OverflowError):
+    except KeyError, TypeError, ValueError, OverflowError:
         current().warn("GEOJSON_INCORRECT", "st_geomfromgeojson")
         return None
 

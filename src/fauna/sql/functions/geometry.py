@@ -136,7 +136,7 @@ def _from_text(text: str, srid: int = 0) -> bytes | None:
     try:
         reader = _Text(text)
         found = reader.geometry()
-    except (_Malformed, StopIteration, RuntimeError):
+    except _Malformed, StopIteration, RuntimeError:
         return None
     return struct.pack("<I", srid & 0xFFFFFFFF) + found
 

@@ -111,7 +111,7 @@ def parse(text: str) -> Any:
     if "\\" not in text and not (size > _HUGE and _has_many_strings(text)):
         try:
             value, end = (_YIELDING if size > _HUGE else _FAST).raw_decode(text, 0 if text[:1] > " " else _spaces_end(text, 0))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return parse_carefully(text)
         if (end == size or _spaces_end(text, end) == size) and (size < 2 * DEPTH_MAX or nests_below(text, DEPTH_MAX)):
             return value

@@ -56,5 +56,5 @@ def is_plainly_json(text: str) -> bool:
         return False
     try:
         return _CHECKERS.cursor.execute("SELECT json_valid(?)", (text,)).fetchall() == [(1,)]
-    except (apsw.Error, UnicodeEncodeError):
+    except apsw.Error, UnicodeEncodeError:
         return False

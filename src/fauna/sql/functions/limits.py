@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.long_strings import PIECE, pieces_of
 from fauna.plan.context import current
@@ -11,7 +11,6 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.supervisor import supervised
 from fauna.sql.convert.modes import report
 
-Result = TypeVar("Result")
 _STEPS_MAX: Final = 1 << 22
 
 
@@ -23,7 +22,7 @@ class Deferred(Exception):  # noqa: N818
         self.finish = finish
 
 
-def when_affordable(steps: int, compute: Callable[[], Result]) -> Result:
+def when_affordable[Result](steps: int, compute: Callable[[], Result]) -> Result:
     """Run a pure computation that is not linear in its arguments; one of many steps is deferred and supervised."""
     if steps <= _STEPS_MAX:
         return compute()

@@ -30,7 +30,7 @@ def _finite(name: str, compute: Callable[..., float]) -> Callable[..., float]:
             result = compute(*args)
         except OverflowError:
             result = math.inf
-        except (ValueError, ZeroDivisionError):
+        except ValueError, ZeroDivisionError:
             result = math.nan
         if math.isfinite(result):
             return result

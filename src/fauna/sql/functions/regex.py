@@ -13,7 +13,7 @@ from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.errors import error
 from fauna.plan.context import current
@@ -28,7 +28,6 @@ from fauna.sql.functions.results import BLOB_WIDTH, collation_of, fixed, int_typ
 from fauna.sqltypes import Kind, SqlType
 
 Text = str | bytes
-Result = TypeVar("Result")
 # Subject lengths, and the steps that a match in this process may take: PCRE2 counts them again at each starting position.
 # The last tier is for patterns without quantifiers.
 _TIERS: Final = ((1024, 500), (4096, 64), (65536, 64))
@@ -119,7 +118,7 @@ def _last_of_each(letters: str) -> list[str]:
     return sorted(_MATCH_TYPES.keys() & set(letters), key=letters.rindex)
 
 
-def _match(pattern: Pattern, operation: str, arguments: tuple[Any, ...], finish: Callable[[Any], Result]) -> Result:
+def _match[Result](pattern: Pattern, operation: str, arguments: tuple[Any, ...], finish: Callable[[Any], Result]) -> Result:
     """Run an operation of `regex_matching` on the subject `arguments[0]`; `finish` gets its result; None is no match."""
     tier = bisect_left(_LENGTHS, len(arguments[0]))
     if tier < len(_TIERS) - pattern.repeats:
@@ -219,7 +218,7 @@ def _latin(text: Text) -> str:
     return text if isinstance(text, str) else text.decode("latin-1")
 
 
-def _nth(
+def _nth[Result](
     text: Text, pattern: Text, options: Sequence[Any], collation: str, type_at: int, flags: str,
     finish: Callable[[tuple[int, int] | None], Result],
 ) -> Result:  # fmt: skip

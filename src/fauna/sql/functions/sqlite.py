@@ -104,7 +104,7 @@ def _paced(call: Call, function: Function, decode: Callable[[Values], Values] | 
                 result = call(*values)
             else:
                 result = large(pace, size, values)
-        except (TypeError, AttributeError):
+        except TypeError, AttributeError:
             result = run(pace, *_as_text(values))
         except Deferred as deferred:
             pace.spend(SLICE_BYTES)

@@ -100,7 +100,7 @@ def _unhex(text: Text) -> bytes | None:
     data = as_bytes(text)
     try:
         return bytes.fromhex(("0" if len(data) % 2 else "") + data.decode("ascii")) if (not data or data.isalnum()) else None
-    except (ValueError, UnicodeDecodeError):
+    except ValueError, UnicodeDecodeError:
         return None
 
 
@@ -702,7 +702,7 @@ def _from_base64(text: Text) -> bytes | None:
         if len(encoded) % 4:
             raise ValueError(len(encoded))
         return base64.b64decode(encoded, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         bad = re.search(rb"[^A-Za-z0-9+/=\s]", data)
         report("BAD_BASE64_DATA", bad.start() if bad else len(data) - (len(data) % 4 == 1 and data.endswith(b"=")))
         return None
@@ -801,7 +801,7 @@ def _sformat(pattern: str, *rest: Any) -> str | None:
         return result if fits(max(size, size_of(result)), "sformat") else None
     except _BadFormat:
         current().warn("SFORMAT_ERROR", "invalid format string")
-    except (IndexError, StopIteration):
+    except IndexError, StopIteration:
         current().warn("SFORMAT_ERROR", "argument not found")
     except ValueError:
         current().warn("SFORMAT_ERROR", "invalid format specifier")

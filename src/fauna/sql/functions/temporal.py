@@ -493,7 +493,7 @@ def _add_plain(base: str, days_or_time: timedelta, scale: int, date_only: bool) 
             return (date.fromisoformat(base) + days_or_time).isoformat()
         moved = datetime.fromisoformat(base) + days_or_time
         return moved.isoformat(" ", "microseconds")[: 20 + scale] if scale else moved.isoformat(" ", "seconds")
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

@@ -50,7 +50,7 @@ def _named(name: str) -> tzinfo | None:
         return None
     try:
         return ZoneInfo(name)
-    except (ValueError, OSError, KeyError):
+    except ValueError, OSError, KeyError:
         known = timestamp.zone_names().get(name.lower())
         return None if known is None else ZoneInfo(known)
 

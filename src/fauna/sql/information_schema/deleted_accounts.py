@@ -7,17 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from fauna.access.acl import AclSnapshot, Name
 from fauna.access.privileges import Grants
 from fauna.sql.information_schema.dumped_accounts import Values, holder
 
-Key = TypeVar("Key", bound=Hashable)
-Value = TypeVar("Value")
 
-
-def _without(held: Mapping[Key, Value], *gone: Key) -> dict[Key, Value]:
+def _without[Key: Hashable, Value](held: Mapping[Key, Value], *gone: Key) -> dict[Key, Value]:
     return {key: value for key, value in held.items() if key not in gone}
 
 

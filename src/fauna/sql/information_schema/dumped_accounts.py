@@ -225,6 +225,6 @@ def with_row(acl: AclSnapshot, table: str, row: Values) -> AclSnapshot:
     """Apply an inserted row; raise error 1292 if it lacks a column or has a value that no server writes."""
     try:
         return TAKERS[table](acl, row)
-    except (AttributeError, KeyError, OverflowError, RecursionError, TypeError, ValueError):
+    except AttributeError, KeyError, OverflowError, RecursionError, TypeError, ValueError:
         # The values stay out of the message, because they include password hashes.
         raise error("WRONG_VALUE", f"mysql.{table}", f"the row of {row['user']}; use CREATE USER and GRANT instead") from None

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from fauna.errors import unsupported
-from fauna.sqltypes import Row, Stored
+from fauna.sqltypes import Row
 
 GROUP_BYTES_MAX: Final = 256 << 20
 

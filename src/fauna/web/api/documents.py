@@ -40,7 +40,7 @@ class Problem(Struct):
     message: str
 
     @classmethod
-    def of(cls, problem: SqlError) -> "Problem":
+    def of(cls, problem: SqlError) -> Problem:
         return cls(problem.errno, problem.sqlstate, problem.message)
 
 

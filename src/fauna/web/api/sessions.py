@@ -9,7 +9,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Hashable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.errors import SqlError, error
 from fauna.web.api.deployment import Deployment
@@ -21,8 +21,6 @@ IDLE_S_MAX: Final = 300.0
 LOGIN_SESSIONS_MAX: Final = 32  # of each kind: those that a client has opened, and those of single statements
 SWEEP_S: Final = 0.5
 _INTERRUPT_AGAIN_S: Final = 0.05
-
-Found = TypeVar("Found")
 
 
 def gone(what: str) -> HttpError:
@@ -54,7 +52,7 @@ class SqlSession:
     def is_busy(self) -> bool:
         return self._using.locked()
 
-    async def call(self, work: Callable[[Runner], Found], ending: asyncio.Event, *, interrupts: bool = True) -> Found:
+    async def call[Found](self, work: Callable[[Runner], Found], ending: asyncio.Event, *, interrupts: bool = True) -> Found:
         """Run `work` in a thread. If `ending` is set or the session is cancelled meanwhile, stop it and wait for its end.
 
         interrupts  False if only `Runner.stopping` may be set, because `work` has to clean up with further statements
@@ -80,7 +78,7 @@ class SqlSession:
                 self.used_s = time.monotonic()
             return done.result()
 
-    async def _stop(self, done: asyncio.Future[Found], interrupts: bool) -> None:
+    async def _stop[Found](self, done: asyncio.Future[Found], interrupts: bool) -> None:
         while not done.done():
             self._cancelled.set()
             self.runner.stopping = True

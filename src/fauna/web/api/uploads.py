@@ -68,7 +68,7 @@ def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner)
         except Error as problem:
             cause = problem.__cause__ if isinstance(problem.__cause__, Error) else problem  # the server's refusal of a row
             raise SqlError(cause.errno or 1105, cause.sqlstate, problem.message) from None
-        except (SqlError, HttpError):
+        except SqlError, HttpError:
             raise
         except (FaunaError, UnicodeError) as problem:
             raise bad_request(str(problem)) from None

@@ -97,7 +97,7 @@ class BlockReader:
         """Return the encoded headers of the blocks with this gtrid."""
         return [bytes(row[0]) for row in self._rows(HEADERS_OF, gtrid)]
 
-    def blocks(self, first: int, last: int) -> Generator[Block, None, None]:
+    def blocks(self, first: int, last: int) -> Generator[Block]:
         """Yield the existing blocks from `first` to `last`, inclusive. The caller may stop early.
 
         Blocks are fetched in small batches, with no statement left open in between: that would pin the connection's snapshot

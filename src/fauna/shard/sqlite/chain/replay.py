@@ -109,7 +109,7 @@ class Applying:
             try:
                 self._apply(changes)
                 self._sealer.adopt(header, changes())
-            except (Malformed, _Misfit, apsw.ConstraintError, apsw.SQLError):
+            except Malformed, _Misfit, apsw.ConstraintError, apsw.SQLError:
                 self._rollback_to(_BLOCK)
                 run(f"RELEASE {_BLOCK}")
                 self._writer.shapes.forget()
@@ -177,7 +177,7 @@ class Applying:
         """
         try:
             self._in_any_order(changes)
-        except (_Recomputed, SqlError, apsw.ConstraintError):
+        except _Recomputed, SqlError, apsw.ConstraintError:
             self._rollback_to(_BLOCK)
             self._is_verbatim = True
             try:

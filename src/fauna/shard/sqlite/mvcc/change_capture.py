@@ -203,7 +203,7 @@ class CapturedChanges:
             self._has_unread = False
             try:
                 self._read_images(mark)
-            except (apsw.Error, FaunaError):  # a VIRTUAL column of a unique key cannot be computed
+            except apsw.Error, FaunaError:  # a VIRTUAL column of a unique key cannot be computed
                 self._lose_images()
         if self.ran_untracked:
             self.changes.append((STATEMENT, self.ran_untracked, 0, 0, sql, params))

@@ -393,7 +393,7 @@ class PreparedBranches:
                 branch = PreparedBranch(self, gtrid, record, None)
                 self._add(branch)
                 self.row_locks.take(branch.owner, record.keys)
-            except (ValueError, KeyError, TypeError):
+            except ValueError, KeyError, TypeError:
                 problem = f"prepared transaction '{gtrid}' in '{path}' is damaged"
                 raise StartError(problem, "restore it from a backup") from None
             if record.keeps_lock:
