@@ -164,7 +164,7 @@ def test_django(here: Path) -> None:
     made = settings.read_text()
     settings.write_text(made + embedded)
     assert "Applying auth.0001_initial... OK" in done(here, command("python manage.py migrate"))
-    assert "Ran 0 tests" in done(here, command("python manage.py test") + " --verbosity 2") or sys.version_info >= (3, 12)
+    assert "Found 0 test(s)" in done(here, command("python manage.py test") + " --verbosity 2")
     port = free_port()
     with running(here, command("gunicorn --threads 8 shop"), port):
         assert "Log in" in ask(port, "/admin/login/")

@@ -179,7 +179,7 @@ def _content(quote: bytes, charset: str, backslash_escapes: bool) -> bytes:
         parts.append(rb"\\[\s\S]")
     if wide:
         parts += [wide, b"[" + first + b"]"]
-    return b"(?:" + b"|".join(parts) + b"|(?!))*+"
+    return b"(?:" + b"|".join(parts) + b")*+"
 
 
 @lru_cache(maxsize=64)
@@ -198,7 +198,7 @@ def _outside(delimiter: bytes, charset: str, backslash_escapes: bool) -> Run:
     parts += [q + _content(q, charset, backslash_escapes) + q for q in _QUOTES if q != delimiter]
     if wide:
         parts += [wide, b"[" + first + b"]"]
-    return _ends(b"(?:" + b"|".join(parts) + b"|(?!))*+")
+    return _ends(b"(?:" + b"|".join(parts) + b")*+")
 
 
 def _ends(pattern: bytes) -> Run:

@@ -27,12 +27,12 @@ BACKSLASHES: Final = ("plain", "escape", "keep")
 after which a quote is not doubled.
 """
 _CONTENT: Final = {
-    "plain": re.compile(r'(?:[^"]++|""|(?!))*+'),
-    "escape": re.compile(r'(?:[^"\\]++|\\[\s\S]|""|(?!))*+'),
-    "keep": re.compile(r'(?:[^"\\]++|\\++[\s\S]?|""|(?!))*+'),
+    "plain": re.compile(r'(?:[^"]++|"")*+'),
+    "escape": re.compile(r'(?:[^"\\]++|\\[\s\S]|"")*+'),
+    "keep": re.compile(r'(?:[^"\\]++|\\++[\s\S]?|"")*+'),
 }
 _PLAIN_WORDS: Final = re.compile(r'"\w+(?: \w+)*"')
-_QUOTED: Final = re.compile(r'"(?:[^"]++|""|(?!))*+"')
+_QUOTED: Final = re.compile(r'"(?:[^"]++|"")*+"')
 _ESCAPE: Final = re.compile(r'\\([\s\S])|""')
 _BARE_ESCAPE: Final = re.compile(r"\\([\s\S])")
 _KEPT: Final = re.compile(r'(\\++"?)|""')
@@ -186,7 +186,7 @@ def _unquoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], 
     """Read an unquoted cell in which a backslash escapes delimiters and line breaks.
 
     Return the undecoded cell, the line that it ends on, and the position of the delimiter there, or -1."""
-    content = re.compile(rf"(?:\\[\s\S]?|(?!{re.escape(form.delimiter)})[^\r\n]|(?!))*+")
+    content = re.compile(rf"(?:\\[\s\S]?|(?!{re.escape(form.delimiter)})[^\r\n])*+")
     parts: list[str] = []
     size = 0
     while True:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-_LEADING: Final = r"(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ |(?!))*+"
+_LEADING: Final = r"(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ )*+"
 _KEYWORD: Final = re.compile(_LEADING + r"(\w*)", re.VERBOSE | re.DOTALL)
 # Unknown keywords invalidate: preparing again costs a round trip, but a stale statement gives a wrong result.
 _KEEPS: Final = re.compile(

@@ -7,13 +7,11 @@ from collections.abc import Callable
 from typing import Final
 
 _MYSQL_QUOTED: Final = re.compile(
-    r"""'(?:[^'\\]++|\\.|''|(?!))*+(?:'|\\?\Z)|"(?:[^"\\]++|\\.|""|(?!))*+(?:"|\\?\Z)"""  # a text may be cut inside a string
-    r"""|`(?:[^`]++|``|(?!))*+`|(?:--(?=\s)|#)[^\n]*|/\*(?!M?!).*?\*/""",
+    r"""'(?:[^'\\]++|\\.|'')*+(?:'|\\?\Z)|"(?:[^"\\]++|\\.|"")*+(?:"|\\?\Z)"""  # a text may be cut inside a string
+    r"""|`(?:[^`]++|``)*+`|(?:--(?=\s)|#)[^\n]*|/\*(?!M?!).*?\*/""",
     re.DOTALL,
 )
-_QUOTED_WITHOUT_ESCAPES: Final = re.compile(
-    r"""'(?:[^']++|''|(?!))*+'|"(?:[^"]++|""|(?!))*+"|""" + _MYSQL_QUOTED.pattern, re.DOTALL
-)
+_QUOTED_WITHOUT_ESCAPES: Final = re.compile(r"""'(?:[^']++|'')*+'|"(?:[^"]++|"")*+"|""" + _MYSQL_QUOTED.pattern, re.DOTALL)
 
 
 def masked(sql: str, quoted: re.Pattern[str] = _MYSQL_QUOTED) -> str:

@@ -17,7 +17,7 @@ READ_MAX: Final = 4096
 UNREADABLE: Final = "(not valid SQL)"
 _VALUE: Final = r"(?:-?\?|NULL|DEFAULT)"
 _LIST: Final = re.compile(rf"\b(IN|VALUES?) ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?(?:\)|[-, ]*\w*$)", re.I)
-_MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\)|(?!))*+(?: ?,[-(?, \w]*$)?", re.I)
+_MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\))*+(?: ?,[-(?, \w]*$)?", re.I)
 # ORMs give each savepoint a new name, and those digests would evict all others.
 _BEFORE_SAVEPOINT: Final = "((?:RELEASE )?SAVEPOINT|ROLLBACK(?: WORK)? TO(?: SAVEPOINT)?)"
 _SAVEPOINT: Final = re.compile(rf"^{_BEFORE_SAVEPOINT} .+", re.I | re.S)

@@ -93,7 +93,7 @@ def name_class(also: str = "", *, digits: bool = True) -> str:
 AROUND: Final = "; \t\r\n\v\f\0"
 """The characters that may surround a statement without being part of it."""
 
-GAP: Final = r"(?:[ \t\r\n\v\f]++|(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*+|(?>/\*(?!M?!)[\s\S]*?\*/)|(?!))*+"
+GAP: Final = r"(?:[ \t\r\n\v\f]++|(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*+|(?>/\*(?!M?!)[\s\S]*?\*/))*+"
 """A regular expression for what may separate two tokens: white space and comments that are not executed."""
 
 ESCAPES: Final = {"0": "\0", "n": "\n", "t": "\t", "r": "\r", "b": "\b", "Z": "\x1a", "%": "\\%", "_": "\\_"}
@@ -131,12 +131,11 @@ def _undouble(body: str, quote: str, flags: int) -> str:
 def string_pattern(quote: str, flags: int) -> str:
     """A regular expression for a whole string in these quotes.
 
-    Its repeats are possessive: others would keep memory for every escape, to come back to it.  `|(?!)` ends every
-    possessive group in this package: before Python 3.11.5, a failed last repetition otherwise leaves the position advanced.
+    Its repeats are possessive: others would keep memory for every escape, to come back to it.
     """
     if flags & NO_BACKSLASH_ESCAPES:
-        return f"{quote}[^{quote}]*+(?:{quote}{quote}[^{quote}]*+|(?!))*+{quote}"
-    return rf"{quote}[^{quote}\\]*+(?:(?:\\.|{quote}{quote})[^{quote}\\]*+|(?!))*+{quote}"
+        return f"{quote}[^{quote}]*+(?:{quote}{quote}[^{quote}]*+)*+{quote}"
+    return rf"{quote}[^{quote}\\]*+(?:(?:\\.|{quote}{quote})[^{quote}\\]*+)*+{quote}"
 
 
 def _token_pattern(flags: int) -> re.Pattern[str]:
@@ -155,7 +154,7 @@ def _token_pattern(flags: int) -> re.Pattern[str]:
         (?P<word>(?![xXbBnN]'){first}{name}*|(?<={name}\.){name}+|(?<=`\.){name}+)
         |(?P<op>[(),=;?\[\]{{}}+%^~]|\*(?!/)|->>|->|-(?!-(?:[\x00-\x20]|\Z))|<=>|<<|>>|<=|>=|<>|!=|:=|&&|\|\||[<>!&|:]|\\N
             |\.(?![0-9])|(?<={name})\.|(?<=`)\.|/(?!\*)|@@)
-        |(?P<hex>0x[0-9A-Fa-f]+(?!{name})|[xX]'(?:[0-9A-Fa-f]{{2}}|(?!))*+')
+        |(?P<hex>0x[0-9A-Fa-f]+(?!{name})|[xX]'(?:[0-9A-Fa-f]{{2}})*+')
         |(?P<bit>0b[01]+(?!{name})|[bB]'[01]*+')
         |(?P<float>(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)[eE][-+]?[0-9]+)
         |(?P<decimal>[0-9]+\.[0-9]*|\.[0-9]+)

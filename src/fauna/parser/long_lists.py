@@ -27,7 +27,7 @@ class Shortened(NamedTuple):
 
 
 def _lists(integers: str, strings: str) -> re.Pattern[str]:
-    runs = "|".join([rf"(?:[{signs}]\s*+,\s*+|(?!)){{{LISTED_MIN - 1},}}+[{signs}]" for signs in (integers, strings)])
+    runs = "|".join([rf"(?:[{signs}]\s*+,\s*+){{{LISTED_MIN - 1},}}+[{signs}]" for signs in (integers, strings)])
     return re.compile(rf"\bIN\s*+\(\s*+({runs})\s*+\)", re.I)
 
 

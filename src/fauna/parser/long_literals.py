@@ -23,7 +23,7 @@ _HEAD_CHARACTERS: Final = 300  # characters of a long literal kept for errors an
 
 Value = str | bytes
 
-_FIRST_WORD: Final = re.compile(r"(?:[\s(]|/\*(?!M?!).*?\*/|(?:--(?=\s)|\#)[^\n]*+|(?!))*+(\w+)", re.S)
+_FIRST_WORD: Final = re.compile(r"(?:[\s(]|/\*(?!M?!).*?\*/|(?:--(?=\s)|\#)[^\n]*+)*+(\w+)", re.S)
 
 
 class Charset(Protocol):
@@ -136,14 +136,12 @@ def _patterns(flags: int) -> _Patterns:
 
 def _compile(flags: int) -> _Patterns:
     plain = flags & NO_BACKSLASH_ESCAPES
-    body = {
-        q: f"[^{q}]*+(?:{q}{q}[^{q}]*+|(?!))*+" if plain else rf"[^{q}\\]*+(?:(?:\\.|{q}{q})[^{q}\\]*+|(?!))*+" for q in "'\""
-    }
+    body = {q: f"[^{q}]*+(?:{q}{q}[^{q}]*+)*+" if plain else rf"[^{q}\\]*+(?:(?:\\.|{q}{q})[^{q}\\]*+)*+" for q in "'\""}
     double = '"[^"]*+"' if flags & ANSI_QUOTES else f'"{body[chr(_DOUBLE)]}"'
     # Both characters of `--`, `/*` and the like must be in the chunk.
     passed = (
         rf"(?:[^'\"`\#/-]++|'{body[chr(_SINGLE)]}'|{double}|`[^`]*+`|\#[^\n]*+\n"
-        r"|-(?=[^-])|--(?:\n|[\x00-\x09\x0b-\x20][^\n]*+\n|(?=[^\x00-\x20]))|/(?=[^*])|/\*.*?\*/|(?!))*+"
+        r"|-(?=[^-])|--(?:\n|[\x00-\x09\x0b-\x20][^\n]*+\n|(?=[^\x00-\x20]))|/(?=[^*])|/\*.*?\*/)*+"
     )
     return _Patterns(
         re.compile(passed.encode(), re.S),

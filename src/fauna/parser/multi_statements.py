@@ -21,7 +21,7 @@ def _statement_pattern(flags: int) -> re.Pattern[str]:
     program = (
         r"\*!\d++\s++(?i:(?:CREATE\s++)?(?:TRIGGER|EVENT|PROCEDURE|FUNCTION))\b"
         rf"(?:[^*/'\"`\#-]++|{single}|{double}|`[^`]*`|['\"`].*|(?:\#|--[ \t])[^\n]*?(?=\n|\*/\s*+(?:;|\Z)|\Z)"
-        r"|/\*(?!M?!).*?(?:\*/|\Z)|\*(?!/)|[/-]|(?!))*+(?:\*/|\Z)"
+        r"|/\*(?!M?!).*?(?:\*/|\Z)|\*(?!/)|[/-])*+(?:\*/|\Z)"
     )
     return re.compile(
         rf"['\"`\#;/-](?:(?<=;)|(?<='){single[1:]}|(?<=\"){double[1:]}|(?<=`)[^`]*`|(?<=\#)[^\n]*"

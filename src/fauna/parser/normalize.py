@@ -138,7 +138,7 @@ def _literal_pattern(flags: int, quiet: bool) -> re.Pattern[str]:
 
 
 _Splitter = Callable[[str], list[str]]
-_QUOTED_BYTES: Final = re.compile(rf"(?<!{name_class('@.')})(?:[xX]'(?:[0-9A-Fa-f]{{2}}|(?!))*+'|[bB]'[01]*+')")
+_QUOTED_BYTES: Final = re.compile(rf"(?<!{name_class('@.')})(?:[xX]'(?:[0-9A-Fa-f]{{2}})*+'|[bB]'[01]*+')")
 _BYTES_SPLITTERS: Final[dict[int, _Splitter]] = {}
 
 
@@ -371,13 +371,13 @@ def _build_grammar(flags: int) -> _Grammar:
     name = rf"(?:{_NAME}+|`[^`]*`)"
     head = re.compile(
         rf"(?:INSERT|REPLACE)(?:\s+(?:LOW_PRIORITY|DELAYED|HIGH_PRIORITY|IGNORE))*(?:\s+INTO)?\s*{name}(?:\s*\.\s*{name})?"
-        rf"\s*(?:\((?:\s*{name}\s*,?|(?!))*+\)\s*)?VALUES?\s*(?=\()",
+        rf"\s*(?:\((?:\s*{name}\s*,?)*+\)\s*)?VALUES?\s*(?=\()",
         re.I,
     )
     single = string_pattern("'", flags)
     double = string_pattern('"', flags | NO_BACKSLASH_ESCAPES if flags & ANSI_QUOTES else flags)
     atom = rf"[^()'\"`\#/\-;]++|{single}|{double}|`[^`]*`|-(?!-)|/(?!\*)"
-    row = re.compile(rf"\((?:{atom}|\((?:{atom}|\((?:{atom}|(?!))*+\)|(?!))*+\)|(?!))*+\)", re.S)
+    row = re.compile(rf"\((?:{atom}|\((?:{atom}|\((?:{atom})*+\))*+\))*+\)", re.S)
     return _Grammar(head, row)
 
 
@@ -436,7 +436,7 @@ def _literal_group(source: str, flags: int) -> tuple[str, Callable[[str], Litera
         wanted = INT32 if value <= 0x7FFFFFFF else _wide_integer(value)
         return _INTEGER_GROUPS.get(wanted, f"({re.escape(source)})"), int
     if first in "xX":
-        return "[xX]'((?:[0-9A-Fa-f]{2}|(?!))*+)'", hex_to_bytes
+        return "[xX]'((?:[0-9A-Fa-f]{2})*+)'", hex_to_bytes
     if first in "bB":
         return "[bB]'([01]*+)'", bits_to_bytes
     value_, placeholder = _number(source)

@@ -93,7 +93,7 @@ def _ambiguous(codec: str) -> re.Pattern[bytes] | None:
         return None
     ambiguous = b"|".join([(b"\\x%02x" % first[0] if first else b"") + _one_of(lasts) for first, lasts in found.items()])
     pair = _one_of(firsts) + _one_of(seconds) + b"|" if firsts else b""
-    return re.compile(b"(?:(?!%b)(?:%b.)|(?!))*+(%b)" % (ambiguous, pair, ambiguous), re.S)
+    return re.compile(b"(?:(?!%b)(?:%b.))*+(%b)" % (ambiguous, pair, ambiguous), re.S)
 
 
 # ── statements ──
@@ -114,7 +114,7 @@ def _escaped_first_byte(firsts: frozenset[int], seconds: frozenset[int]) -> tupl
     """Return a pattern for a quick search, and one that matches from the previous escaped lead byte up to the next."""
     first, second = _one_of(firsts), _one_of(seconds)
     other = b"[^\\\\" + first[1:]
-    run = b"(?:%b%b|%b|%b(?!%b)|\\\\(?:[^%b|%b(?!\\\\))|(?!))*+" % (first, second, other, first, second, first[1:], first)
+    run = b"(?:%b%b|%b|%b(?!%b)|\\\\(?:[^%b|%b(?!\\\\)))*+" % (first, second, other, first, second, first[1:], first)
     return re.compile(b"\\\\%b\\\\" % first), re.compile(b"%b\\\\(%b)(?=\\\\)" % (run, first), re.S)
 
 

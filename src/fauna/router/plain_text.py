@@ -81,7 +81,7 @@ def _edited(text: str, edits: list[tuple[int, int, str]]) -> str:
 def _until_comment(flags: int) -> re.Pattern[str]:
     single, name = string_pattern("'", flags), string_pattern("`", NO_BACKSLASH_ESCAPES)
     double = string_pattern('"', NO_BACKSLASH_ESCAPES if flags & ANSI_QUOTES else flags)
-    return re.compile(rf"(?:[^'\"`#/-]++|{single}|{double}|{name}|-(?!-(?:[\x00-\x20]|\Z))|/(?!\*)|(?!))*+", re.S)
+    return re.compile(rf"(?:[^'\"`#/-]++|{single}|{double}|{name}|-(?!-(?:[\x00-\x20]|\Z))|/(?!\*))*+", re.S)
 
 
 def _comments(text: str, flags: int) -> list[Span]:

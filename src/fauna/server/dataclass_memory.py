@@ -28,8 +28,6 @@ def compact(cls: Any) -> None:
     if not cls.__dataclass_params__.frozen or "__slots__" not in vars(cls):
         return
     cls.__setattr__, cls.__delattr__ = _refuse_assignment, _refuse_deletion
-    if getattr(vars(cls).get("__weakref__"), "__objclass__", cls) is not cls:
-        del cls.__weakref__  # Python 3.11.2 copies this descriptor from the replaced class
     if _is_generated(vars(cls).get("__repr__")):
         cls.__repr__ = _describe
 

@@ -38,7 +38,7 @@ log = logging.getLogger("fauna")
 _SUFFIXES: Final = (".sql", ".sql.gz", ".sql.bz2", ".sql.xz", ".sql.zst")
 # The query that follows a match resets ROW_COUNT() and FOUND_ROWS(), so the SET clause of a write must not match.
 _CHANGES_PARSING: Final = re.compile(
-    rb"(?is)(?:\s|(?:--|#)[^\n]*|/\*M?!\d*|/\*.*?\*/|\*/|(?!))*+(?>SET|EXECUTE\b.*?\bSET)\b"
+    rb"(?is)(?:\s|(?:--|#)[^\n]*|/\*M?!\d*|/\*.*?\*/|\*/)*+(?>SET|EXECUTE\b.*?\bSET)\b"
     rb".*(?<![^@]@)\b(?:NAMES|CHAR(?:ACTER)?\s*SET|CHARACTER_SET_CLIENT|SQL_MODE)\b"
 )
 _INTERRUPT_INTERVAL_S: Final = 0.05

@@ -190,7 +190,7 @@ class _Document(str):
     __slots__ = ()
 
 
-_SPACE_OR_STRING: Final = re.compile(r'\s+|("(?:[^"\\]++|\\.|(?!))*+")')
+_SPACE_OR_STRING: Final = re.compile(r'\s+|("(?:[^"\\]++|\\.)*+")')
 
 
 def _document(value: Any) -> Any:

@@ -42,7 +42,7 @@ from fauna.wire.text_statements import TextStatements
 log = logging.getLogger("fauna")
 # Commands whose payload may arrive in pieces, which a worker thread joins first.
 _STATEMENTS: Final = frozenset({protocol.COM_QUERY, protocol.COM_STMT_PREPARE, protocol.COM_STMT_EXECUTE})
-_START: Final = re.compile(r"(?:\s|/\*.*?\*/|(?:--\s|#)[^\n]*|(?!))*+(\w+)", re.DOTALL)
+_START: Final = re.compile(r"(?:\s|/\*.*?\*/|(?:--\s|#)[^\n]*)*+(\w+)", re.DOTALL)
 _START_CHARACTERS_MAX: Final = 4096
 _COMMITTING: Final = frozenset({"CALL", "EXECUTE", "COMMIT"})
 _WRITING: Final = frozenset({"INSERT", "REPLACE", "UPDATE", "DELETE"})

@@ -24,7 +24,7 @@ LOST: Final = frozenset({2006, 2013})
 _NO_LOCAL_FILE: Final = frozenset({1148, 3948, 4166})
 # Statements that may change how later text is read.
 _SETS_TEXT: Final = re.compile(
-    rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|(?!))*+(?:/\*M?!\d*+\s*+)?set\s"
+    rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/))*+\*/)*+(?:/\*M?!\d*+\s*+)?set\s"
     rb"(?=[\s\S]{0,4000}?(?:names|charset|character|sql_mode))",
     re.IGNORECASE,
 )

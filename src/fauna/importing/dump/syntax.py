@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.client.statements import Piece
 
-_BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|/\*M?!\d*+\s*+|(?!))*+"
+_BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/))*+\*/|/\*M?!\d*+\s*+)*+"
 _NAME: Final = rb'(?:`(?P<quoted>(?:[^`]|``)+)`|"(?P<ansi>(?:[^"]|"")+)"|(?P<plain>[^\s`;(/*,]+))'
 DATABASE: Final = re.compile(
     _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
@@ -71,8 +71,8 @@ FLOAT_COLUMN: Final = re.compile(r"""[(,]\s*(`_*`|"_*"|\w+)\s+float\b(?!\s*\()""
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
 REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
 PROGRAM: Final = re.compile(
-    _BEFORE + rb"CREATE(?:[\s*/!\d]|OR\s+REPLACE|AGGREGATE|(?:ALGORITHM|DEFINER)\s*=\s*(?:`[^`]*`|\S|(?!))++"
-    rb"|SQL\s+SECURITY\s+\w+|(?!))++"
+    _BEFORE + rb"CREATE(?:[\s*/!\d]|OR\s+REPLACE|AGGREGATE|(?:ALGORITHM|DEFINER)\s*=\s*(?:`[^`]*`|\S)++"
+    rb"|SQL\s+SECURITY\s+\w+)++"
     rb"(?P<kind>VIEW|TRIGGER|FUNCTION|PROCEDURE|EVENT)\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:(?:`[^`]+`|\w+)\.)?" + _NAME, re.IGNORECASE,
 )  # fmt: skip
 # mysqldump pauses the statistics while it loads them; a failed import would leave them off.

@@ -17,7 +17,7 @@ from fauna.router.backend.text_rows import Row
 
 _WAITING: Final = "SELECT QUERY_ID, INFO FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 _ON_ROWS: Final = re.compile(
-    r"(?:\s|\(|/\*.*?\*/|SET STATEMENT .*? FOR |(?!))*+(?:SELECT|WITH|INSERT|REPLACE|UPDATE|DELETE|LOAD)\b",
+    r"(?:\s|\(|/\*.*?\*/|SET STATEMENT .*? FOR )*+(?:SELECT|WITH|INSERT|REPLACE|UPDATE|DELETE|LOAD)\b",
     re.IGNORECASE | re.DOTALL,
 )
 _WORD: Final = re.compile(r"\w+", re.ASCII)

@@ -120,13 +120,13 @@ def parse(text: str) -> Any:
 
 _SPACE = re.compile(r"[ \t\r\n]*")
 _NUMBER = re.compile(r"-?(?:0|[1-9]\d*)(?:\.\d*)?(?:[eE][-+]?\d+)?", re.ASCII)
-_STRING = re.compile(r'"((?:[^"\\\x00-\x1f]{1,4096}+|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4}|(?!)){0,256}+)"')
+_STRING = re.compile(r'"((?:[^"\\\x00-\x1f]{1,4096}+|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4}){0,256}+)"')
 # For `run_end`: the inside of a string; the same up to a bad \u; the same up to a control character.
-_INSIDE = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4}|(?!)){0,4096}+')
-_TO_BAD_ESCAPE = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\(?!u).|\\u[0-9a-fA-F]{4}|(?!)){0,4096}+', re.DOTALL)
-_TO_BAD_CHARACTER = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\.|(?!)){0,4096}+', re.DOTALL)
+_INSIDE = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4}){0,4096}+')
+_TO_BAD_ESCAPE = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\(?!u).|\\u[0-9a-fA-F]{4}){0,4096}+', re.DOTALL)
+_TO_BAD_CHARACTER = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\.){0,4096}+', re.DOTALL)
 # A piece that ends between escapes.
-_ANY_INSIDE = re.compile(r"(?:[^\\]{1,256}+|\\u[0-9a-fA-F]{4}|\\.?|(?!)){1,4096}+", re.DOTALL)
+_ANY_INSIDE = re.compile(r"(?:[^\\]{1,256}+|\\u[0-9a-fA-F]{4}|\\.?){1,4096}+", re.DOTALL)
 _BAD_ESCAPE = re.compile(r"\\u[0-9a-fA-F]{0,3}(?=(.))", re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
 _CONTROLS: Final = frozenset(map(chr, range(32)))
@@ -453,7 +453,7 @@ def _is_string(value: Any) -> bool:
 
 Step = tuple[str, Any]  # ('key', name) ('keys', None) ('index', n) ('items', None) ('range', (a, b)) ('any', None)
 _INDEX_DIGITS_MAX: Final = 18
-_KEY = re.compile(r'\.\s*(?:(\*)|"((?:[^"\\]++|\\.|(?!))*+)"|([^.\["*]+))')
+_KEY = re.compile(r'\.\s*(?:(\*)|"((?:[^"\\]++|\\.)*+)"|([^.\["*]+))')
 _INDEX = re.compile(r"\[\s*(?:(\*)|(last(?:\s*-\s*\d+)?|-?\d+)(?:\s+to\s+(last(?:\s*-\s*\d+)?|-?\d+))?)\s*\]", re.ASCII)
 
 

@@ -46,7 +46,7 @@ _LEADING_OPTIONS: Final = re.compile(r"(?:\(\*(?:U[A-Z]+|NO[A-Z_]+|LIMIT_[A-Z]+=
 # The binding reads \x as JavaScript does, so PCRE2's own forms of it are rewritten in octal.
 _ESCAPE: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|x\{([0-9A-Fa-f]{1,8})\}|x([0-9A-Fa-f])(?![0-9A-Fa-f])|.)", re.DOTALL)
 # A pattern that asks nothing about what follows a match: it has no $, assertion, verb, atomic group or possessive quantifier.
-_FORWARD_BLIND: Final = re.compile(r"(?:(?!:[<>]:)[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+)|(?!))*+", re.ASCII)
+_FORWARD_BLIND: Final = re.compile(r"(?:(?!:[<>]:)[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+))*+", re.ASCII)
 
 
 def regex_flags(variable: str, value: object) -> str:

@@ -27,7 +27,7 @@ _QUOTED: Final = r"""(?:"[^"]*+"|'[^']*+')"""
 _ATTRIBUTE: Final = re.compile(rf"({_NAME})\s*=\s*({_QUOTED})")
 _MARKUP: Final = re.compile(
     rf"(?P<text>[^<]+)|<!\[CDATA\[(?P<data>.*?)\]\]>|<!--.*?-->|<[?!][^>]*+>|</(?P<close>{_NAME})\s*>"
-    rf"|<(?P<open>{_NAME})(?P<attributes>(?:\s+{_NAME}\s*=\s*{_QUOTED}|(?!))*+)\s*(?P<empty>/?)>",
+    rf"|<(?P<open>{_NAME})(?P<attributes>(?:\s+{_NAME}\s*=\s*{_QUOTED})*+)\s*(?P<empty>/?)>",
     re.DOTALL,
 )
 _TOKEN: Final = re.compile(rf"\s*(//|\.\.|[!<>]=|\d+(?:\.\d+)?|{_QUOTED}|@\*|@?{_NAME}(?:\(\))?|\S)")

@@ -317,7 +317,7 @@ def _run(stops: str, character: str) -> Run:
         return _ends(r"[\s\S]*+")
     if not character:
         return _ends(f"[^{stopping}]*+")
-    return _ends(rf"(?:[^{stopping}\x80-\xff]++|(?![{stopping}])(?:{character}|[\x80-\xff])|(?!))*+")
+    return _ends(rf"(?:[^{stopping}\x80-\xff]++|(?![{stopping}])(?:{character}|[\x80-\xff]))*+")
 
 
 def _run_in_passing(stops: str, characters: Sequence[tuple[str, int]]) -> Run:
@@ -326,7 +326,7 @@ def _run_in_passing(stops: str, characters: Sequence[tuple[str, int]]) -> Run:
         return _run(stops, "")
     stopping, first = re.escape(stops), "".join(bytes_ for bytes_, _ in characters)
     whole = "|".join(rf"[{bytes_}][\s\S]{{{more}}}" for bytes_, more in characters)
-    return _ends(rf"(?:[^{stopping}{first}]++|(?![{stopping}])(?:{whole})|(?!))*+")
+    return _ends(rf"(?:[^{stopping}{first}]++|(?![{stopping}])(?:{whole}))*+")
 
 
 def _ends(pattern: str) -> Run:

@@ -37,7 +37,7 @@ _TYPES: Final = {
     9: "mediumint", 10: "date", 11: "time", 12: "datetime", 13: "year", 16: "bit", 245: "json", 246: "decimal", 255: "geometry",
 }  # fmt: skip
 _STRING_TYPES: Final = {15: ("varchar", "varbinary"), 253: ("varchar", "varbinary"), 254: ("char", "binary")}
-_LEADING: Final = r"(?is)(?:[\s(]|(?:--|#)[^\n]*|/\*[^!].*?\*/|SET STATEMENT\b.*?\bFOR\b|(?!))*+"
+_LEADING: Final = r"(?is)(?:[\s(]|(?:--|#)[^\n]*|/\*[^!].*?\*/|SET STATEMENT\b.*?\bFOR\b)*+"
 _QUERY: Final = re.compile(_LEADING + r"(?:SELECT|SHOW|WITH|TABLE|VALUES|EXPLAIN|DESC|DESCRIBE)\b")
 _WRITES_ROWS: Final = re.compile(_LEADING + r"(?:INSERT|UPDATE|DELETE|REPLACE)\b")
 _HAS_BODY: Final = re.compile(_LEADING + r"(?:CREATE|ALTER|BEGIN)\b")
