@@ -4,13 +4,13 @@
 #   docker build -f deploy/Dockerfile --target node -t localhost/faunadb-node .        a data node, with MariaDB and etcd
 #
 # Both run as user 10001 and write only to /var/lib/faunadb and /tmp, so the root file system can be read-only.
-ARG BASE=debian:12-slim
+ARG BASE=python:3.14-slim-bookworm
 
 FROM ${BASE} AS base
 # policy-rc.d keeps packages from starting their services during the build.
 RUN printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d \
     && apt-get update \
-    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3 ca-certificates tini tzdata \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates tini tzdata \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && groupadd --gid 10001 faunadb \
     && useradd --uid 10001 --gid 10001 --home-dir /var/lib/faunadb --shell /usr/sbin/nologin faunadb \
@@ -22,7 +22,7 @@ ENV PATH=/opt/faunadb/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
 
 FROM base AS build
 RUN apt-get update \
-    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3-venv python3-dev gcc libc6-dev \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends gcc libc6-dev \
     && python3 -m venv /opt/faunadb
 # 1 also compiles the hot path with mypyc, which makes the server faster and the build several minutes longer.
 ARG COMPILE=0

@@ -64,7 +64,7 @@ services:
       dockerfile: deploy/Dockerfile
       target: node
       args:
-        BASE: ${BASE:-debian:12-slim}
+        BASE: ${BASE:-python:3.14-slim-bookworm}
     restart: "no"
     network_mode: none
     mem_limit: 256m
@@ -118,7 +118,7 @@ services:
       dockerfile: deploy/Dockerfile
       target: server
       args:
-        BASE: ${BASE:-debian:12-slim}
+        BASE: ${BASE:-python:3.14-slim-bookworm}
     mem_limit: ${MEMORY:-1g}
     stop_grace_period: 1m
     command: [serve, "--cluster=etcd://etcd1,etcd2,etcd3/faunadb", --data=/var/lib/faunadb, --certificates=/etc/faunadb/tls/query]

@@ -9,7 +9,7 @@ services:
       dockerfile: deploy/Dockerfile
       target: server
       args:
-        BASE: ${BASE:-debian:12-slim}
+        BASE: ${BASE:-python:3.14-slim-bookworm}
     pull_policy: never
     restart: unless-stopped
     read_only: true

@@ -1,6 +1,6 @@
 """A patch for mypyc's generated C, so that an old value is released only after the new one is stored.
 
-mypyc (2.4) releases an attribute's old value before it stores the new one, and puts a finished closure or generator on its
+mypyc (2.5) releases an attribute's old value before it stores the new one, and puts a finished closure or generator on its
 free list before clearing it.  A release can run arbitrary code (a finalizer, a weak reference's callback, a switch to another
 thread).  If that code reads the attribute, it reads freed memory; if it creates a closure, it gets the one that is still
 being cleared.  CPython solves this with Py_SETREF: https://docs.python.org/3/c-api/refcounting.html

@@ -54,8 +54,6 @@ if [ "$purpose" = test ]; then
   need haproxy have haproxy
   need default-libmysqlclient-dev eval 'have mariadb_config || have mysql_config'
   need pkg-config have pkg-config
-  need nodejs have node
-  need npm have npm
 fi
 
 [ ${#missing[@]} -eq 0 ] && exit 0

@@ -11,6 +11,7 @@ import os
 import shutil
 import ssl
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -72,10 +73,17 @@ class Podman:
         return done
 
     def make_base(self) -> None:
-        """Make the base image. It trusts the machine's certificate authorities, which a package mirror may need."""
+        """Make the base image, with this Python. It trusts the machine's certificate authorities, which a mirror may need."""
+        prefix, python = Path(sys.base_prefix).resolve(), Path(sys.executable).resolve()
+        if prefix == Path("/usr"):
+            pytest.skip("the base image needs a Python with a directory of its own, such as conda-forge's")
         archive, trusted = self.directory / "base.tar", ssl.get_default_verify_paths().cafile
         hooks = [f"--customize-hook=upload {trusted} /etc/ssl/mirror.pem"] if trusted else []
-        self._run("mmdebstrap", "--variant=apt", "--include=python3,python3-venv,ca-certificates", *hooks, "bookworm", archive)
+        hooks += [
+            f'--customize-hook=mkdir -p "$1{prefix}" && cp -a "{prefix}/." "$1{prefix}"',
+            f'--customize-hook=ln -sf "{python}" "$1/usr/local/bin/python3"',
+        ]
+        self._run("mmdebstrap", "--variant=apt", "--include=ca-certificates", *hooks, "bookworm", archive)
         self._run("podman", "import", *(["--change=ENV PIP_CERT=/etc/ssl/mirror.pem"] if trusted else []), archive, BASE)
         archive.unlink()
 

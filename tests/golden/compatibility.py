@@ -28,7 +28,7 @@ These applications run unmodified on both servers, with the same results:
 | Adminer 4.8 | creating, changing, renaming and dropping accounts; tables, rows, search, dump and import | `tests/apps/test_adminer.py` |
 | phpMyAdmin 5.2 | accounts with global, database, table and column privileges; passwords; copying and dropping accounts; the other pages; rows; reloading a dump | `tests/apps/test_phpmyadmin.py` |
 | WordPress 6.1 | installation and use with `GRANT ALL PRIVILEGES ON blog.*`: posts, pictures, comments, search, settings, every page | `tests/apps/test_wordpress.py` |
-| Django 5.2 | migrations, the ORM, management commands, test databases with the usual grants | `tests/drivers/test_django.py` |
+| Django 6.1 | migrations, the ORM, management commands, test databases with the usual grants | `tests/drivers/test_django.py` |
 """
 
 

@@ -18,7 +18,7 @@ import pytest
 pytestmark = pytest.mark.long
 
 ROOT = Path(__file__).resolve().parents[2]
-NEWEST_PYTHON = "3.14"
+NEWEST_PYTHON = "3.15"
 DEPENDENCIES = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
 TEST_TOOLS = ("pytest", "pytest-timeout", "hypothesis")
 COMMAND_LINE_TESTS = (
@@ -66,4 +66,4 @@ def test_the_newest_python_and_django(tmp_path: Path, newest_python: str) -> Non
 
 
 def test_the_oldest_dependencies_and_django(tmp_path: Path) -> None:
-    run_tests(tmp_path, sys.executable, [*map(oldest, DEPENDENCIES), "Django==4.2.*"], COMMAND_LINE_TESTS + DJANGO_TESTS)
+    run_tests(tmp_path, sys.executable, [*map(oldest, DEPENDENCIES), "Django==5.2.*"], COMMAND_LINE_TESTS + DJANGO_TESTS)
