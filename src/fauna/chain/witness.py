@@ -26,6 +26,7 @@ from fauna.chain.lines import append_line, replace_file
 from fauna.clock import Clock, SystemClock
 from fauna.errors import FaunaError
 from fauna.settings import problem_of_target
+from fauna.tls_client import verifying_context
 
 log = logging.getLogger("fauna.witness")
 
@@ -96,7 +97,7 @@ def _url(target: str) -> SplitResult | None:
 
 def _tls(ca_file: str) -> ssl.SSLContext:
     try:
-        context = ssl.create_default_context(cafile=ca_file or None)  # checks the certificate and the host's name
+        context = verifying_context(ca_file)
     except (OSError, ssl.SSLError) as problem:
         raise WitnessError(f"cannot read the certificate authority {ca_file!r}: {problem}") from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2

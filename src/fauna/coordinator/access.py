@@ -13,6 +13,7 @@ from typing import Final
 from urllib.parse import parse_qsl, unquote
 
 from fauna.errors import FaunaError, StartError
+from fauna.tls_client import verifying_context
 
 TLS: Final = ("ca", "cert", "key")
 OPTIONS: Final = (*TLS, "password-file", "login")
@@ -50,7 +51,7 @@ class Access:
             return None
         self.must_exist()
         try:
-            context = ssl.create_default_context(cafile=self.ca or None)
+            context = verifying_context(self.ca)
             if self.cert:
                 context.load_cert_chain(self.cert, self.key or None)
         except (OSError, ValueError) as problem:
