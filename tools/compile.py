@@ -30,6 +30,7 @@ import argparse
 import contextlib
 import os
 import platform
+import re
 import shlex
 import shutil
 import subprocess
@@ -94,6 +95,16 @@ COLD_DECLARATIONS = "".join(
     f"extern __typeof__({name}) {name} __attribute__((cold));\n"
     for name in ("CPy_AddTraceback", "CPy_TypeErrorTraceback", "CPy_TypeError", "CPy_AttributeError", "CPyError_OutOfMemory")
 )
+# The definitions of the functions that run once, at import. The kernel maps the pages around each one that is used, so these
+# functions would make nearly the whole library resident if they were spread over it.
+RUN_AT_IMPORT = re.compile(
+    r"^(?=(?:\w[\w *]*[ *])?(?:CPyExec_\w+|CPyInit\w+|CPyDef_\w+_(?:_top_level__|trait_vtable_setup|coroutine_setup))"
+    r"\([^()\n]*\)\s*\{)",
+    re.MULTILINE,
+)
+IN_STARTUP_SECTION = '__attribute__((cold, section(".text.startup"))) ' if sys.platform == "linux" else ""
+# The call with which mypyc passes an exception to an awaited coroutine. Python warns of this form, and may raise that warning.
+DEPRECATED_THROW = "PyObject_CallFunctionObjArgs(_m, type, value, traceback, NULL)"
 LOG_SHOWN_CHARACTERS = 8000
 NATIVE = SOURCES / "fauna" / "native"
 NATIVE_MADE = NATIVE / "library.abi3.so"
@@ -132,6 +143,12 @@ def local_link_flags() -> list[str]:
     return ["-Wl,-z,pack-relative-relocs"] if name == "glibc" and tuple(map(int, version.split(".")[:2])) >= (2, 36) else []
 
 
+def cold_path_flags() -> list[str]:
+    """Return the flags with which GCC moves cold paths out of their functions at -O1, as it does at -O2."""
+    compiler = os.environ.get("CC") or sysconfig.get_config_var("CC") or ""
+    return ["-freorder-blocks-and-partition", "-freorder-functions"] if sys.platform == "linux" and "gcc" in compiler else []
+
+
 def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
     """Compile `modules` (paths relative to `sources`) in this process, next to their sources or to the same paths under
     `into`.
@@ -149,11 +166,15 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
             [*options, *modules], opt_level=level, debug_level="0", target_dir=scratch, group_name="fauna", multi_file=True
         )
         for written in Path(scratch).rglob("*.c"):
-            written.write_text(mend(written.read_text()))
+            written.write_text(RUN_AT_IMPORT.sub(IN_STARTUP_SECTION, mend(written.read_text())))
+        runtime = Path(scratch, "misc_ops.c")
+        before, found, after = runtime.read_text().partition(DEPRECATED_THROW)
+        assert found, "mypyc's runtime has changed: check whether it still calls throw() with three arguments"
+        runtime.write_text(f"{before}PyObject_CallOneArg(_m, value){after}")
         for header in Path(scratch).rglob("__native_internal_*.h"):
             header.write_text(header.read_text() + COLD_DECLARATIONS)
         for extension in extensions:
-            extension.extra_compile_args = [*extension.extra_compile_args, *MODULE_FLAGS]
+            extension.extra_compile_args = [*extension.extra_compile_args, *MODULE_FLAGS, *cold_path_flags()]
             extension.extra_link_args = [*extension.extra_link_args, *(local_link_flags() if into is None else [])]
         command = ParallelBuild(Distribution({"name": "faunasql", "ext_modules": extensions, "package_dir": {"": "."}}))
         command.build_temp = scratch

@@ -85,6 +85,11 @@ async def fail():
     await asyncio.sleep(0)
     raise ValueError
 assert asyncio.run(holder.attempts(fail)) == 3
+
+# An exception that the task throws into a coroutine reaches the one that it awaits, without a deprecation warning.
+async def fail_in_a_task():
+    await asyncio.create_task(fail())
+assert asyncio.run(holder.attempts(fail_in_a_task)) == 3
 print("held")
 """
 
@@ -97,7 +102,7 @@ def test_a_finalizer_sees_the_new_value_and_a_closure_of_its_own(tmp_path: Path)
     building += f"compile.build(pathlib.Path({str(tmp_path)!r}), ['holder.py'])"
     made = subprocess.run([sys.executable, "-c", building], capture_output=True, text=True)
     assert made.returncode == 0, made.stderr[-2000:]
-    told = subprocess.run([sys.executable, "-c", STORY], cwd=tmp_path, capture_output=True, text=True)
+    told = subprocess.run([sys.executable, "-W", "error", "-c", STORY], cwd=tmp_path, capture_output=True, text=True)
     assert (told.returncode, told.stdout) == (0, "held\n"), told.stderr[-2000:]
 
 
