@@ -10,6 +10,7 @@ from fauna.execute.table_sizes import COUNTED_MAX
 from fauna.result import Result
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
+from fauna.session.status import information
 from tests.unit.session.running import run_on
 from tests.unit.session.shards.test_shards import ask, connect
 from tests.unit.session.work import Meter, metered_node
@@ -97,15 +98,14 @@ def test_a_definition_costs_the_next_question_nothing(measured: tuple[Instance, 
         assert meter.of(lambda question=question: ask(session, question)).steps.total() < MANY, question  # type: ignore[misc]
 
 
-def test_a_column_that_is_not_looked_at_is_not_worked_out(measured: tuple[Instance, Meter, Session]) -> None:
-    _, meter, session = measured
+def test_a_column_that_is_not_looked_at_is_not_worked_out(measured: tuple[Instance, Meter, Session], monkeypatch) -> None:
+    _, _, session = measured
     make(session, 0, MANY)
-    works = []
-    for column in ("ENGINE", "AUTO_INCREMENT"):
-        question = f"SELECT {column} FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'many'"
-        ask(session, question)
-        works.append(meter.of(lambda question=question: ask(session, question)))  # type: ignore[misc]
-    assert works[0].calls * 2 < works[1].calls
+    looked_up = []
+    monkeypatch.setattr(information, "_next_auto_increment", lambda session, facts, table: looked_up.append(table) or 1)
+    for column, lookups in (("ENGINE", 0), ("AUTO_INCREMENT", MANY)):
+        ask(session, f"SELECT {column} FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'many'")
+        assert len(looked_up) == lookups
 
 
 def test_a_system_variable_costs_one_plan_for_each_value(measured: tuple[Instance, Meter, Session]) -> None:

@@ -2,10 +2,7 @@ from __future__ import annotations
 
 import uuid
 
-import django
 from django.db import models
-
-CONDITION = "condition" if django.VERSION >= (5, 1) else "check"  # the keyword of CheckConstraint
 
 
 class Tag(models.Model):
@@ -35,6 +32,6 @@ class Order(models.Model):
     count = models.PositiveIntegerField(default=1)
 
     class Meta:
-        constraints = [models.CheckConstraint(name="total_not_negative", **{CONDITION: models.Q(total__gte=0)})]
+        constraints = [models.CheckConstraint(name="total_not_negative", condition=models.Q(total__gte=0))]
         indexes = [models.Index(fields=["placed", "-total"], name="placed_total")]
         unique_together = [("customer", "placed")]
