@@ -9,6 +9,7 @@ Not for  login packets (`wire.auth`), account statements (`session.accounts`), o
     granting.py                         the effect of GRANT and REVOKE
     account_sql.py                      SHOW GRANTS, SHOW CREATE USER
     passwords.py, password_cache.py     stored password hashes; cached digests for logins without TLS
+    server_keys.py, tls_files.py        the server's keys and certificate; self_signed.py generates one
     secrets/                            ENCRYPTED and HASHED columns, and their keys
 
 Invariant: a session always checks against the current ACL snapshot, so a change takes effect at once.

@@ -2,23 +2,22 @@
 
 from __future__ import annotations
 
-import datetime
 import ipaddress
 import logging
 import os
 import ssl
+import subprocess
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
-from cryptography.x509.oid import NameOID
 
-from fauna.access.tls_files import TlsFiles, problem_of
+from fauna.access.tls_files import TlsFiles, fields_of, problem_of
 from fauna.directories import write_private
 from fauna.encryption.private_keys import password_of, pem
 from fauna.errors import StartError
@@ -28,7 +27,7 @@ CERTIFICATE_FILE: Final = "server-cert.pem"
 KEY_FILE: Final = "server-key.pem"
 RSA_KEY_FILE: Final = "private_key.pem"  # MySQL's name for caching_sha2_password's own key pair
 _VALID_DAYS: Final = 3650
-_OWN_NAME: Final = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "FaunaDB server, self-signed")])
+_OWN_NAME: Final = "FaunaDB server, self-signed"
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,44 +65,43 @@ def load_keys(directory: Path, certificate: str = "", key: str = "", authority: 
 
 def _is_over(certificate: Path, names: Sequence[str]) -> bool:
     """Return whether the certificate was generated here, and is not valid for long or has other names than the chosen ones."""
-    found = x509.load_pem_x509_certificate(certificate.read_bytes())
-    if not found.issuer == found.subject == _OWN_NAME:
+    found = fields_of(certificate)
+    if not found["issuer"] == found["subject"] == ((("commonName", _OWN_NAME),),):
         return False
     if problem_of(certificate):
         return True
-    return bool(names) and set(found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value) != set(_hosts(names))
+    return bool(names) and {_canonical(host) for _, host in found.get("subjectAltName", ())} != set(_hosts(names))
 
 
-def alternative_name(host: str) -> x509.GeneralName:
-    """Return a host name or an IP address as a certificate stores it."""
+def _canonical(host: str) -> str:
     try:
-        return x509.IPAddress(ipaddress.ip_address(host))
+        return str(ipaddress.ip_address(host))
     except ValueError:
-        return x509.DNSName(host)
+        return host.lower()
 
 
-def _hosts(names: Sequence[str]) -> list[x509.GeneralName]:
-    return list(dict.fromkeys(alternative_name(name.lower()) for name in ("localhost", "127.0.0.1", "::1", *names)))
+def _hosts(names: Sequence[str]) -> list[str]:
+    return list(dict.fromkeys(map(_canonical, ("localhost", "127.0.0.1", "::1", *names))))
 
 
 def _make_certificate(certificate: Path, key: Path, names: Sequence[str] = ()) -> None:
     private_key = ec.generate_private_key(ec.SECP256R1())
-    now = datetime.datetime.now(datetime.UTC)
-    made = (
-        x509.CertificateBuilder()
-        .subject_name(_OWN_NAME)
-        .issuer_name(_OWN_NAME)
-        .public_key(private_key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(days=1))
-        .not_valid_after(now + datetime.timedelta(days=_VALID_DAYS))
-        .add_extension(x509.SubjectAlternativeName(_hosts(names)), critical=False)
-        .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .sign(private_key, hashes.SHA256())
-    )
+    plain = private_key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    made = _self_signed(plain, _OWN_NAME, _VALID_DAYS, _hosts(names))
     certificate.unlink(missing_ok=True)  # an existing certificate must always have its key
     write_private(key, pem(private_key, key))
-    write_private(certificate, made.public_bytes(serialization.Encoding.PEM))
+    write_private(certificate, made)
+
+
+def _self_signed(key_pem: bytes, common_name: str, days: int, hosts: Sequence[str]) -> bytes:
+    """Call `self_signed.certificate` in a child process."""
+    command = [sys.executable, "-P", "-S", str(Path(__file__).with_name("self_signed.py")), common_name, str(days), *hosts]
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
+    done = subprocess.run(command, input=key_pem, capture_output=True, env=environment, check=False)
+    if done.returncode:
+        reason = done.stderr.decode(errors="replace").strip().rpartition("\n")[2] or f"exit status {done.returncode}"
+        raise ValueError(f"generating the certificate failed: {reason}")
+    return done.stdout
 
 
 def new_rsa_key() -> rsa.RSAPrivateKey:

@@ -11,9 +11,7 @@ import os
 import ssl
 import time
 from pathlib import Path
-from typing import Final
-
-from cryptography import x509
+from typing import Any, Final
 
 from fauna.encryption.private_keys import password_of
 
@@ -86,11 +84,22 @@ class TlsFiles:
             log.warning("the TLS certificate '%s' %s", self._certificate, problem)
 
 
+def fields_of(certificate: Path) -> dict[str, Any]:
+    """Return a file's first certificate in the form of `SSLSocket.getpeercert`. Raise OSError if it cannot be read.
+
+    The `ssl` module has no public function for this, and `cryptography`'s would keep 4 MB in a server's memory.
+    """
+    fields: dict[str, Any] = ssl._ssl._test_decode_cert(str(certificate))  # type: ignore[attr-defined]
+    return fields
+
+
 def problem_of(certificate: Path, now: datetime.datetime | None = None) -> str:
     """Return a message if the certificate has expired, expires soon or is not valid yet, otherwise ""."""
-    found = x509.load_pem_x509_certificate(certificate.read_bytes())
+    found = fields_of(certificate)
     now = now or datetime.datetime.now(datetime.UTC)
-    begins, ends = found.not_valid_before_utc, found.not_valid_after_utc
+    begins, ends = [
+        datetime.datetime.fromtimestamp(ssl.cert_time_to_seconds(found[name]), datetime.UTC) for name in ("notBefore", "notAfter")
+    ]
     if now > ends:
         return f"expired on {ends:%Y-%m-%d %H:%M} UTC: clients that check it refuse to connect; renew it"
     if now < begins:

@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from fauna.access.server_keys import alternative_name
+from fauna.access.self_signed import alternative_name
 from fauna.cluster.tls import CA, CERTIFICATE, KEY
 from fauna.directories import write_private
 from fauna.errors import StartError

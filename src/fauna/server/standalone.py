@@ -31,9 +31,9 @@ from fauna.catalog.outdated_policies import policy_advice
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
+from fauna.module_memory import end_compacting
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
-from fauna.server.dataclass_memory import compact_dataclasses
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.monitors import ServerMonitor
 from fauna.server.secret_files import check_secret_files, environment_warnings
@@ -236,7 +236,7 @@ def prepare_process(settings: Settings) -> None:
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
     for warning in environment_warnings(os.environ):
         log.warning(warning)
-    compact_dataclasses()
+    end_compacting()
     gc.freeze()  # scanning the imported modules would stop all clients for a tenth of a second in each full collection
     background.supervise()
     if statement_timing.observe not in OBSERVERS:

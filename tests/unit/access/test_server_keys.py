@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -23,6 +25,20 @@ def test_the_self_signed_certificate_is_regenerated(tmp_path: Path, monkeypatch:
     assert problem_of(certificate) == ""
     load_keys(tmp_path)
     assert certificate.read_bytes() == made
+
+
+def test_a_child_process_signs_the_certificate_and_reports_a_bad_name(tmp_path: Path) -> None:
+    program = "import sys, pathlib, fauna.access.server_keys as keys; keys.load_keys(pathlib.Path(), names=sys.argv[1:])"
+    program += "; assert 'cryptography.x509' not in sys.modules"
+
+    def start(*names: str) -> str:
+        return subprocess.run([sys.executable, "-c", program, *names], cwd=tmp_path, capture_output=True, text=True).stderr
+
+    assert start("DB.example", "2001:db8::1") == ""
+    made = (tmp_path / CERTIFICATE_FILE).read_bytes()
+    assert start("db.example", "2001:DB8:0::1") == "" and (tmp_path / CERTIFICATE_FILE).read_bytes() == made
+    assert "cannot use the TLS keys: generating the certificate failed" in start("bücher.example")
+    assert (tmp_path / CERTIFICATE_FILE).read_bytes() == made
 
 
 def test_that_of_somebody_else_stays(tmp_path: Path) -> None:

@@ -1,0 +1,117 @@
+"""The removal of what a server never uses from its imported modules, which saves about ten megabytes.
+
+- Python keeps a function that computes the annotations of each annotated function, and each docstring.
+- The dataclass decorator compiles five methods besides `__init__` separately for each frozen class. One shared function for
+  each method behaves the same.
+
+Python seldom returns freed memory to the system. Each module is therefore compacted as soon as it is imported, so that the next
+module reuses the memory.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import gc
+import inspect
+import sys
+from collections.abc import Sequence
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from operator import attrgetter
+from types import FunctionType, ModuleType
+from typing import Any, Final, NoReturn
+
+_OWN: Final = "fauna."
+_COMPACTED: Final = (_OWN, "cryptography.")
+
+
+class _Loader(SourceFileLoader):
+    def exec_module(self, module: ModuleType) -> None:
+        super().exec_module(module)
+        compact_module(module)
+
+
+class _Finder:
+    @staticmethod
+    def find_spec(name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
+        spec = PathFinder.find_spec(name, path, target) if name.startswith(_COMPACTED) else None
+        if spec is not None and type(spec.loader) is SourceFileLoader:
+            spec.loader = _Loader(name, spec.loader.path)
+        return spec
+
+
+def begin_compacting() -> None:
+    """Compact each module when it is imported, until `end_compacting`."""
+    sys.meta_path.insert(0, _Finder)
+
+
+def end_compacting() -> None:
+    """Compact all modules that have been imported so far, and leave later ones as they are."""
+    if _Finder in sys.meta_path:
+        sys.meta_path.remove(_Finder)
+    for name, module in list(sys.modules.items()):
+        if name.startswith(_COMPACTED) and module is not None:  # None marks a module whose import is blocked
+            compact_module(module)
+    gc.collect()
+
+
+def compact_module(module: ModuleType) -> None:
+    for value in list(vars(module).values()):
+        if isinstance(value, (type, FunctionType)) and value.__module__ == module.__name__:
+            for member in vars(value).values() if isinstance(value, type) else (value,):
+                _drop_documentation(member)
+            if module.__name__.startswith(_OWN) and isinstance(value, type) and "__dataclass_fields__" in vars(value):
+                compact(value)
+
+
+def _drop_documentation(member: object) -> None:
+    if isinstance(member, FunctionType):
+        member.__annotate__ = member.__doc__ = None
+        if (code := member.__code__).co_flags & inspect.CO_HAS_DOCSTRING:
+            member.__code__ = code.replace(co_consts=(None, *code.co_consts[1:]))
+    elif isinstance(member, property):
+        _drop_documentation(member.fget)
+    elif isinstance(member, (classmethod, staticmethod)):
+        _drop_documentation(member.__func__)
+
+
+def compact(cls: Any) -> None:
+    """Replace the generated methods of a frozen dataclass with slots by shared ones that behave the same."""
+    if not cls.__dataclass_params__.frozen or "__slots__" not in vars(cls):
+        return
+    cls.__setattr__, cls.__delattr__ = _refuse_assignment, _refuse_deletion
+    if _is_generated(vars(cls).get("__repr__")):
+        cls.__repr__ = _describe
+    compared = [field.name for field in dataclasses.fields(cls) if field.compare]
+    is_hashed_alike = all(field.hash is None for field in dataclasses.fields(cls))
+    # A key must keep its hash, which is that of a tuple. For one name, attrgetter returns no tuple.
+    if len(compared) > 1 and is_hashed_alike and all(_is_generated(vars(cls).get(name)) for name in ("__eq__", "__hash__")):
+        cls._compared_values, cls.__eq__, cls.__hash__ = attrgetter(*compared), _equals, _hash
+
+
+def _is_generated(method: Any) -> bool:
+    function = getattr(method, "__wrapped__", method)
+    return isinstance(function, FunctionType) and function.__code__.co_filename == "<string>"
+
+
+def _equals(self: Any, other: Any) -> Any:
+    if other.__class__ is not self.__class__:
+        return NotImplemented
+    return self is other or self._compared_values(self) == self._compared_values(other)
+
+
+def _hash(self: Any) -> int:
+    return hash(self._compared_values(self))
+
+
+def _refuse_assignment(self: object, name: str, value: object) -> NoReturn:
+    raise dataclasses.FrozenInstanceError(f"cannot assign to field {name!r}")
+
+
+def _refuse_deletion(self: object, name: str) -> NoReturn:
+    raise dataclasses.FrozenInstanceError(f"cannot delete field {name!r}")
+
+
+def _describe(self: Any) -> str:
+    """Return the same text as the generated `__repr__`; stored checksums depend on it."""
+    shown = ", ".join([f"{field.name}={getattr(self, field.name)!r}" for field in dataclasses.fields(self) if field.repr])
+    return f"{type(self).__qualname__}({shown})"
