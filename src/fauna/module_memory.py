@@ -22,6 +22,7 @@ from typing import Any, Final, NoReturn
 
 _OWN: Final = "fauna."
 _COMPACTED: Final = (_OWN, "cryptography.")
+_DOCUMENTED: Final = "fauna.web.api"  # the OpenAPI document has the docstrings of its handlers
 
 
 class _Loader(SourceFileLoader):
@@ -55,6 +56,8 @@ def end_compacting() -> None:
 
 
 def compact_module(module: ModuleType) -> None:
+    if module.__name__.startswith(_DOCUMENTED):
+        return
     for value in list(vars(module).values()):
         if isinstance(value, (type, FunctionType)) and value.__module__ == module.__name__:
             for member in vars(value).values() if isinstance(value, type) else (value,):
