@@ -102,7 +102,19 @@ RUN_AT_IMPORT = re.compile(
     r"\([^()\n]*\)\s*\{)",
     re.MULTILINE,
 )
-IN_STARTUP_SECTION = '__attribute__((cold, section(".text.startup"))) ' if sys.platform == "linux" else ""
+IN_STARTUP_SECTION = '__attribute__((cold, section("fauna_startup"))) ' if sys.platform == "linux" else ""
+# A server calls this after its imports. The kernel maps a page again if a later import needs it.
+RELEASE_STARTUP_CODE = """
+#ifdef __linux__
+#include <sys/mman.h>
+#include <unistd.h>
+extern char __start_fauna_startup[], __stop_fauna_startup[];
+__attribute__((visibility("default"))) void fauna_release_startup_code(void) {
+    char *start = __start_fauna_startup - (uintptr_t)__start_fauna_startup % sysconf(_SC_PAGESIZE);
+    madvise(start, __stop_fauna_startup - start, MADV_DONTNEED);
+}
+#endif
+"""
 # The call with which mypyc passes an exception to an awaited coroutine. Python warns of this form, and may raise that warning.
 DEPRECATED_THROW = "PyObject_CallFunctionObjArgs(_m, type, value, traceback, NULL)"
 LOG_SHOWN_CHARACTERS = 8000
@@ -170,7 +182,7 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
         runtime = Path(scratch, "misc_ops.c")
         before, found, after = runtime.read_text().partition(DEPRECATED_THROW)
         assert found, "mypyc's runtime has changed: check whether it still calls throw() with three arguments"
-        runtime.write_text(f"{before}PyObject_CallOneArg(_m, value){after}")
+        runtime.write_text(f"{before}PyObject_CallOneArg(_m, value){after}{RELEASE_STARTUP_CODE}")
         for header in Path(scratch).rglob("__native_internal_*.h"):
             header.write_text(header.read_text() + COLD_DECLARATIONS)
         for extension in extensions:

@@ -3,6 +3,7 @@
 - Python keeps a function that computes the annotations of each annotated function, and each docstring.
 - The dataclass decorator compiles five methods besides `__init__` separately for each frozen class. One shared function for
   each method behaves the same.
+- The compiled modules have code that runs only when they are imported.
 
 Python seldom returns freed memory to the system. Each module is therefore compacted as soon as it is imported, so that the next
 module reuses the memory.
@@ -10,19 +11,19 @@ module reuses the memory.
 
 from __future__ import annotations
 
+import ctypes
 import dataclasses
 import gc
 import inspect
 import sys
 from collections.abc import Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from operator import attrgetter
-from types import FunctionType, ModuleType
+from operator import attrgetter, is_
+from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final, NoReturn
 
 _OWN: Final = "fauna."
-_COMPACTED: Final = (_OWN, "cryptography.")
-_DOCUMENTED: Final = "fauna.web.api"  # the OpenAPI document has the docstrings of its handlers
+_DOCUMENTED: Final = ("fauna.cli", "fauna.web.api")  # their docstrings are the help texts and the OpenAPI document
 
 
 class _Loader(SourceFileLoader):
@@ -34,7 +35,7 @@ class _Loader(SourceFileLoader):
 class _Finder:
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        spec = PathFinder.find_spec(name, path, target) if name.startswith(_COMPACTED) else None
+        spec = PathFinder.find_spec(name, path, target)
         if spec is not None and type(spec.loader) is SourceFileLoader:
             spec.loader = _Loader(name, spec.loader.path)
         return spec
@@ -42,39 +43,63 @@ class _Finder:
 
 def begin_compacting() -> None:
     """Compact each module when it is imported, until `end_compacting`."""
-    sys.meta_path.insert(0, _Finder)
+    sys.meta_path.insert(sys.meta_path.index(PathFinder), _Finder)
 
 
 def end_compacting() -> None:
-    """Compact all modules that have been imported so far, and leave later ones as they are."""
+    """Leave later imports as they are. A server calls this when it is ready."""
     if _Finder in sys.meta_path:
         sys.meta_path.remove(_Finder)
+    if sys.platform == "linux" and (compiled := sys.modules.get("fauna__mypyc")) is not None:
+        ctypes.CDLL(compiled.__file__).fauna_release_startup_code()  # see tools/compile.py
+
+
+def compact_imported() -> None:
+    """Compact FaunaDB's modules that the import did not compact, such as compiled ones."""
     for name, module in list(sys.modules.items()):
-        if name.startswith(_COMPACTED) and module is not None:  # None marks a module whose import is blocked
-            compact_module(module)
+        if name.startswith(_OWN) and module is not None:  # None marks a module whose import is blocked
+            if not isinstance(module.__spec__ and module.__spec__.loader, _Loader):
+                compact_module(module)
     gc.collect()
 
 
 def compact_module(module: ModuleType) -> None:
     if module.__name__.startswith(_DOCUMENTED):
         return
+    module.__doc__ = None
     for value in list(vars(module).values()):
         if isinstance(value, (type, FunctionType)) and value.__module__ == module.__name__:
             for member in vars(value).values() if isinstance(value, type) else (value,):
                 _drop_documentation(member)
-            if module.__name__.startswith(_OWN) and isinstance(value, type) and "__dataclass_fields__" in vars(value):
-                compact(value)
+            if module.__name__.startswith(_OWN) and isinstance(value, type):
+                value.__doc__ = None
+                if "__dataclass_fields__" in vars(value):
+                    value.__annotations__ = {}  # its fields have them too
+                    compact(value)
 
 
 def _drop_documentation(member: object) -> None:
     if isinstance(member, FunctionType):
         member.__annotate__ = member.__doc__ = None
-        if (code := member.__code__).co_flags & inspect.CO_HAS_DOCSTRING:
-            member.__code__ = code.replace(co_consts=(None, *code.co_consts[1:]))
+        member.__code__ = _undocumented(member.__code__)
     elif isinstance(member, property):
         _drop_documentation(member.fget)
     elif isinstance(member, (classmethod, staticmethod)):
         _drop_documentation(member.__func__)
+
+
+def _undocumented(code: CodeType) -> CodeType:
+    """Return a function's code without its docstring, and without the docstrings and annotations of its inner functions."""
+    if code.co_name == "__annotate__" and not code.co_freevars:
+        return _no_annotations.__code__
+    constants = [_undocumented(each) if isinstance(each, CodeType) else each for each in code.co_consts]
+    if code.co_flags & inspect.CO_HAS_DOCSTRING:
+        constants[0] = None
+    return code if all(map(is_, constants, code.co_consts, strict=True)) else code.replace(co_consts=tuple(constants))
+
+
+def _no_annotations(format: int, /) -> dict[str, object]:
+    return {}
 
 
 def compact(cls: Any) -> None:

@@ -48,8 +48,8 @@ def warm_up():
         parse("SELECT 1", flags)
         normalize("SELECT 1e0", flags)
     sqlite._scalars()
-    standalone.end_compacting()
-    standalone.end_compacting = lambda: None
+    standalone.compact_imported()
+    standalone.compact_imported = lambda: None
 
 
 def serve(channel):

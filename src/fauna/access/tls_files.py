@@ -18,6 +18,7 @@ from fauna.encryption.private_keys import password_of
 log = logging.getLogger("fauna")
 _SOON_DAYS: Final = 14
 _LOG_EVERY_S: Final = 86_400.0
+_MONTHS: Final = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split()
 _Seen = tuple[tuple[int, int, int] | None, ...]
 
 
@@ -93,13 +94,17 @@ def fields_of(certificate: Path) -> dict[str, Any]:
     return fields
 
 
+def _time_of(text: str) -> datetime.datetime:
+    """Read a time such as "Jan  5 09:34:43 2028 GMT"."""
+    month, day, clock, year, _ = text.split()
+    return datetime.datetime.fromisoformat(f"{year:0>4}-{_MONTHS.index(month) + 1:02}-{day:0>2}T{clock}Z")
+
+
 def problem_of(certificate: Path, now: datetime.datetime | None = None) -> str:
     """Return a message if the certificate has expired, expires soon or is not valid yet, otherwise ""."""
     found = fields_of(certificate)
     now = now or datetime.datetime.now(datetime.UTC)
-    begins, ends = [
-        datetime.datetime.fromtimestamp(ssl.cert_time_to_seconds(found[name]), datetime.UTC) for name in ("notBefore", "notAfter")
-    ]
+    begins, ends = _time_of(found["notBefore"]), _time_of(found["notAfter"])
     if now > ends:
         return f"expired on {ends:%Y-%m-%d %H:%M} UTC: clients that check it refuse to connect; renew it"
     if now < begins:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from calendar import monthrange
 from datetime import date
 from typing import Any, Final
 
 import apsw
 
 from fauna.errors import unsupported
+from fauna.sql.functions.temporal_parse import month_days
 
 DAY: Final = 86_400_000_000
 MONTH: Final = 32 * DAY
@@ -34,7 +34,7 @@ def _days_cut(*arguments: Any) -> int:
     if text is None:
         return 0
     year, month = divmod(int(text[:4]) * 12 + int(text[5:7]) - 1 + months, 12)
-    return max(int(text[8:10]) - monthrange(2000 + year % 400, month + 1)[1], 0)
+    return max(int(text[8:10]) - month_days(2000 + year % 400, month + 1), 0)
 
 
 def _signed_frame_key(*arguments: Any) -> int | None:
