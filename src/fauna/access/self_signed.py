@@ -1,6 +1,7 @@
-"""A server's self-signed certificate.
+"""The generation of a server's self-signed certificate, and the parts that a cluster's certificates share with it.
 
-A server runs this file as a program, with the key on its input, because the X.509 library would stay in its memory: 4 MB.
+A server runs this file in a child process, which keeps the X.509 library out of the server's memory. The program reads the
+private key from standard input and writes the certificate to standard output.
 """
 
 from __future__ import annotations
@@ -24,19 +25,27 @@ def alternative_name(host: str) -> x509.GeneralName:
         return x509.DNSName(host)
 
 
-def certificate(key_pem: bytes, common_name: str, days: int, hosts: Sequence[str]) -> bytes:
-    """Return the certificate of an elliptic-curve key in PEM. Raise ValueError for an invalid host name."""
-    key, now = serialization.load_pem_private_key(key_pem, None), datetime.datetime.now(datetime.UTC)
-    assert isinstance(key, ec.EllipticCurvePrivateKey)
-    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
+def builder(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, days: int) -> x509.CertificateBuilder:
+    """Return a builder for the key's certificate, which is valid from yesterday until `days` from now."""
+    now = datetime.datetime.now(datetime.UTC)
     return (
         x509.CertificateBuilder()
-        .subject_name(name)
-        .issuer_name(name)
+        .subject_name(subject)
+        .issuer_name(issuer)
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
         .not_valid_before(now - datetime.timedelta(days=1))
         .not_valid_after(now + datetime.timedelta(days=days))
+    )
+
+
+def certificate(key_pem: bytes, common_name: str, days: int, hosts: Sequence[str]) -> bytes:
+    """Return the certificate of an elliptic-curve key in PEM. Raise ValueError for an invalid host name."""
+    key = serialization.load_pem_private_key(key_pem, None)
+    assert isinstance(key, ec.EllipticCurvePrivateKey)
+    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
+    return (
+        builder(name, name, key, days)
         .add_extension(x509.SubjectAlternativeName([alternative_name(host) for host in hosts]), critical=False)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .sign(key, hashes.SHA256())

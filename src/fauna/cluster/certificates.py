@@ -6,7 +6,6 @@ NODE/ca.pem, cert.pem, key.pem       the only files that a node needs
 
 from __future__ import annotations
 
-import datetime
 import os
 from collections.abc import Sequence
 from pathlib import Path
@@ -17,7 +16,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from fauna.access.self_signed import alternative_name
+from fauna.access.self_signed import alternative_name, builder
 from fauna.cluster.tls import CA, CERTIFICATE, KEY
 from fauna.directories import write_private
 from fauna.errors import StartError
@@ -48,7 +47,7 @@ def make_authority(directory: Path, cluster: str = "") -> None:
         key_cert_sign=True, crl_sign=True, encipher_only=False, decipher_only=False,
     )  # fmt: skip
     made = (
-        _builder(name, name, key)
+        builder(name, name, key, _VALID_DAYS)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(usage, critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
@@ -68,7 +67,7 @@ def make_certificate(authority: Path, directory: Path, node: str, hosts: Sequenc
     cluster = str(issuer.subject.get_attributes_for_oid(NameOID.ORGANIZATION_NAME)[0].value)
     both = [ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH]
     made = (
-        _builder(_name(cluster, node), issuer.subject, key)
+        builder(_name(cluster, node), issuer.subject, key, _VALID_DAYS)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(x509.ExtendedKeyUsage(both), critical=False)
         .add_extension(x509.SubjectAlternativeName([alternative_name(host) for host in hosts]), critical=False)
@@ -98,19 +97,6 @@ def _authority(directory: Path) -> tuple[x509.Certificate, ec.EllipticCurvePriva
     if not isinstance(key, ec.EllipticCurvePrivateKey):
         raise StartError(f"{directory / _CA_KEY} is not the key that was generated for this certificate authority")
     return certificate, key
-
-
-def _builder(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey) -> x509.CertificateBuilder:
-    now = datetime.datetime.now(datetime.UTC)
-    return (
-        x509.CertificateBuilder()
-        .subject_name(subject)
-        .issuer_name(issuer)
-        .public_key(key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(days=1))
-        .not_valid_after(now + datetime.timedelta(days=_VALID_DAYS))
-    )
 
 
 def _name(cluster: str, name: str) -> x509.Name:
