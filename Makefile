@@ -1,7 +1,7 @@
 # Development tasks. Everything is installed in .venv, which is created if it is missing and updated when pyproject.toml changes.
 
-# The version in .python-version, or else any later one. A version manager may put shims on the PATH that do not run, and links
-# in a home directory that the tests' unprivileged servers cannot enter, so the interpreter reports its real path.
+# Use the version in .python-version, or else a later one. Each candidate is run, because a version manager's shim may fail.
+# Symbolic links are resolved, because the tests' unprivileged servers cannot follow one through a home directory.
 ifndef PYTHON
 REAL_PATH := import os, sys; sys.exit(1) if sys.version_info < (3, 14) else print(os.path.realpath(sys.executable))
 PYTHON := $(shell for p in "python$$(cat .python-version)" python3 python3.15; do \

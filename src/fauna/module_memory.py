@@ -1,9 +1,8 @@
-"""The removal of what a server never uses from its imported modules, which saves about ten megabytes.
+"""Compaction of a server's imported modules, which saves about ten megabytes.
 
-- Python keeps a function that computes the annotations of each annotated function, and each docstring.
-- The dataclass decorator compiles five methods besides `__init__` separately for each frozen class. One shared function for
-  each method behaves the same.
-- The compiled modules have code that runs only when they are imported.
+- Docstrings and annotations are dropped. Python keeps a separate function object for each function's annotations.
+- Frozen dataclasses share one `__repr__`, `__eq__`, `__hash__`, `__setattr__` and `__delattr__` instead of generated ones.
+- The code that compiled modules run only at import is unmapped.
 
 Python seldom returns freed memory to the system. Each module is therefore compacted as soon as it is imported, so that the next
 module reuses the memory.
@@ -55,27 +54,35 @@ def end_compacting() -> None:
 
 
 def compact_imported() -> None:
-    """Compact FaunaDB's modules that the import did not compact, such as compiled ones."""
+    """Compact FaunaDB's compiled modules, and those that were imported without `begin_compacting`."""
     for name, module in list(sys.modules.items()):
-        if name.startswith(_OWN) and module is not None:  # None marks a module whose import is blocked
-            if not isinstance(module.__spec__ and module.__spec__.loader, _Loader):
-                compact_module(module)
+        is_own = name.startswith(_OWN) and module is not None  # None marks a module whose import is blocked
+        if is_own and not isinstance(module.__spec__ and module.__spec__.loader, _Loader):
+            compact_module(module)
     gc.collect()
 
 
 def compact_module(module: ModuleType) -> None:
+    """Drop a module's docstrings and function annotations. In FaunaDB's own modules, also compact the classes."""
     if module.__name__.startswith(_DOCUMENTED):
         return
     module.__doc__ = None
     for value in list(vars(module).values()):
-        if isinstance(value, (type, FunctionType)) and value.__module__ == module.__name__:
-            for member in vars(value).values() if isinstance(value, type) else (value,):
-                _drop_documentation(member)
-            if module.__name__.startswith(_OWN) and isinstance(value, type):
-                value.__doc__ = None
-                if "__dataclass_fields__" in vars(value):
-                    value.__annotations__ = {}  # its fields have them too
-                    compact(value)
+        if isinstance(value, FunctionType) and value.__module__ == module.__name__:
+            _drop_documentation(value)
+        elif isinstance(value, type) and value.__module__ == module.__name__:
+            _compact_class(value)
+
+
+def _compact_class(cls: type) -> None:
+    for member in vars(cls).values():
+        _drop_documentation(member)
+    if not cls.__module__.startswith(_OWN):
+        return
+    cls.__doc__ = None
+    if "__dataclass_fields__" in vars(cls):
+        cls.__annotations__ = {}  # each `Field` keeps its own type
+        compact(cls)
 
 
 def _drop_documentation(member: object) -> None:

@@ -167,7 +167,7 @@ def test_history_streams_proofs_and_backups(pair: Pair, tmp_path: Path, capsys: 
     pair.follow(FAMILY)
     ((before,),) = pair.ledger.query("SELECT NOW(6)")
     command("backup", str(tmp_path / "backup"))
-    pair.follow("CREATE TABLE k (n INT CHECK (n > 0))", copies="mysql" in pair.source.name)  # MySQL names the check otherwise
+    pair.follow("CREATE TABLE k (n INT CHECK (n > 0))", copies="mysql" in pair.source.name)  # MySQL names the check k_chk_1
     if "mysql" not in pair.source.name:
         pair.follow("SET STATEMENT check_constraint_checks = 0 FOR INSERT INTO k VALUES (0)")
     pair.follow("DELETE FROM k; DELETE FROM t WHERE id = 1")

@@ -74,6 +74,7 @@ def _is_over(certificate: Path, names: Sequence[str]) -> bool:
 
 
 def _canonical(host: str) -> str:
+    """Return a spelling of a host name or an IP address that is the same for equal hosts."""
     try:
         return str(ipaddress.ip_address(host))
     except ValueError:

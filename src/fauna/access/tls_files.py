@@ -88,7 +88,7 @@ class TlsFiles:
 def fields_of(certificate: Path) -> dict[str, Any]:
     """Return a file's first certificate in the form of `SSLSocket.getpeercert`. Raise OSError if it cannot be read.
 
-    The `ssl` module has no public function for this, and `cryptography`'s would keep 4 MB in a server's memory.
+    The `ssl` module has no public function for this, and `cryptography.x509` would stay in a server's memory.
     """
     fields: dict[str, Any] = ssl._ssl._test_decode_cert(str(certificate))  # type: ignore[attr-defined]
     return fields

@@ -44,7 +44,7 @@ def shadow_id() -> int:
     return SHADOW_IDS + secrets.randbits(48)
 
 
-class OnlineDdl[Kind: AnyShadow](ABC):
+class OnlineDdl[ShadowType: AnyShadow](ABC):
     """The state of one statement across its attempts.
 
     copy_id  the id that is reserved for the rebuilt or new table, or 0
@@ -54,7 +54,7 @@ class OnlineDdl[Kind: AnyShadow](ABC):
         self._session = session
         self._verb = verb
         self._plan: ShadowPlan | None = None
-        self._shadows: list[Kind] = []
+        self._shadows: list[ShadowType] = []
         self._starts = 0
         self._deadlocks = 0
         self._row_waits = RowWaits(session.storage.starts, session.statement.text)
