@@ -63,6 +63,13 @@ def test_the_last_change_of_a_block_may_be_large() -> None:
     assert payload[:1] == ZSTD and list(split_payload(unpacked(payload, ZstdUnpacker()))) == changes
 
 
+@pytest.mark.parametrize("size", [6, 1000, 1 << 19, 3 << 20])
+@pytest.mark.parametrize("total", [1 << 20, 7 << 20, 9 << 20])
+def test_whatever_is_packed_can_be_unpacked(size: int, total: int) -> None:
+    payload = (varint(size) + bytes(size)) * (total // size + 1)
+    assert unpacked(Packer().pack([payload]), ZstdUnpacker()) == payload
+
+
 def test_zlib() -> None:
     bomb = zlib.compress(bytes(MUCH))
     _in_little_memory(lambda: unpack_zlib(bomb, 1000), TooLarge)

@@ -17,7 +17,10 @@ IN_PARTS: Final = b"\x02"
 _PACKED_FROM_BYTES: Final = 4096
 _PAYLOAD_BYTES_MAX: Final = 1 << 31
 _LENGTH_BYTES_MAX: Final = 10
-_START_BYTES: Final = 1 << 21  # the last change of a part begins before this offset
+PART_BYTES: Final = 1 << 20
+"""The size at which a writer ends a part, after at most 64 KiB more or one large change."""
+# The last change of a compressed part begins before this offset. Pruning replaces changes of as few as 6 bytes by 37.
+_START_BYTES: Final = 7 * PART_BYTES
 
 
 class Packer:
@@ -38,9 +41,12 @@ class Packer:
         return self.packed(raw)
 
     def packed(self, raw: bytes) -> bytes:
-        """Compress a payload that has the raw codec byte, if that is worthwhile."""
+        """Compress a payload that has the raw codec byte, if that is worthwhile and `unpacked` would accept the result.
+
+        Every payload is stored through this method, and a raw one is always accepted.
+        """
         size = len(raw) - 1
-        if size >= _PACKED_FROM_BYTES:
+        if _PACKED_FROM_BYTES <= size and (size <= _START_BYTES or size <= _size_max(raw[1 : 1 + _START_BYTES])):
             small: bytes = self._compressor.compress(memoryview(raw)[1:])
             if len(small) < size:
                 return b"".join([ZSTD, small])
@@ -50,7 +56,7 @@ class Packer:
 def unpacked(payload: bytes, unpacker: ZstdUnpacker) -> bytes:
     """Return the changes of a stored payload or part; raise Malformed if it is invalid.
 
-    Only the last change can be large, so a payload that claims otherwise is refused after its first two megabytes.
+    Only the last change can be large, so a payload that claims otherwise is refused after its first few megabytes.
     """
     codec, data = payload[:1], payload[1:]
     if codec == RAW:
@@ -61,15 +67,15 @@ def unpacked(payload: bytes, unpacker: ZstdUnpacker) -> bytes:
         try:
             return unpacker.unpack(data, _START_BYTES)
         except TooLarge:
-            return unpacker.unpack(data, min(_end(unpacker.start(data, _START_BYTES)), _PAYLOAD_BYTES_MAX))
+            return unpacker.unpack(data, _size_max(unpacker.start(data, _START_BYTES)))
     except DecompressionError as failed:
         raise Malformed(f"cannot decompress the block's changes: {failed}") from None
 
 
-def _end(start: bytes) -> int:
-    """Return the end offset of the last change that begins in the first bytes of a payload."""
+def _size_max(start: bytes) -> int:
+    """Return the size that a compressed payload may have: up to the end of the last change that begins in its first bytes."""
     at = 0
     while at < len(start) - _LENGTH_BYTES_MAX:
         size, at = read_varint(start, at)
         at += size
-    return at
+    return min(at, _PAYLOAD_BYTES_MAX)

@@ -6,6 +6,7 @@ Times are commit times in microseconds since 1970, UTC. Tables have their physic
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
 from fauna.catalog.sqlite.row_versions import Layout
@@ -136,4 +137,8 @@ class Pruning(Protocol):
         `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the write lock; a timeout of
         that wait is error 1205.
         """
+        ...
+
+    def paused(self, stop: Callable[[], bool]) -> AbstractContextManager[bool]:
+        """Keep other threads from pruning any block. The context's value is False if `stop` returned true first."""
         ...

@@ -21,7 +21,7 @@ from typing import Any, Final
 
 from fauna.chain.encoding import DELETE, Header, block_hash, decode_header, genesis, text, varint
 from fauna.chain.merkle import Frontier
-from fauna.chain.packing import IN_PARTS, Packer
+from fauna.chain.packing import IN_PARTS, PART_BYTES, Packer
 from fauna.clock import HybridClock
 from fauna.shard.sqlite.chain.captured import Captured
 from fauna.shard.sqlite.chain.leaves import add_changes
@@ -43,7 +43,6 @@ CREATE: Final[tuple[str, ...]] = (
     "CREATE TABLE IF NOT EXISTS fauna_pruned (name TEXT PRIMARY KEY, until_us INTEGER NOT NULL, height INTEGER NOT NULL, "
     "looked INTEGER NOT NULL, changes INTEGER NOT NULL) STRICT, WITHOUT ROWID",
 )
-_PART_BYTES: Final = 1 << 20
 _AT_ONCE_BYTES: Final = 1 << 16
 _IN_C_MAX: Final = 64
 _INSERT_BLOCK: Final = "INSERT INTO fauna_blocks VALUES (?1, ?2, ?3, ?4)"
@@ -135,7 +134,7 @@ class Sealer:
     def is_large(self) -> bool:
         """Return whether `seal_ahead` has work to do."""
         captured = self.captured
-        is_large = captured.size > _PART_BYTES or captured.spool is not None or self.prefix is not None
+        is_large = captured.size > PART_BYTES or captured.spool is not None or self.prefix is not None
         return is_large and self._ahead is None and not self._sealing_height
 
     def seal_ahead(self) -> None:
@@ -173,7 +172,7 @@ class Sealer:
             changes, defines = netted(captured.images, self.tables, self._to_read)
             if not changes and not stamp.shards:
                 return
-            if sum(map(len, changes)) <= _PART_BYTES:
+            if sum(map(len, changes)) <= PART_BYTES:
                 self._seal_small(stamp, changes, defines)
                 return
             frontier = Frontier()
@@ -301,7 +300,7 @@ class Sealer:
         decoded = decode_header(header)
         left = iter(changes)
         stored = list(islice(left, self._rows_max))
-        if len(stored) < self._rows_max and sum(map(len, stored)) <= _PART_BYTES:
+        if len(stored) < self._rows_max and sum(map(len, stored)) <= PART_BYTES:
             payload = self._packer.pack([varint(len(change)) + change for change in stored])
         else:
             payload = self._put_parts(decoded.height, chain(stored, left), Frontier())
@@ -334,7 +333,7 @@ def pack_parts(
             frontier.add(leaf.digest())
             parts.append(varint(length))
             parts.append(change)
-        if size >= _PART_BYTES:
+        if size >= PART_BYTES:
             del change  # keep at most one copy of a large change besides the engine's
             put(part, packer.pack(parts))
             size = 0

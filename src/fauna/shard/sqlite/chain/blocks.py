@@ -119,12 +119,12 @@ class BlockReader:
         """Return the `changes` of the block at `height`. Raise Malformed if there is no such block."""
         return self.changes(self.must_get_block(height))
 
-    def payloads(self, height: int, payload: bytes) -> Iterator[bytes]:
+    def payloads(self, height: int, payload: bytes, first_part: int = 0) -> Iterator[bytes]:
         """Yield the decompressed parts of a block's payload, each of whole changes. Raise Malformed if they cannot be read."""
         if payload != IN_PARTS:
             yield self._unpacked(payload)
             return
-        expected = 0
+        expected = first_part
         while rows := self._rows(_PART, height, expected):
             part = rows[0][0]
             if part != expected:

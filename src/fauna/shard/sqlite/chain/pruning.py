@@ -81,7 +81,8 @@ class Pruning:
     def __init__(self, shard: ShardParts, connection: apsw.Connection) -> None:
         """Load the pruning state through `connection`, which is used only here."""
         self._shard = shard
-        self._lock = threading.Lock()
+        self._running = threading.Lock()
+        self._writing = threading.Lock()
         self._packer = Packer()
         self._known: dict[str, Pruned] = {}
         for name, until_us, height, looked, changes in connection.execute(READ):
@@ -110,7 +111,7 @@ class Pruning:
         that wait is error 1205.
         """
         pruned: dict[str, int] = {}
-        with self._alone(stop) as alone:
+        with _held(self._running, stop) as alone:
             if not alone:
                 return pruned
             heights = self._heights(limits)
@@ -122,7 +123,10 @@ class Pruning:
                 part = 0
                 while at <= last and not stop():
                     batch, at, part = self._next(at, part, last, heights)
-                    self._write(batch, heights, watch, finished=at > last)
+                    with self.paused(stop) as may_write:
+                        if not may_write:
+                            return pruned
+                        self._write(batch, heights, watch, finished=at > last)
                     for name, (changes, _, _) in batch.found.items():
                         pruned[name] = pruned.get(name, 0) + changes
                     if at <= last:
@@ -135,16 +139,9 @@ class Pruning:
                     self._shard.past.versions.forget_if_dropped(name, limit, stop)
         return pruned
 
-    @contextlib.contextmanager
-    def _alone(self, stop: Callable[[], bool]) -> Iterator[bool]:
-        """Wait for exclusive use of the pruner. Yield False if `stop` returns true first."""
-        while not (alone := self._lock.acquire(timeout=_POLL_INTERVAL_S)) and not stop():
-            pass
-        try:
-            yield alone
-        finally:
-            if alone:
-                self._lock.release()
+    def paused(self, stop: Callable[[], bool]) -> contextlib.AbstractContextManager[bool]:
+        """Keep other threads from pruning any block. The context's value is False if `stop` returned true first."""
+        return _held(self._writing, stop)
 
     def _heights(self, limits: Mapping[str, int]) -> dict[str, int]:
         """Return the block up to which each table must be pruned, for tables with unscanned blocks."""
@@ -171,9 +168,8 @@ class Pruning:
                     height, time_us = block.height, block.decoded().time_us
                     here = {key: name for key, (name, looked, until) in wanted.items() if looked < height <= until}
                     large = block.payload == IN_PARTS
-                    for number, payload in enumerate(reader.payloads(height, block.payload)) if here else ():
-                        if height == first and number < part:
-                            continue
+                    start = part if height == first else 0
+                    for number, payload in enumerate(reader.payloads(height, block.payload, start), start) if here else ():
                         if batch.size >= _BYTES_AT_ONCE:
                             return batch, height, number
                         self._scan_payload(batch, here, height, time_us, number if large else None, payload)
@@ -207,20 +203,20 @@ class Pruning:
 
     def _write(self, batch: _Batch, heights: Mapping[str, int], watch: Watch | None, *, finished: bool) -> None:
         """Write the blocks and the pruning state in one transaction. A scan that found nothing is recorded only at the end."""
-        change_capture: dict[str, Pruned] = {}
+        states: dict[str, Pruned] = {}
         for name, height in heights.items():
             known = self._known.get(name, Pruned())
             count, at, time_us = batch.found.get(name, (0, known.height, known.until_us))
             looked = max(known.looked, min(batch.last, height))
             if count or finished:
-                change_capture[name] = Pruned(max(known.until_us, time_us), max(known.height, at), looked, known.changes + count)
+                states[name] = Pruned(max(known.until_us, time_us), max(known.height, at), looked, known.changes + count)
             else:
                 known.looked = looked
                 self._known[name] = known
         if not batch.script and not finished:
             return
         puts: list[tuple[str, Sequence[Stored]]] = [
-            (_PUT, (name, known.until_us, known.height, known.looked, known.changes)) for name, known in change_capture.items()
+            (_PUT, (name, known.until_us, known.height, known.looked, known.changes)) for name, known in states.items()
         ]
         branch = self._shard.begin(
             TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S, watch=watch, alone=True)
@@ -233,8 +229,20 @@ class Pruning:
             branch.rollback()
             raise
         # Readers must not rely on pruned data, even if a crash could still undo this commit.
-        self._known |= change_capture
+        self._known |= states
         ticket.wait()
+
+
+@contextlib.contextmanager
+def _held(lock: threading.Lock, stop: Callable[[], bool]) -> Iterator[bool]:
+    """Wait for a lock and hold it. Yield False if `stop` returns true first."""
+    while not (is_held := lock.acquire(timeout=_POLL_INTERVAL_S)) and not stop():
+        pass
+    try:
+        yield is_held
+    finally:
+        if is_held:
+            lock.release()
 
 
 def _table(change: bytes) -> bytes:

@@ -330,9 +330,9 @@ class Versions:
         if not layouts or layouts[-1].row_end != CURRENT:
             return
         layout = layouts[-1]
-        dropped_us = touch_rows(self._chain(), self._connection, layout, header.height)
-        if dropped_us:
-            self._record_lost(name, dropped_us)
-            return
-        rows = rows_before_changes(self._blocks_connection, self._connection, layout)
-        self._connection.executemany(self._tables.target(layout).insert, ((*row, header.time_us, CURRENT) for row in rows))
+        with engine_transaction(self._blocks_connection):  # the later blocks and the rows must be of one snapshot
+            if dropped_us := touch_rows(self._chain(), self._connection, layout, header.height):
+                self._record_lost(name, dropped_us)
+                return
+            rows = rows_before_changes(self._blocks_connection, self._connection, layout)
+            self._connection.executemany(self._tables.target(layout).insert, ((*row, header.time_us, CURRENT) for row in rows))
