@@ -15,6 +15,9 @@ from __future__ import annotations
 
 from typing import Final
 
+REPAIR_ADVICE: Final = "Stop the database and run `faunadb repair --data DIR`, or restore a backup"
+"""The remedy for damaged data, as messages give it."""
+
 
 class FaunaError(Exception):
     """Base of all errors raised on purpose."""

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from fauna import database
 from fauna.backup import manifest as manifests
 from fauna.backup.create import take
 from fauna.backup.errors import BackupError
@@ -144,6 +145,32 @@ def test_a_shard_or_an_element_that_the_manifest_lacks(backup: Path, tmp_path: P
     rewritten(backup, without("shard-1"))
     assert verify(backup, configure).problems == ["shard 1 is missing from the backup"]
     refused(backup, tmp_path / "restored", "shard 1")
+
+
+def test_a_later_copy_makes_up_for_missing_files(tmp_path: Path) -> None:
+    data, target = tmp_path / "data", tmp_path / "backup"
+    with database.connect(path=data, database="shop") as db:
+        source = db._link._session.instance.backups.source
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
+        first = take(source, target).taken
+        db.execute("INSERT INTO t VALUES (1)")
+        (target / first.elements[0].file).unlink()
+        assert list(db.query("CALL fauna.backup_periods(%s)", (str(target),))) == []
+        second = take(source, target)
+    assert second.taken.kind == "full" and second.restorable == [(first.elements[0].first_us, second.taken.at_us)]
+    assert restored(target, tmp_path / "earlier", AtTime(first.at_us)).heights < restored(target, tmp_path / "latest").heights
+
+
+@pytest.mark.parametrize("target", ["s3://bucket/shop", "gs://bucket", "https://example.com/b", "file:///b", "ann@host:backups"])
+def test_a_url_is_no_directory(
+    databases: Path, tmp_path: Path, target: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    assert main(["backup", target, "--data", str(databases / "data")]) and main(["restore", target, "--data", "new"])
+    assert capsys.readouterr().err.count("must be in a local directory") == 2
+    with pytest.raises(StartError, match="archive_target.* must be in a local directory"):
+        Instance.open(databases / "data", Settings(data=databases / "data", archive_target=target))
+    assert not list(tmp_path.iterdir())
 
 
 def test_a_manifest_that_is_not_what_was_written(backup: Path, sealed: Path, tmp_path: Path) -> None:

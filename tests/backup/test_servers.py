@@ -252,7 +252,7 @@ def test_prepared_transactions_are_not_restored(db: Database, tmp_path: Path) ->
     db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
     for statement in ("XA START 'x'", "INSERT INTO t VALUES (1), (2), (3), (4), (5)", "XA END 'x'", "XA PREPARE 'x'"):
         db.execute(statement)
-    first = take(node_of(db).backups.source, tmp_path / "backup")
+    first = take(node_of(db).backups.source, tmp_path / "backup").taken
     db.execute("XA COMMIT 'x'")
     take(node_of(db).backups.source, tmp_path / "backup")
     assert restored(tmp_path / "backup", tmp_path / "before", AtTime(first.at_us)).prepared >= 1
@@ -290,7 +290,7 @@ def test_a_large_transaction(db: Database, tmp_path: Path) -> None:
     assert rows_in(db) == 160 << 8
     db.execute("UPDATE t SET v = CONCAT(v, 'x') WHERE id % 3 = 0")
     expected = content(node_of(db))
-    time_us = take(node_of(db).backups.source, tmp_path / "backup").at_us
+    time_us = take(node_of(db).backups.source, tmp_path / "backup").taken.at_us
     db.execute("DELETE FROM t")
     take(node_of(db).backups.source, tmp_path / "backup", full=True)
     assert verify(tmp_path / "backup", configure).problems == []
@@ -304,13 +304,13 @@ def test_shards_that_were_added(db: Database, shards: int, tmp_path: Path) -> No
     db.execute_many("INSERT INTO t VALUES (%s)", [(n,) for n in range(200)])
     node = node_of(db)
     before = content(node)
-    first = take(node.backups.source, tmp_path / "backup")
+    first = take(node.backups.source, tmp_path / "backup").taken
     db.query("CALL fauna.shards_add(2)")
     deadline = time.monotonic() + DEADLINE_S
     while db.query("CALL fauna.shards_status()")[0]["state"] != "done" and time.monotonic() < deadline:
         time.sleep(0.01)
     db.execute_many("INSERT INTO t VALUES (%s)", [(n,) for n in range(200, 400)])
-    second = take(node.backups.source, tmp_path / "backup")
+    second = take(node.backups.source, tmp_path / "backup").taken
     assert (first.shards, second.shards) == (shards, shards + 2)
     after = content(node)
     take(node.backups.source, tmp_path / "backup", full=True)
@@ -334,7 +334,7 @@ def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
     db.execute("CREATE TABLE t (id INT PRIMARY KEY) SYSTEM_VERSIONING_RETENTION = '1 day'")
     node, target = node_of(db), tmp_path / "backup"
     db.execute("INSERT INTO t VALUES (1), (2), (3), (4)")
-    first = take(node.backups.source, target)
+    first = take(node.backups.source, target).taken
     before = content(node)
     db.execute("INSERT INTO t VALUES (5), (6), (7), (8)")
     between = node.storage.clock.next_us()
@@ -342,14 +342,20 @@ def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
     clock = HybridClock(ManualClock(node.storage.clock.now_us() + 3 * 86_400_000_000))
     node.chain.retention = Retention(lambda: node.storage.shards, lambda: node.storage.catalog, clock)
     db.query("CALL fauna.prune()")
-    second = take(node.backups.source, target)
-    assert second.kind == "full"
-    assert take(node.backups.source, target).kind == "blocks"
-    assert verify(target, configure).problems == []
+    completed = take(node.backups.source, target)
+    second, (earlier, later) = completed.taken, completed.restorable
+    assert second.kind == "full" and "retention removed changes" in completed.warning
+    assert first.at_us <= earlier.until_us < between < later.since_us <= later.until_us == second.at_us
+    assert [row.problem != "" for row in db.query("CALL fauna.backup_runs(%s)", (str(target),))] == [False, True]
+    assert len(list(db.query("CALL fauna.backup_periods(%s)", (str(target),)))) == 2
+    third = take(node.backups.source, target)
+    assert third.taken.kind == "blocks" and not third.warning
+    verified = verify(target, configure)
+    assert verified.problems == [] and verified.restorable == third.restorable
     restored(target, tmp_path / "first", AtTime(first.at_us))
     with opened(tmp_path / "first") as found:
         assert differences(content(found), before) == []
     restored(target, tmp_path / "second", AtTime(second.at_us))
     assert sorted(rows_of(tmp_path / "second", "SELECT id FROM t")) == [(n,) for n in range(3, 9)]
-    with pytest.raises(BackupError, match="retention has removed some of the block's changes"):
+    with pytest.raises(BackupError, match="retention removed changes before they were backed up.* can restore"):
         restored(target, tmp_path / "between", AtTime(between))

@@ -2,10 +2,11 @@
 
     1  copy a snapshot of each shard's file, one after another, while clients keep working
     2  choose an instant up to which every commit is visible and durable
-    3  write each shard's blocks from the end of the backup up to that instant
-    4  write the manifest
+    3  write each shard's blocks from the end of the backup up to that instant, checking their hashes
+    4  if files were copied, compare their rows with the chain
+    5  write the manifest
 
-A shard's block files follow its first copy without a gap, so any later time can be restored.
+A shard's block files follow its first copy without a gap. Pruning pauses during steps 1 to 3, so the instant can be restored.
 """
 
 from __future__ import annotations
@@ -14,9 +15,10 @@ import contextlib
 import os
 import shutil
 from collections.abc import Callable, Sequence
-from contextlib import closing
-from dataclasses import dataclass
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Final, Protocol
 
@@ -26,16 +28,20 @@ from fauna.access.secrets import shredded_keys
 from fauna.access.secrets.row_keys import RowKeys
 from fauna.backup import manifest as manifests
 from fauna.backup import row_keys
+from fauna.backup.chain_cursor import ChainCursor
 from fauna.backup.container import CHUNK_BYTES, SUFFIX, FileWriter
 from fauna.backup.directory_lock import LOCK, locked
-from fauna.backup.errors import BackupError, Damaged
+from fauna.backup.errors import BackupError, Damaged, Stopped
 from fauna.backup.manifest import BLOCKS, FULL, KEYS, Element, Manifest, Taken, shown_utc
 from fauna.backup.progress import Step, Watcher, unwatched
+from fauna.backup.restorable import Span, covers, restorable
 from fauna.backup.secrets import Key, Secret
-from fauna.chain.encoding import Malformed, block_hash, decode_header, genesis, varint
+from fauna.chain.encoding import PRUNED, Malformed, block_hash, decode_header, genesis, split_payload, varint
 from fauna.directories import sync_directory
 from fauna.encryption import keyring
+from fauna.errors import REPAIR_ADVICE
 from fauna.execute.engine import configure
+from fauna.shard.row_versions import Pruning
 from fauna.shard.sealed_images import read_image, remove_image
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.connection import open_connection
@@ -46,6 +52,7 @@ from fauna.shard.sqlite_files import connect
 COPY_PREFIX: Final = "backup-copy-"
 """The name prefix of the temporary copies, which are made in the data directory one at a time."""
 _BLOCKS_PER_STEP: Final = 256
+_TABLES_NAMED_MAX: Final = 10
 
 
 class Shard(Protocol):
@@ -56,6 +63,8 @@ class Shard(Protocol):
 
     @property
     def height(self) -> int: ...
+    @property
+    def pruning(self) -> Pruning: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,24 +82,40 @@ class OpenDatabase:
     row_keys: Callable[[], RowKeys | None] = lambda: None
 
 
+@dataclass(frozen=True, slots=True)
+class Completed:
+    """A completed run, and what the backup can restore with it. The run was to add the times from `since_us` on."""
+
+    taken: Taken
+    restorable: list[Span]
+    since_us: int
+
+    @property
+    def warning(self) -> str:
+        """Return a warning if some of the run's times cannot be restored, or ""."""
+        if covers(self.restorable, self.since_us, self.taken.at_us):
+            return ""
+        return (
+            f"of the times since {shown_utc(self.since_us)}, some cannot be restored, because retention removed changes before "
+            f"they were backed up or files of the backup are missing. Every time from {shown_utc(self.restorable[-1].since_us)} "
+            "can. Back up more often than the shortest retention period, for example with archive_target"
+        )
+
+
 def take(
     source: OpenDatabase, target: Path, secret: Secret | None = None, *, full: bool = False, watcher: Watcher = unwatched
-) -> Taken:
+) -> Completed:
     """Add to the backup in `target`, creating the directory if needed.
 
     A run adds copies of the shard files the first time or if `full`, and always the blocks since the last run. After an
     error, nothing has been added. Raise BackupError if the directory is unusable, belongs to another database or has another
-    secret.
+    secret, and Damaged if the database does not match its chain.
     """
     must_be_outside(target, source.directory)
     with locked(target):
         if manifests.exists(target):
             manifest, key = _read(source, target, secret)
-            if manifest.database != source.database:
-                raise BackupError(
-                    f"'{target}' is a backup of database {manifest.database}, not of this database "
-                    f"({source.database}): use a separate backup directory for each database"
-                )
+            must_be_of(source.database, manifest, target)
         else:
             _must_be_free(target)
             manifest, key = manifests.begin(source.database, secret or directory_secret(source.directory))
@@ -117,6 +142,14 @@ def directory_secret(data: Path) -> Secret | None:
     return Secret(key.given) if key is not None else None
 
 
+def must_be_of(database: str, manifest: Manifest, target: Path) -> None:
+    if manifest.database != database:
+        raise BackupError(
+            f"'{target}' is a backup of database {manifest.database}, not of this database "
+            f"({database}): use a separate backup directory for each database"
+        )
+
+
 def must_be_outside(target: Path, data: Path) -> None:
     if target.resolve().is_relative_to(data.resolve()):
         raise BackupError(f"'{target}' is in the data directory: put the backup elsewhere, preferably on another disk")
@@ -141,6 +174,13 @@ def remove_copies(data: Path) -> None:
         remove_image(each)
 
 
+def _damaged(where: str) -> Damaged:
+    return Damaged(
+        f"the database is damaged ({where}), so nothing was added to the backup; `faunadb verify` lists the damage. "
+        f"{REPAIR_ADVICE}"
+    )
+
+
 class _BackupRun:
     def __init__(self, source: OpenDatabase, target: Path, manifest: Manifest, key: Key | None, watcher: Watcher) -> None:
         self._source = source
@@ -153,7 +193,7 @@ class _BackupRun:
         self._written: list[Path] = []
         self._settings = EngineSettings()
 
-    def run(self, *, full: bool) -> Taken:
+    def run(self, *, full: bool) -> Completed:
         self._remove_unfinished()
         if not all(shard.height for shard in self._source.shards()):
             raise BackupError(
@@ -161,11 +201,16 @@ class _BackupRun:
                 "directory as a whole"
             )
         try:
-            if full or any(self._is_pruned(shard) for shard in self._source.shards()):
-                self._copy_files()
-            at_us, shards = self._source.instant()
-            for shard in shards:
-                self._write_blocks(shard, at_us)
+            with ExitStack() as pauses:
+                for shard in self._source.shards():
+                    pauses.enter_context(shard.pruning.paused(partial(self._goes_on, Step("waiting for pruning", 0, 0))))
+                if full or not self._end_is_restorable() or any(map(self._is_pruned, self._source.shards())):
+                    self._copy_files()
+                at_us, shards = self._source.instant()
+                for shard in shards:
+                    self._write_blocks(shard, at_us)
+            if any(each.kind == FULL for each in self._elements):
+                self._check_rows()
             self._write_keys()  # after the blocks, so that their values' keys are included
             sync_directory(self._target)
             taken = Taken(self._number, at_us, len(shards), tuple(self._elements))
@@ -177,7 +222,43 @@ class _BackupRun:
         except BaseException:
             self._take_back()
             raise
-        return taken
+        return Completed(
+            taken,
+            restorable(grown, manifests.presence(self._target)),
+            self._manifest.newest_us if self._manifest.taken else grown.oldest_us,
+        )
+
+    def _goes_on(self, step: Step) -> bool:
+        """Report a step, which raises Stopped if the run is cancelled."""
+        self._watcher(step)
+        return False
+
+    def _check_rows(self) -> None:
+        """Raise Damaged unless the shards match their chains. Damage that was copied is still in the shard's file."""
+        from fauna.verification import findings
+        from fauna.verification.verify import Request, verify
+
+        step = Step("comparing the rows with the chain", 0, 100, "percent")
+
+        def advance(done: float, what: str) -> None:
+            nonlocal step
+            step = replace(step, done=round(done * 100))
+
+        def is_stopped() -> bool:
+            try:
+                return self._goes_on(step)
+            except Stopped:
+                return True
+
+        try:
+            report = verify(
+                self._source.directory, configure, Request(shards_only=True), at_rest=False, stop=is_stopped, on_progress=advance
+            )
+        except findings.Stopped:
+            raise Stopped("the backup was stopped") from None
+        if not report.clean:
+            tables = ", ".join(sorted({each.table for each in report.findings if each.table})[:_TABLES_NAMED_MAX])
+            raise _damaged(f"table {tables}" if tables else str(report.findings[0]))
 
     # -- files
 
@@ -218,16 +299,18 @@ class _BackupRun:
 
     # -- copies
 
+    def _end_is_restorable(self) -> bool:
+        end_us = self._manifest.newest_us
+        return covers(restorable(self._manifest, manifests.presence(self._target)), end_us, end_us)
+
     def _is_pruned(self, shard: Shard) -> bool:
         """Return whether retention has pruned blocks that the backup lacks, so that a full copy is needed."""
         handle = open_connection(shard.path, lambda connection: None, self._settings, writer=False)
         try:
-            rows = handle.execute("SELECT coalesce(max(height), 0) FROM fauna_pruned").fetchall()
-        except apsw.SQLError:
-            return False  # nothing has ever been pruned
+            pruned = _last_pruned(handle.connection)[0]
         finally:
             handle.close()
-        return int(rows[0][0]) >= self._ends(shard.number)[0]  # type: ignore[arg-type]
+        return pruned >= self._ends(shard.number)[0]
 
     def _copy_files(self) -> None:
         self._copies().mkdir(mode=0o700)
@@ -255,6 +338,9 @@ class _BackupRun:
                 encoded, last = reader.header(first), reader.header(head.height)
                 assert encoded is not None and last is not None
                 begins = decode_header(encoded)
+                pruned = _pruned_period(connection)
+        except (Malformed, apsw.CorruptError) as problem:
+            raise _damaged(f"shard {shard.number}: {problem}") from None
         except apsw.Error as failed:
             raise BackupError(f"cannot copy shard {shard.number}: {failed}") from None
         path = self._copies() / f"shard-{shard.number}{SUFFIX}"
@@ -269,7 +355,7 @@ class _BackupRun:
         self._elements.append(
             Element(
                 f"{self._copies().name}/{path.name}", FULL, shard.number, first, head.height, begins.time_us, head.time_us,
-                begins.previous.hex(), block_hash(last).hex(), writer.size, digest, content,
+                begins.previous.hex(), block_hash(last).hex(), writer.size, digest, content, *pruned,
             )
         )  # fmt: skip
 
@@ -299,8 +385,8 @@ class _BackupRun:
             last = reader.height_at(at_us)
             if last >= first:
                 self._write_range(reader, shard.number, first, last, previous)
-        except Malformed as problem:
-            raise Damaged(f"the chain of shard {shard.number} is damaged: {problem}") from None
+        except (Malformed, Damaged, apsw.CorruptError) as problem:
+            raise _damaged(f"the chain of shard {shard.number}: {problem}") from None
         except apsw.Error as failed:
             raise BackupError(f"cannot read shard {shard.number}: {failed}") from None
         finally:
@@ -331,39 +417,48 @@ class _BackupRun:
     def _write_range(self, reader: BlockReader, shard: int, first: int, last: int, previous: str) -> None:
         path = self._target / f"blocks-{self._number}-shard-{shard}{SUFFIX}"
         writer = self._writer(path, BLOCKS, shard, first, last)
-        content, expected, first_us, last_us = 0, first, 0, 0
-        head = b""
+        cursor = ChainCursor(shard, first - 1, bytes.fromhex(previous))
+        content = first_us = 0
+
+        def written(data: bytes) -> bytes:
+            nonlocal content
+            writer.write(data)
+            content += len(data)
+            return data
+
         try:
             for block in reader.blocks(first, last):
-                if block.height != expected:
-                    raise Damaged(f"block {expected} of shard {shard} is missing")
-                expected += 1
-                data = varint(len(block.header)) + block.header
-                writer.write(data)
-                content += len(data)
-                for payload in reader.payloads(block.height, block.payload):
-                    writer.write(payload)
-                    content += len(payload)
-                last_us = block.decoded().time_us
-                first_us = first_us or last_us
-                head = block.hash
+                written(varint(len(block.header)) + block.header)
+                payloads = map(written, reader.payloads(block.height, block.payload))
+                cursor.follow(block.header, chain.from_iterable(map(split_payload, payloads)))
+                first_us = first_us or cursor.time_us
                 if block.height % _BLOCKS_PER_STEP == 0:
                     self._watcher(Step(f"blocks of shard {shard}", block.height - first + 1, last - first + 1, "blocks"))
-            if expected != last + 1:
-                raise Damaged(f"block {expected} of shard {shard} is missing")
+            if cursor.height != last:
+                raise Damaged(f"block {cursor.height + 1} is missing")
             digest = writer.finish()
         except BaseException:
             writer.abandon()
             raise
         self._watcher(Step(f"blocks of shard {shard}", last - first + 1, last - first + 1, "blocks"))
         self._elements.append(
-            Element(path.name, BLOCKS, shard, first, last, first_us, last_us, previous, head.hex(), writer.size, digest, content)
-        )
+            Element(
+                path.name, BLOCKS, shard, first, last, first_us, cursor.time_us, previous, cursor.hash.hex(), writer.size, digest,
+                content, cursor.pruned_from_us, cursor.pruned_until_us,
+            )
+        )  # fmt: skip
 
 
-def summary_of(taken: Taken) -> str:
-    """Describe what a run added."""
-    size = sum(element.size for element in taken.elements)
-    blocks = sum(element.last - element.first + 1 for element in taken.elements if element.kind == BLOCKS)
-    copies = "a full copy and " if taken.kind == FULL else ""
-    return f"number {taken.number}: {copies}{blocks:,} blocks, {size:,} bytes; as of {shown_utc(taken.at_us)}"
+def _last_pruned(connection: apsw.Connection) -> tuple[int, int]:
+    """Return the height and time of the last block that has pruned changes, or zeros."""
+    found: tuple[int, int] = connection.execute("SELECT ifnull(max(height), 0), ifnull(max(until_us), 0) FROM fauna_pruned").get
+    return found
+
+
+def _pruned_period(connection: apsw.Connection) -> tuple[int, int]:
+    """Return the times of the first and last block that have pruned changes, or zeros."""
+    reader, (height, until_us) = BlockReader(connection), _last_pruned(connection)
+    for block in reader.blocks(1, height):
+        if any(change[0] == PRUNED for change in reader.changes(block)):
+            return block.decoded().time_us, until_us
+    return 0, 0

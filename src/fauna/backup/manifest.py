@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from fauna.backup.container import TEMPORARY
+from fauna.backup.directory_lock import must_be_local
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import Encryption, Key, Secret, new_key, open_key
 from fauna.clock import shown
@@ -37,6 +38,7 @@ class Element:
     previous, head     the hash before the first block, and the hash of the last
     size, sha256       the size and hash of the stored file
     content            the size in bytes before compression
+    pruned_from_us, pruned_until_us   the times of the first and last block that has pruned changes; 0 if none has
     """
 
     file: str
@@ -51,6 +53,8 @@ class Element:
     size: int
     sha256: str
     content: int
+    pruned_from_us: int = 0
+    pruned_until_us: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +116,19 @@ def shown_utc(time_us: int) -> str:
 # ── reading ──
 
 
+def problem_of_file(directory: Path, file: str, size: int) -> str:
+    """Return why a listed file is unusable, as far as its size tells, or ""."""
+    try:
+        return "" if (directory / file).stat().st_size == size else f"{file} has the wrong size"
+    except OSError as failed:
+        return f"{file}: {failed.strerror}"
+
+
+def presence(directory: Path) -> Callable[[Element], bool]:
+    """Return a test of whether a listed file is in the directory."""
+    return lambda element: not problem_of_file(directory, element.file, element.size)
+
+
 def exists(directory: Path) -> bool:
     return (directory / NAME).exists()
 
@@ -131,6 +148,7 @@ def read_sealed(
     directory: Path, secret: Secret | None, newest: int = FORMAT
 ) -> tuple[dict[str, Any], Encryption | None, Key | None]:
     """Read and authenticate a manifest of any kind, and return its JSON content, encryption and key."""
+    must_be_local(directory)
     path = directory / NAME
     try:
         if path.stat().st_size > _SIZE_MAX:
@@ -184,7 +202,7 @@ def _parsed(found: dict[str, Any], encryption: Encryption | None) -> Manifest:
     for each in found["taken"]:
         elements = []
         for element in each["elements"]:
-            values: dict[str, Any] = {name: kind(element[name]) for name, kind in names.items()}
+            values: dict[str, Any] = {name: kind(element[name]) for name, kind in names.items() if name in element}
             elements.append(Element(**values))
             name = Path(values["file"])
             if name.is_absolute() or ".." in name.parts:

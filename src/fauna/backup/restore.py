@@ -21,8 +21,9 @@ from fauna.access.secrets.shredded_keys import ShreddedKeys
 from fauna.backup import manifest as manifests
 from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
 from fauna.backup.errors import BackupError, Damaged
-from fauna.backup.manifest import BLOCKS, FULL, Element, Manifest, shown_utc
+from fauna.backup.manifest import BLOCKS, Element, Manifest, shown_utc
 from fauna.backup.progress import Step, Watcher, unwatched
+from fauna.backup.restorable import ShardFiles, Span, covers, restorable, shown_spans
 from fauna.backup.row_keys import restore_keys
 from fauna.backup.secrets import Key, Secret
 from fauna.catalog.sqlite import store
@@ -106,7 +107,12 @@ def restore(
     data = Path(os.path.abspath(target.data))
     manifest, key = manifests.read(source, secret)
     _must_be_free(data)
-    _check_time(manifest, until)
+    _check_block(manifest, until)
+    for shard in range(manifest.shards):
+        if not manifest.head(shard)[0]:
+            raise Damaged(f"'{source}': shard {shard} is missing from the backup")
+    if not isinstance(until, AtBlock):
+        _check_time(source, manifest, key, until.time_us if isinstance(until, AtTime) else manifest.newest_us)
     unfinished = staging_directory(data)
     _clear(unfinished)
     directory = open_directory(unfinished, target.key)
@@ -154,20 +160,40 @@ def _clear(unfinished: Path) -> None:
         raise BackupError(f"the restore's working directory '{unfinished}' already exists: move it elsewhere")
 
 
-def _check_time(manifest: Manifest, until: Until) -> None:
-    match until:
-        case AtTime(time_us):
-            if not manifest.oldest_us <= time_us <= manifest.newest_us:
-                raise BackupError(
-                    f"the backup covers {shown_utc(manifest.oldest_us)} to {shown_utc(manifest.newest_us)}: "
-                    f"{shown_utc(time_us)} is outside that range"
-                )
-        case AtBlock(shard, height):
-            if not 0 <= shard < manifest.shards:
-                raise BackupError(f"the backup has no shard {shard}: it contains shards 0 to {manifest.shards - 1}")
-            last = manifest.head(shard)[0]
-            if not 1 <= height <= last:
-                raise BackupError(f"the backup has no block {height} of shard {shard}: it contains blocks 1 to {last}")
+def _check_block(manifest: Manifest, until: Until) -> None:
+    if not isinstance(until, AtBlock):
+        return
+    if not 0 <= until.shard < manifest.shards:
+        raise BackupError(f"the backup has no shard {until.shard}: it contains shards 0 to {manifest.shards - 1}")
+    last = manifest.head(until.shard)[0]
+    if not 1 <= until.height <= last:
+        raise BackupError(f"the backup has no block {until.height} of shard {until.shard}: it contains blocks 1 to {last}")
+
+
+def _check_time(source: Path, manifest: Manifest, key: Key | None, time_us: int) -> None:
+    """Raise BackupError, with the cause and the periods that can be restored, unless the time is in one."""
+    if not manifest.oldest_us <= time_us <= manifest.newest_us:
+        raise BackupError(
+            f"the backup covers {Span(manifest.oldest_us, manifest.newest_us)}: {shown_utc(time_us)} is outside that range"
+        )
+    is_present = manifests.presence(source)
+    spans = restorable(manifest, is_present)
+    if covers(spans, time_us, time_us):
+        return
+    refusal = f"{shown_utc(time_us)} cannot be restored. The backup can restore {shown_spans(spans)}"
+    if covers(restorable(manifest, lambda element: True), time_us, time_us):
+        lacking = next(each for run in manifest.taken for each in run.elements if not is_present(each))
+        try:
+            with opened(source, lacking, manifest.database, key):
+                raise Damaged(f"'{source / lacking.file}' has the wrong size")
+        except BackupError as problem:
+            raise Damaged(f"{problem}, so {refusal}") from None
+    for shard in range(manifest.shards):
+        files = ShardFiles(manifest, shard, lambda element: True)
+        for height in [each.first - 1 for each in manifest.elements(BLOCKS, shard) if each.first > 1]:
+            if files.holding(height) is None:
+                raise Damaged(f"block {height} of shard {shard} is missing from the backup, so {refusal}")
+    raise BackupError(f"retention removed changes before they were backed up, so {refusal}")
 
 
 class _RestoreRun:
@@ -177,13 +203,11 @@ class _RestoreRun:
         self._key = key
         self._directory = directory
         self._watcher = watcher
+        self._files = [ShardFiles(manifest, shard, manifests.presence(source)) for shard in range(manifest.shards)]
         self._changes = 0
         self._prepared = 0
 
     def run(self, until: Until) -> Restored:
-        for shard in range(self._manifest.shards):
-            if not self._manifest.head(shard)[0]:
-                raise Damaged(f"'{self._source}': shard {shard} is missing from the backup")
         time_us = self._time(until)
         heights = [self._shard(shard, time_us) for shard in range(self._manifest.shards)]
         for shard, height in enumerate(heights):
@@ -212,12 +236,14 @@ class _RestoreRun:
             case AtTime(time_us):
                 return time_us
             case AtBlock(shard, height):
-                return self._time_of(shard, height)
+                time_us = self._time_of(shard, height)
+                _check_time(self._source, self._manifest, self._key, time_us)
+                return time_us
             case Latest():
                 return self._manifest.newest_us
 
     def _time_of(self, shard: int, height: int) -> int:
-        found = self._source_of(shard, height)
+        found = self._files[shard].holding(height)
         if found is not None:
             for encoded, _ in self._blocks(found, height):
                 return decode_header(encoded).time_us
@@ -228,7 +254,7 @@ class _RestoreRun:
     def _shard(self, number: int, time_us: int) -> int:
         """Restore a shard and return the height of its latest block, or 0 if it had none."""
         path = self._directory.shard_file(number)
-        copies = [each for each in self._manifest.elements(FULL, number) if each.last_us <= time_us]
+        copies = [each for each in self._files[number].copies if each.last_us <= time_us]
         if copies:
             self._unpack(copies[-1], path)
             self._prepared += copying.drop_transient_state(path)
@@ -263,11 +289,9 @@ class _RestoreRun:
         replay = Replay(shard)
         newest = self._manifest.head(shard.number)[0]
         while shard.height < newest:
-            element = self._source_of(shard.number, shard.height + 1)
-            if element is None:
-                raise Damaged(f"block {shard.height + 1} of shard {shard.number} is missing from the backup")
-            if element.first_us > time_us:
-                return
+            element = self._files[shard.number].holding(shard.height + 1)
+            if element is None or element.first_us > time_us:
+                return  # `_check_time` has shown that a missing block is later
             self._apply_until(replay, shard, element, time_us, newest)
             if shard.height < element.last:
                 return
@@ -288,11 +312,6 @@ class _RestoreRun:
         self._watcher(Step(f"applying blocks to shard {shard.number}", shard.height - begins, newest - begins, "blocks"))
 
     # -- locating blocks
-
-    def _source_of(self, shard: int, height: int) -> Element | None:
-        """Return a file that contains the block: a block file if possible, otherwise a copy."""
-        elements = (*self._manifest.elements(BLOCKS, shard), *self._manifest.elements(FULL, shard))
-        return next((each for each in elements if each.first <= height <= each.last), None)
 
     def _blocks(self, element: Element, first: int) -> Iterator[tuple[bytes, Callable[[], Iterable[bytes]]]]:
         """Yield encoded headers with their changes, from height `first` to the end of the file."""

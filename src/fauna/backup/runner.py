@@ -8,15 +8,17 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol
 
-from fauna.backup.create import OpenDatabase, take
+from fauna.backup.create import Completed, OpenDatabase, take
+from fauna.backup.directory_lock import must_be_local
 from fauna.backup.errors import BackupError, Stopped
 from fauna.backup.manifest import BLOCKS, shown_utc
 from fauna.backup.progress import Step, Watcher, stopping
+from fauna.backup.restorable import Span, shown_spans
 from fauna.backup.secrets import Secret
 from fauna.errors import FaunaError
 
@@ -36,6 +38,7 @@ class Progress:
     what, done, total, unit            the current step
     number, at, files, blocks, bytes   what the backup added, once it is done
     problem                            the reason for a failure, or what a completed backup lacks
+    restorable                         the periods that the completed backup can restore
     """
 
     state: str = NONE
@@ -51,6 +54,7 @@ class Progress:
     bytes: int = 0
     seconds: float = 0.0
     problem: str = ""
+    restorable: str = ""
 
 
 class Added(NamedTuple):
@@ -61,7 +65,22 @@ class Added(NamedTuple):
     files: int
     blocks: int
     bytes: int
-    warning: str = ""
+    warning: str
+    restorable: Sequence[Span]
+
+    @classmethod
+    def of(cls, run: Completed) -> Added:
+        taken = run.taken
+        blocks = sum(each.last - each.first + 1 for each in taken.elements if each.kind == BLOCKS)
+        size = sum(each.size for each in taken.elements)
+        return cls(taken.number, taken.at_us, len(taken.elements), blocks, size, run.warning, run.restorable)
+
+    def ending(self, progress: Progress, target: Path) -> Progress:
+        """Return the progress of the run once it is done."""
+        return replace(
+            progress, state=DONE, target=str(target), number=self.number, at=shown_utc(self.at_us), files=self.files,
+            blocks=self.blocks, bytes=self.bytes, problem=self.warning, restorable=shown_spans(self.restorable),
+        )  # fmt: skip
 
 
 class Subject(Protocol):
@@ -82,9 +101,7 @@ class _Database:
         self._archived: dict[tuple[int, ...], Added] = {}  # the latest scheduled run, by the heights before it
 
     def take(self, target: Path, secret: Secret | None, watcher: Watcher, *, full: bool, scheduled: bool) -> Added:
-        heights, taken = self._heights(), take(self._source, target, secret, full=full, watcher=watcher)
-        blocks = sum(each.last - each.first + 1 for each in taken.elements if each.kind == BLOCKS)
-        added = Added(taken.number, taken.at_us, len(taken.elements), blocks, sum(each.size for each in taken.elements))
+        heights, added = self._heights(), Added.of(take(self._source, target, secret, full=full, watcher=watcher))
         if scheduled:
             self._archived = {heights: added}
         return added
@@ -114,14 +131,18 @@ class _SharedProgress:
         self._progress = replace(self.now(), state=state, problem=problem)
 
     def complete(self, target: Path, added: Added) -> None:
-        self._progress = replace(
-            self.now(), state=DONE, target=str(target), number=added.number, at=shown_utc(added.at_us), files=added.files,
-            blocks=added.blocks, bytes=added.bytes, problem=added.warning,
-        )  # fmt: skip
+        self._progress = added.ending(self.now(), target)
 
     def now(self) -> Progress:
         progress = self._progress
         return replace(progress, seconds=time.monotonic() - self._began) if progress.state == RUNNING else progress
+
+
+def must_be_on_server(target: Path) -> None:
+    """Raise BackupError unless a client's path names one directory of this machine."""
+    must_be_local(target)
+    if not target.is_absolute():
+        raise BackupError(f"'{target}' is relative: give an absolute path on the server's disk, beginning with /")
 
 
 class Backups:
@@ -143,8 +164,7 @@ class Backups:
 
     def start(self, target: Path, secret: Secret | None, *, full: bool) -> None:
         """Start a backup; raise BackupError if a requested one is running or the path is invalid."""
-        if not target.is_absolute():
-            raise BackupError(f"'{target}' is relative: give an absolute path on the server's disk, beginning with /")
+        must_be_on_server(target)
         with self._lock:
             if self._asked is not None and self._asked.is_alive():
                 raise BackupError(f"a backup to '{self._shared_progress.now().target}' is already running")
@@ -170,7 +190,8 @@ class Backups:
         return self._archive_progress.now()
 
     def archive(self, target: Path, interval_s: float, secret: Secret | None) -> None:
-        """Start adding to a backup every `interval_s` seconds, if anything has been committed."""
+        """Start adding to a backup every `interval_s` seconds, if anything has been committed. Raise BackupError for a URL."""
+        must_be_local(target)
         self._archiver = threading.Thread(
             target=self._archive, args=(target, interval_s, secret), name="fauna-archiver", daemon=True
         )

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -10,13 +11,14 @@ import apsw
 
 from fauna.backup import manifest as manifests
 from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
+from fauna.backup.chain_cursor import ChainCursor
 from fauna.backup.errors import Damaged
 from fauna.backup.manifest import BLOCKS, FULL, KEYS, Element, Manifest
 from fauna.backup.progress import Step, Watcher, unwatched
+from fauna.backup.restorable import Span, restorable
 from fauna.backup.row_keys import check_keys
 from fauna.backup.secrets import Key, Secret
-from fauna.chain.encoding import PRUNED, Header, Malformed, block_hash, decode_change, decode_header, genesis
-from fauna.chain.merkle import Frontier, leaf_hash
+from fauna.chain.encoding import Header, Malformed, genesis
 from fauna.encryption import keyring
 from fauna.shard.sealed_images import remove_image, write_image
 from fauna.shard.sqlite.chain.blocks import BlockReader
@@ -38,6 +40,7 @@ class Verified:
     changes: int = 0
     oldest_us: int = 0
     newest_us: int = 0
+    restorable: list[Span] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
 
 
@@ -60,32 +63,10 @@ def verify(
         for shard in range(manifest.shards):
             verifying.shard(shard)
         verifying.keys()
+    intact = verifying.intact
+    runs = [replace(run, elements=tuple([intact.get(each.file, each) for each in run.elements])) for run in manifest.taken]
+    found.restorable = restorable(replace(manifest, taken=tuple(runs)), lambda element: element.file in intact)
     return found
-
-
-class _Link:
-    """A cursor that checks a chain block by block."""
-
-    def __init__(self, shard: int, height: int, hash_: bytes, time_us: int = 0) -> None:
-        self.shard = shard
-        self.height = height
-        self.hash = hash_
-        self.time_us = time_us
-
-    def follow(self, encoded: bytes) -> Header:
-        """Advance to the next block; raise Damaged, saying what was expected, if it does not follow."""
-        header = decode_header(encoded)
-        name = f"shard {self.shard}, block {header.height}"
-        if header.shard != self.shard:
-            raise Damaged(f"{name}: the block belongs to shard {header.shard}")
-        if header.height != self.height + 1:
-            raise Damaged(f"{name}: expected block {self.height + 1}")
-        if header.previous != self.hash:
-            raise Damaged(f"{name}: expected the previous block's hash to be {self.hash.hex()}, found {header.previous.hex()}")
-        if header.time_us <= self.time_us:
-            raise Damaged(f"{name}: the block's time is not later than that of the previous block")
-        self.height, self.hash, self.time_us = header.height, block_hash(encoded), header.time_us
-        return header
 
 
 class _VerifyRun:
@@ -102,6 +83,7 @@ class _VerifyRun:
         self._found = found
         self._total = sum(element.size for taken in manifest.taken for element in taken.elements)
         self._done = 0
+        self.intact: dict[str, Element] = {}  # by file, with what its blocks show
 
     def shard(self, shard: int) -> None:
         blocks = list(self._manifest.elements(BLOCKS, shard))
@@ -130,6 +112,7 @@ class _VerifyRun:
             self._found.files += 1
             try:
                 check_keys(self._source, element, self._manifest, self._key)
+                self.intact[element.file] = element
             except Damaged as problem:
                 self._problem(str(problem))
 
@@ -153,15 +136,11 @@ class _VerifyRun:
     # -- files
 
     def _blocks(self, element: Element) -> None:
-        link = _Link(element.shard, element.first - 1, bytes.fromhex(element.previous), element.first_us - 1)
+        link = ChainCursor(element.shard, element.first - 1, bytes.fromhex(element.previous), element.first_us - 1)
         with opened(self._source, element, self._manifest.database, self._key) as reader:
             try:
                 for block in stored_blocks(reader):
-                    header = link.follow(block.encoded)
-                    frontier = Frontier()
-                    for change in block.changes():
-                        self._leaf(frontier, change)
-                    self._count(header, frontier)
+                    header = self._follow(link, block.encoded, block.changes())
                     if header.height % _CHECK_EVERY == 0:
                         self._watcher(Step("verifying", self._done + reader.size, self._total))
             finally:
@@ -203,18 +182,14 @@ class _VerifyRun:
             handle.close()
 
     def _chain(self, reader: BlockReader, element: Element, known: dict[int, str]) -> None:
-        link = _Link(element.shard, element.first - 1, bytes.fromhex(element.previous))
+        link = ChainCursor(element.shard, element.first - 1, bytes.fromhex(element.previous))
         if element.first == 1 and link.hash != genesis(self._manifest.database, element.shard):
             raise Damaged(f"the chain of shard {element.shard} does not belong to database {self._manifest.database}")
         for block in reader.blocks(element.first, element.last):
             try:
-                header = link.follow(block.header)
-                frontier = Frontier()
-                for change in reader.changes(block):
-                    self._leaf(frontier, change)
+                header = self._follow(link, block.header, reader.changes(block))
             except Malformed as problem:
                 raise Damaged(f"shard {element.shard}, block {block.height}: {problem}") from None
-            self._count(header, frontier)
             expected = known.get(header.height)
             if expected is not None and link.hash.hex() != expected:
                 raise Damaged(f"shard {element.shard}, block {header.height}: expected hash {expected}, found {link.hash.hex()}")
@@ -224,23 +199,16 @@ class _VerifyRun:
 
     # -- blocks
 
-    def _leaf(self, frontier: Frontier, change: bytes) -> None:
-        if change[:1] == bytes([PRUNED]):
-            frontier.add(decode_change(change).leaf)
-        else:
-            frontier.add(leaf_hash(change))
-
-    def _count(self, header: Header, frontier: Frontier) -> None:
-        if frontier.size != header.changes or frontier.root() != header.root:
-            raise Damaged(
-                f"shard {header.shard}, block {header.height}: the block's changes do not match the hash that it was sealed with"
-            )
+    def _follow(self, link: ChainCursor, encoded: bytes, changes: Iterable[bytes]) -> Header:
+        header = link.follow(encoded, changes)
         self._found.blocks += 1
         self._found.changes += header.changes
+        return header
 
-    def _check_end(self, link: _Link, element: Element) -> None:
+    def _check_end(self, link: ChainCursor, element: Element) -> None:
         if link.height != element.last or link.hash.hex() != element.head:
             raise Damaged(
                 f"the file ends with block {link.height} of shard {element.shard} (hash {link.hash.hex()}); "
                 f"expected block {element.last} (hash {element.head})"
             )
+        self.intact[element.file] = replace(element, pruned_from_us=link.pruned_from_us, pruned_until_us=link.pruned_until_us)

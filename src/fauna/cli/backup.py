@@ -28,19 +28,21 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
+from fauna.backup.directory_lock import must_be_local
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
-from fauna.backup.runner import DONE, RUNNING
+from fauna.backup.restorable import shown_spans
+from fauna.backup.runner import DONE, RUNNING, Added
+from fauna.backup.runner import Progress as RunProgress
 from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher, secret_files, warn
 from fauna.cli.sql import add_connection, connector
-from fauna.errors import FaunaError, SqlError
+from fauna.errors import FaunaError
 from fauna.link.interface import Link
 from fauna.progress import Progress, shown_bytes
 from fauna.settings import Settings, with_key
 
 _POLL_S: Final = 0.1
-_NOT_SUPPORTED: Final = 1235  # returned by a query node of an earlier release
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -91,6 +93,7 @@ def run(args: argparse.Namespace) -> int:
         source = Path(args.what[1])
         return cluster_backup.verify(args, source) if is_of_cluster(source) else _verify(args, source)
     target = Path(args.what[0])
+    must_be_local(target)
     is_cluster = cluster_backup.is_cluster(args)
     if not is_cluster and args.data is None:
         return _of_server(args, target)
@@ -114,16 +117,11 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
     settings = with_key(args.data, vars(args))
     instance = open_stopped(settings) if is_ledger(args.data) else Instance.open(args.data, settings)
     try:
-        taken = take(instance.backups.source, target, secret, full=args.full, watcher=progress_watcher(progress))
+        completed = take(instance.backups.source, target, secret, full=args.full, watcher=progress_watcher(progress))
     finally:
         progress.end()
         instance.close()
-    blocks = sum(each.last - each.first + 1 for each in taken.elements if each.kind == "blocks")
-    found = {
-        "state": DONE, "target": str(target.absolute()), "number": taken.number, "at": shown_utc(taken.at_us),
-        "files": len(taken.elements), "blocks": blocks, "bytes": sum(each.size for each in taken.elements),
-    }  # fmt: skip
-    _print(found, args.json)
+    _print(asdict(Added.of(completed).ending(RunProgress(), target.absolute())), args.json)
     return 0
 
 
@@ -135,14 +133,7 @@ def _of_server(args: argparse.Namespace, target: Path) -> int:
     link = connector(args, ask=sys.stdin.isatty(), existing=True)()
     progress = Progress("backup", quiet=args.json)
     try:
-        try:
-            _call(link, "CALL fauna.backup(%s, %s, %s, %s)", (directory, int(args.full), passphrase_file, key_file))
-        except SqlError as refused:
-            if refused.errno != _NOT_SUPPORTED:
-                raise
-            raise BackupError(
-                f"{refused.message}: specify the cluster with --data, or with --cluster and --certificates"
-            ) from None
+        _call(link, "CALL fauna.backup(%s, %s, %s, %s)", (directory, int(args.full), passphrase_file, key_file))
         warn([row[2] for row in link.run("SHOW WARNINGS").rows])
         found = _call(link, "CALL fauna.backup_status()")
         while found["state"] == RUNNING:
@@ -159,7 +150,6 @@ def _of_server(args: argparse.Namespace, target: Path) -> int:
         if args.json:
             print(json.dumps(found, indent=1))
         raise BackupError(str(found["problem"]))
-    warn(filter(None, [found["problem"]]))
     _print(found, args.json, where=" on the server's disk")
     return 0
 
@@ -172,6 +162,7 @@ def _call(link: Link, sql: str, values: tuple[Any, ...] | None = None) -> dict[s
 
 
 def _print(found: dict[str, Any], as_json: bool, where: str = "") -> None:
+    warn(filter(None, [found["problem"]]))
     if as_json:
         print(json.dumps(found, indent=1))
         return
@@ -180,6 +171,7 @@ def _print(found: dict[str, Any], as_json: bool, where: str = "") -> None:
         f"{found['target']}{where}: backup {found['number']}, {found['files']} files, {blocks}"
         f"{shown_bytes(found['bytes'])}; as of {found['at']}"
     )
+    print(f"restorable: {found['restorable']}")
 
 
 # ── verifying ──
@@ -210,6 +202,7 @@ def _verify(args: argparse.Namespace, source: Path) -> int:
             f"{found.files} files, {shown_bytes(found.bytes)}, {found.blocks:,} blocks, {found.changes:,} row changes, "
             f"from {shown_utc(found.oldest_us)} to {shown_utc(found.newest_us)}"
         )
+        print(f"restorable: {shown_spans(found.restorable)}")
     print(f"{len(found.problems)} problems" if found.problems else "no problems found")
     return 1 if found.problems else 0
 

@@ -11,8 +11,10 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 from fauna.backup.cluster.manifest import CHANGES, GroupBackup, Taken
+from fauna.backup.cluster.periods import restorable
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
+from fauna.backup.restorable import shown_spans
 from fauna.cli.backup_options import given_secret, progress_watcher, warn
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import client_context
@@ -42,14 +44,15 @@ def take(args: argparse.Namespace, target: Path) -> int:
             progress.end()
             peers.close()
     warn(filter(None, [writer.saved.warning]))
-    taken = _summary(added)
+    taken, spans = _summary(added), shown_spans(restorable(writer.saved, target))
     taken = replace(taken, files=(*taken.files, *[file for history in added.histories for file in history.files]))
     if args.json:
-        print(json.dumps({"state": "done", "target": str(target.absolute()), **_shown(taken)}, indent=1))
+        print(json.dumps({"state": "done", "target": str(target.absolute()), **_shown(taken), "restorable": spans}, indent=1))
         return 0
     what = "incremental" if all(run.kind == CHANGES for run in added.taken) else "full copy"
     size, at = shown_bytes(sum(file.size for file in taken.files)), shown_utc(taken.at_us)
     print(f"{target.absolute()}: backup {taken.number}, {what}, {size} from {taken.node}; as of {at}")
+    print(f"restorable: {spans}")
     return 0
 
 

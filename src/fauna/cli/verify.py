@@ -58,7 +58,7 @@ def run(args: argparse.Namespace) -> int:
         report = verify(
             directory,
             configure_connection,
-            Request(args.table, witnessed.heights(kept)),
+            Request((args.table,) if args.table else (), witnessed.heights(kept)),
             processes=args.processes,
             on_progress=progress,
         )

@@ -118,7 +118,7 @@ def _coordinator_file(scope: Scope) -> CoordinatorFile:
 
 def check_decisions(scope: Scope, shards: Mapping[int, ShardResults]) -> None:
     """Check the coordinator file, and that its decisions agree with the shards."""
-    if scope.only is not None:
+    if scope.only is not None or scope.shards_only:
         return
     file = _coordinator_file(scope)
     for what in file.problems():

@@ -90,5 +90,5 @@ def check_objects(scope: Scope, shard: ShardResults) -> None:
             return
         expected = schema_objects.kept(connection.execute(schema_objects.OBJECTS))
     for table, what in schema_objects.differences(expected, schema_objects.kept(found)):
-        if scope.only in (None, table):
+        if scope.covers(table):
             scope.find(shard.number, what, table=scope.names.table(table))

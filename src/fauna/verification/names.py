@@ -20,6 +20,7 @@ _SECRET: Final = frozenset({"accounts"})  # tables whose values are never shown
 class Names:
     def __init__(self, catalog: Catalog | None) -> None:
         self._tables: dict[str, Table] = {table.physical: table for table in catalog.tables()} if catalog is not None else {}
+        self._physical = {self.table(name): name for name in self._tables}
 
     def table(self, name: str) -> str:
         """Return database.table, or the physical name if the table has no SQL name."""
@@ -28,7 +29,7 @@ class Names:
 
     def physical(self, label: str) -> str | None:
         """Return the physical name for a name that `table` returns."""
-        return next((name for name in self._tables if self.table(name) == label), None)
+        return self._physical.get(label)
 
     def column(self, table: str, name: str) -> str:
         found = self._tables.get(table)

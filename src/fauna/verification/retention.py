@@ -20,7 +20,7 @@ def check_retention(scope: Scope, shards: Mapping[int, ShardResults], now_us: in
     now_us = max(SystemClock().utc_us() if now_us is None else now_us, latest_us)
     for shard in shards.values():
         for table, sums in sorted(shard.chain.states[shard.height].tables.items()):
-            if not sums.pruned_all or scope.only not in (None, table):
+            if not sums.pruned_all or not scope.covers(table):
                 continue
             _note_pruned(scope, shard, table, sums)
             if not pruned.number_of(table):
@@ -59,7 +59,7 @@ def _record_differences(
     names = {name for name, sums in tables.items() if sums.pruned_all and pruned.number_of(name)} | recorded.keys()
     return [
         (name, sums.pruned_height, what)
-        for name in sorted(names) if scope.only in (None, name)
+        for name in sorted(names) if scope.covers(name)
         for sums in [tables.get(name, NOTHING)]
         for what in pruned.differences(recorded.get(name), sums, height)
     ]  # fmt: skip

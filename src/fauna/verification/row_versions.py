@@ -50,7 +50,7 @@ def check_row_versions(scope: Scope, shard: ShardResults) -> None:
             differ.append(table)
     if differ:
         _report_versions(scope, shard, differ)
-    _check_pruned(scope, shard)
+    check_pruned(scope, shard)
 
 
 def _check_schema(scope: Scope, shard: ShardResults) -> None:
@@ -89,15 +89,17 @@ def _schema_differences(scope: Scope, shard: ShardResults, height: int, answer: 
     return problems
 
 
-def _check_pruned(scope: Scope, shard: ShardResults) -> None:
+def check_pruned(scope: Scope, shard: ShardResults) -> None:
     """Check tables with pruned changes: their later row versions against the chain, and their rows against the versions."""
     seen = shard.seen[0].versions
     assert seen is not None
+    if seen[0] not in shard.chain.states:
+        return
     lost = _lost(scope, shard)
     for table, sums in shard.chain.states[seen[0]].tables.items():
         # Pruning stopped in the middle of a block or is still running, so the chain is not complete from any single moment.
         partly = 0 < sums.whole_height <= sums.pruned_height
-        if not sums.pruned_all or table in lost or partly or scope.only not in (None, table):
+        if not sums.pruned_all or table in lost or partly or not scope.covers(table):
             continue
         names = version_tables(table, shard.seen[0].version_tables)
         answer = scope.own.scan_kept_versions(shard.number, table, names, sums.pruned_us)

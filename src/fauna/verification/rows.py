@@ -34,7 +34,7 @@ def _missing(scope: Scope, shard: ShardResults) -> list[str]:
     state = shard.chain.states[shard.height]
     return [
         name for name, sums in state.tables.items()
-        if sums.alive and not sums.pruned and name not in shard.rows and scope.only in (None, name)
+        if sums.alive and not sums.pruned and name not in shard.rows and scope.covers(name)
     ]  # fmt: skip
 
 

@@ -20,7 +20,8 @@ class Scope:
 
     own            this process's worker, which reads names, definitions and the individual rows that differ
     names          the SQL names of the tables
-    only           the physical name of the only table to check; None for all
+    only           the physical names of the tables to check; None for all
+    shards_only    see `verify.Request`
     has_one_shard  the database has never had more than one shard
     """
 
@@ -28,10 +29,14 @@ class Scope:
     setup: Setup
     own: Worker
     names: Names
-    only: str | None
+    only: frozenset[str] | None
+    shards_only: bool
     has_one_shard: bool
     report: Report
     stop: Stop
+
+    def covers(self, table: str) -> bool:
+        return self.only is None or table in self.only
 
     def find(self, shard: int, what: str, **where: Any) -> None:
         """Add a finding. The arguments are the fields of `Finding`."""

@@ -58,7 +58,7 @@ def take(scope: Scope, shard: ShardResults, task: Task, answer: Any) -> None:
     elif name in ("check_structure", "check_indexes"):
         for line in answer:
             what = "row versions: " if arguments[1] else ""
-            table = scope.names.table(_table_of_index(arguments[2])) if name == "check_indexes" else _table_in(scope, line)
+            table = scope.names.table(_table_of_index(arguments[2])) if arguments[2] else _table_in(scope, line)
             scope.find(number, f"{what}the file's structure is damaged: {line}", table=table)
     elif name == "check_subtrees":
         for line in answer:

@@ -8,6 +8,7 @@ from typing import Final
 from fauna.shard.sqlite.full_text import is_index
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.verification import schema_objects
+from fauna.verification.scope import Scope
 from fauna.verification.shard_findings import ShardResults
 from fauna.verification.work import version_tables
 from fauna.verification.worker_pool import Task
@@ -17,36 +18,38 @@ _RANGE_MIN: Final = 64
 _UNSEALED: Final = EngineSettings().unsealed
 
 
-def tasks(shard: ShardResults, only: str | None, processes: int) -> Iterator[Task]:
-    """Yield the tasks for `processes` workers. `only` is the only table to check, or None for all."""
+def tasks(scope: Scope, shard: ShardResults, processes: int) -> Iterator[Task]:
+    """Yield the tasks for `processes` workers."""
     number = shard.number
     yield "read_engine", (number,)
-    tables = sorted({name for opened in shard.seen for name in opened.tables if _is_sealed(name)})
-    yield "check_structure", (number, False)
+    present = sorted({name for opened in shard.seen for name in opened.tables if scope.covers(name)})
+    for name in [""] if scope.only is None else present:
+        yield "check_structure", (number, False, name)
     if shard.has_versions:
-        known = sorted({name for opened in shard.seen for name in opened.version_tables})
-        yield "check_structure", (number, True)
         yield "read_versions_objects", (number,)
-        for name in sorted({_versions_of(name) for name in known} - {""}):
-            if only is None or name == only:
-                of_table = version_tables(name, known)
-                yield "scan_versions", (number, name, of_table)
-                for each in of_table:
-                    yield "check_indexes", (number, True, each)
-        if only is None:
-            yield "check_subtrees", (number,)
-            for name in known:
-                if not _versions_of(name):
-                    yield "check_indexes", (number, True, name)
-    for name in tables:
-        if only is None or name == only:
+        if not scope.shards_only:
+            yield from _of_row_versions(scope, shard)
+    for name in present:
+        if _is_sealed(name):
             yield "scan_rows", (number, name)
-            yield "check_indexes", (number, False, name)
-    if only is None:
-        for name in sorted({name for opened in shard.seen for name in opened.tables} - set(tables)):
-            yield "check_indexes", (number, False, name)
+        yield "check_indexes", (number, False, name)
     for first, last in _ranges(shard, processes):
         yield "fold_blocks", (number, first, last)
+
+
+def _of_row_versions(scope: Scope, shard: ShardResults) -> Iterator[Task]:
+    number, known = shard.number, sorted({name for opened in shard.seen for name in opened.version_tables})
+    yield "check_structure", (number, True, "")
+    for name in filter(scope.covers, sorted({_versions_of(name) for name in known} - {""})):
+        of_table = version_tables(name, known)
+        yield "scan_versions", (number, name, of_table)
+        for each in of_table:
+            yield "check_indexes", (number, True, each)
+    if scope.only is None:
+        yield "check_subtrees", (number,)
+        for name in known:
+            if not _versions_of(name):
+                yield "check_indexes", (number, True, name)
 
 
 def _is_sealed(table: str) -> bool:

@@ -22,7 +22,7 @@ from fauna.verification.files import hold_offline, log_of, shard_files
 from fauna.verification.findings import CannotVerify, Finding, ProgressCallback, Report, Stop, Stopped, never
 from fauna.verification.names import Names, read_catalog
 from fauna.verification.retention import check_retention
-from fauna.verification.row_versions import check_row_versions
+from fauna.verification.row_versions import check_pruned, check_row_versions
 from fauna.verification.rows import check_rows
 from fauna.verification.scope import Scope
 from fauna.verification.shard_findings import ShardResults, take
@@ -37,15 +37,17 @@ _IN_PROCESS_BYTES_MAX: Final = 8 << 20
 class Request:
     """The options of a verification.
 
-    table      database.table: check only this table's rows and the chains that they depend on
-    roots_at   by shard, the heights whose Merkle roots go into `Report.roots`. A checkpoint's root must equal the root at its
-               height, or the chain was rewritten
-    now_us     the time for the retention check, in microseconds since 1970; None for the system time
+    tables       each as database.table: check only these tables' rows and the chains that they depend on
+    roots_at     by shard, the heights whose Merkle roots go into `Report.roots`. A checkpoint's root must equal the root at its
+                 height, or the chain was rewritten
+    now_us       the time for the retention check, in microseconds since 1970; None for the system time
+    shards_only  look only for damage in the shards' files. Row versions then serve only to check rows whose changes are pruned
     """
 
-    table: str = ""
+    tables: tuple[str, ...] = ()
     roots_at: Mapping[int, Iterable[int]] = field(default_factory=dict)
     now_us: int | None = None
+    shards_only: bool = False
 
 
 EVERYTHING: Final = Request()
@@ -114,7 +116,8 @@ class _Verification:
             for shard in usable.values():
                 self._conclude(scope, shard)
             check_across(scope, usable)
-            check_retention(scope, usable, self._request.now_us)
+            if not scope.shards_only:
+                check_retention(scope, usable, self._request.now_us)
             check_decisions(scope, usable)
         self._report.shards = [shard.report for shard in shards]
         self._report_progress(1.0, "done")
@@ -136,11 +139,11 @@ class _Verification:
             catalog = read_catalog(self._own.connections(0)[0])
             if catalog is None and "catalog_entries" in own[0].tables:
                 self._report.add(Finding(0, "the catalog cannot be read", table="catalog_entries"))
-        names, only = Names(catalog), None
-        if self._request.table:
-            only = names.physical(self._request.table)
-            if only is None:
-                raise CannotVerify(f"there is no table {self._request.table}")
+        names, only = Names(catalog), set[str]()
+        for table in self._request.tables:
+            if (physical := names.physical(table)) is None:
+                raise CannotVerify(f"there is no table {table}")
+            only.add(physical)
         slots = catalog.slots if catalog is not None else ONE_SHARD
         for number in range(1, slots.shards):
             if number not in self._files:
@@ -151,7 +154,10 @@ class _Verification:
             )
             del self._files[number]
         has_one_shard = catalog is not None and slots.shards == 1
-        return Scope(self._directory, self._setup, self._own, names, only, has_one_shard, self._report, self._stop)
+        return Scope(
+            self._directory, self._setup, self._own, names, frozenset(only) or None, self._request.shards_only, has_one_shard,
+            self._report, self._stop,
+        )  # fmt: skip
 
     def _is_usable(self, scope: Scope, shard: ShardResults) -> bool:
         for opened in shard.seen:
@@ -160,7 +166,9 @@ class _Verification:
                     raise CannotVerify(f"'{self._files[shard.number]}' cannot be opened: {opened.problem}")
                 scope.find(shard.number, f"the file cannot be read: {opened.problem}")
                 return False
-        for problem in sorted({opened.versions_problem for opened in shard.seen if opened.versions_problem}):
+        for problem in sorted(
+            {opened.versions_problem for opened in shard.seen if opened.versions_problem and not scope.shards_only}
+        ):
             scope.find(shard.number, f"the row versions cannot be read: {problem}")
         shard.report.height = shard.height
         return True
@@ -177,7 +185,7 @@ class _Verification:
     # -- reading and comparing
 
     def _read(self, scope: Scope, shards: Mapping[int, ShardResults], pool: WorkerPool) -> None:
-        todo = [task for shard in shards.values() for task in tasks(shard, scope.only, self._processes)]
+        todo = [task for shard in shards.values() for task in tasks(scope, shard, self._processes)]
         whole = sum(weight(task) for task in todo) or 1.0
         done = 0.0
         for task, answer in pool.run(todo):
@@ -195,4 +203,4 @@ class _Verification:
         check_objects(scope, shard)
         check_rows(scope, shard)
         if shard.has_versions:
-            check_row_versions(scope, shard)
+            (check_pruned if scope.shards_only else check_row_versions)(scope, shard)

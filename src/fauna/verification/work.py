@@ -36,6 +36,7 @@ from fauna.verification.sums import Hashes, P, TableSums, add_kept_versions, add
 _BLOCKS: Final = "SELECT height, header, payload, hash FROM fauna_blocks WHERE height BETWEEN ?1 AND ?2 ORDER BY height"
 _SUBTREE: Final = "SELECT hash FROM fauna_subtrees WHERE level = ?1 AND place = ?2"
 _MESSAGES_MAX: Final = 50
+_TREE: Final = re.compile(r"^Tree (\d+)")  # SQLite names a table or index by its root page
 _OF_VERSIONS: Final = re.compile(r"h(\d+)_\d+", re.ASCII)
 
 
@@ -280,12 +281,17 @@ class Worker:
 
     # -- the rest
 
-    def check_structure(self, number: int, versions: bool) -> list[str]:
-        """Return the problems that SQLite finds in the pages of a file."""
+    def check_structure(self, number: int, versions: bool, table: str) -> list[str]:
+        """Return the problems that SQLite finds in the pages of a table and its indexes, or of the whole file."""
+        connection = self._file(number, versions)
 
         def messages() -> Iterator[str]:
-            for (line,) in self._file(number, versions).execute(f"PRAGMA quick_check({_MESSAGES_MAX})"):
-                yield str(line)
+            if table and not _has(connection, table):
+                return
+            roots = {str(root): str(name) for root, name in connection.execute("SELECT rootpage, name FROM sqlite_schema")}
+            for (text,) in connection.execute(f"PRAGMA quick_check({table or _MESSAGES_MAX})"):
+                for line in str(text).removeprefix("*** in database main ***\n").splitlines():
+                    yield _TREE.sub(lambda found: roots.get(found[1], found[0]), line)
 
         return _lines(messages())
 

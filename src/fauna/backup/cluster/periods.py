@@ -1,11 +1,14 @@
-"""A cluster backup as its user sees it: one period for each time that it was added to, over all shards. Pure."""
+"""A cluster backup as its user sees it: one period for each time that it was added to, over all shards."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 from typing import NamedTuple
 
 from fauna.backup.cluster.manifest import CHANGES, FULL, File, GroupBackup, Taken
+from fauna.backup.manifest import problem_of_file
+from fauna.backup.restorable import Span, merged
 from fauna.cluster.failover.gtid import position_of
 
 
@@ -27,6 +30,18 @@ def periods(backup: GroupBackup) -> list[Period]:
     return [
         each._replace(files=each.files + added.get(each.number, ())) for each in (*_of_one_shard(backup), *_of_points(backup))
     ]
+
+
+def restorable(backup: GroupBackup, directory: Path) -> list[Span]:
+    """Return the times that the files in the directory can restore. A missing file spoils all up to the next full copy."""
+    found: list[Span] = []
+    is_unbroken = False
+    for each in periods(backup):
+        is_whole = not any(problem_of_file(directory, file.file, file.size) for file in each.files)
+        if is_whole and (is_unbroken or each.kind == FULL):
+            found.append(Span(each.since_us if is_unbroken else each.until_us, each.until_us))
+        is_unbroken = is_whole and (is_unbroken or each.kind == FULL)
+    return merged(found)
 
 
 def _period(runs: Sequence[Taken], since_us: int, until_us: int) -> Period:

@@ -17,7 +17,7 @@ from typing import Final
 from fauna.backup import manifest as manifests
 from fauna.backup.cluster.create import Backup
 from fauna.backup.cluster.manifest import GroupBackup, read
-from fauna.backup.cluster.periods import periods
+from fauna.backup.cluster.periods import periods, restorable
 from fauna.backup.create import directory_secret, must_be_outside
 from fauna.backup.errors import BackupError, Busy
 from fauna.backup.progress import Step, Watcher, unwatched
@@ -55,7 +55,7 @@ class ServedCluster:
             while True:
                 try:
                     writer.add(secret, full=full, unless=partial(self._is_current, writer) if scheduled else None)
-                    return _latest(writer.saved)
+                    return _latest(writer.saved, target)
                 except Busy:
                     if time.monotonic() > ends_s:
                         raise
@@ -68,7 +68,7 @@ class ServedCluster:
                 return None
             backup, _ = read(target, secret or directory_secret(self._data))
             with self._opened(target, unwatched) as writer:
-                return _latest(backup) if self._is_current(writer, backup) else None
+                return _latest(backup, target) if self._is_current(writer, backup) else None
         except FaunaError, OSError:  # the run that follows reports the reason
             return None
 
@@ -100,6 +100,7 @@ class ServedCluster:
         return True
 
 
-def _latest(backup: GroupBackup) -> Added:
+def _latest(backup: GroupBackup, target: Path) -> Added:
     period = periods(backup)[-1]
-    return Added(period.number, period.until_us, len(period.files), 0, sum(file.size for file in period.files), backup.warning)
+    size = sum(file.size for file in period.files)
+    return Added(period.number, period.until_us, len(period.files), 0, size, backup.warning, restorable(backup, target))

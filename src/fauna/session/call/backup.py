@@ -1,17 +1,18 @@
-"""CALL fauna.backup, backup_status, backup_stop, backup_runs and archive_status.  Paths refer to the server's disk."""
+"""CALL fauna.backup, backup_status, backup_stop, backup_runs, backup_periods and archive_status.  Paths are the server's."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.backup import manifest
-from fauna.backup.create import directory_secret
+from fauna.backup.create import directory_secret, must_be_of
 from fauna.backup.errors import BackupError
+from fauna.backup.restorable import Span, covers, restorable
 from fauna.backup.risks import backup_warnings
-from fauna.backup.runner import Progress
+from fauna.backup.runner import Progress, must_be_on_server
 from fauna.backup.secrets import Secret, secret_of
 from fauna.clock import shown
 from fauna.errors import error
@@ -61,45 +62,59 @@ def archive_status(session: State) -> Result:
     return _row(session, session.instance.backups.archive_progress())
 
 
+class _Listing(NamedTuple):
+    """A backup's runs and its restorable periods."""
+
+    runs: Sequence[_Run]
+    restorable: Sequence[Span]
+
+
 def runs(session: State, target: str) -> Result:
     """List the runs of the backup in directory `target`, each with the span of time that it adds.  Files are not read."""
-    settings, directory = session.instance.settings, Path(target)
-    try:
-        if not directory.is_absolute():
-            raise BackupError(f"'{target}' is relative: give an absolute path on the server's disk, beginning with /")
-        secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
-        secret = secret or directory_secret(session.instance.storage.directory.path)
-        found = (_runs_of_server if session.instance.node is None else _runs_of_cluster)(directory, secret)
-    except (BackupError, ValueError) as problem:
-        raise error("UNKNOWN_ERROR", str(problem)) from None
-    rows = [
-        (number, kind, shown(since_us), shown(until_us), sum([each.size for each in files]), _missing(directory, files))
-        for number, kind, since_us, until_us, files in found
-    ]
+    found = _listing(session, Path(target))
+    rows = []
+    for number, kind, since_us, until_us, files in found.runs:
+        problems = [manifest.problem_of_file(Path(target), each.file, each.size) for each in files]
+        if not covers(found.restorable, since_us + 1 if since_us < until_us else since_us, until_us):
+            problems.append("a part of this period cannot be restored; see CALL fauna.backup_periods")
+        size = sum([each.size for each in files])
+        rows.append((number, kind, shown(since_us), shown(until_us), size, next(filter(None, problems), "")))
     return Result(_RUN_COLUMNS, iter(rows), status=session.status, ready=True)
 
 
-def _runs_of_server(directory: Path, secret: Secret | None) -> Sequence[_Run]:
+def periods(session: State, target: str) -> Result:
+    """List the periods that the backup in directory `target` can restore, oldest first.  Files are not read."""
+    rows = [(shown(each.since_us), shown(each.until_us)) for each in _listing(session, Path(target)).restorable]
+    return Result(_RUN_COLUMNS[2:4], iter(rows), status=session.status, ready=True)
+
+
+def _listing(session: State, directory: Path) -> _Listing:
+    instance = session.instance
+    try:
+        must_be_on_server(directory)
+        secret = secret_of("", "", instance.settings.backup_passphrase, instance.settings.backup_key_file)
+        secret = secret or directory_secret(instance.storage.directory.path)
+        if instance.node is None:
+            return _listing_of_server(directory, secret, instance.storage.database)
+        return _listing_of_cluster(directory, secret)
+    except (BackupError, ValueError) as problem:
+        raise error("UNKNOWN_ERROR", str(problem)) from None
+
+
+def _listing_of_server(directory: Path, secret: Secret | None, database: str) -> _Listing:
     found, _ = manifest.read(directory, secret)
+    must_be_of(database, found, directory)
     starts = [found.oldest_us, *[each.at_us for each in found.taken]]
-    return [(run.number, run.kind, start, run.at_us, run.elements) for start, run in zip(starts, found.taken, strict=False)]
+    listed = [(run.number, run.kind, start, run.at_us, run.elements) for start, run in zip(starts, found.taken, strict=False)]
+    return _Listing(listed, restorable(found, manifest.presence(directory)))
 
 
-def _runs_of_cluster(directory: Path, secret: Secret | None) -> Sequence[_Run]:
-    from fauna.backup.cluster.manifest import read  # a standalone server does not load the cluster's modules
-    from fauna.backup.cluster.periods import periods
+def _listing_of_cluster(directory: Path, secret: Secret | None) -> _Listing:
+    from fauna.backup.cluster import periods  # a standalone server does not load the cluster's modules
+    from fauna.backup.cluster.manifest import read
 
-    return periods(read(directory, secret)[0])
-
-
-def _missing(directory: Path, files: Sequence[manifest.Element | File]) -> str:
-    for each in files:
-        try:
-            if (directory / each.file).stat().st_size != each.size:
-                return f"{each.file} has the wrong size"
-        except OSError as failed:
-            return f"{each.file}: {failed.strerror}"
-    return ""
+    found, _ = read(directory, secret)
+    return _Listing(periods.periods(found), periods.restorable(found, directory))
 
 
 def _row(session: State, progress: Progress) -> Result:

@@ -23,6 +23,7 @@
     fauna.backup('/directory'[, full[, 'passphrase file'[, 'key file']]])   add to a backup; full = 1 copies the files again
     fauna.backup_status()                 report the progress of the backup
     fauna.backup_runs(directory)          list the runs of a backup
+    fauna.backup_periods(directory)       list the periods that it can restore
     fauna.commits(limit, …)               list the latest commits (see `commits`)
     fauna.backup_stop()                   stop, leaving the backup as it was
     fauna.archive_status()                report on the server's automatic backup
@@ -238,6 +239,7 @@ _PROCEDURES: Final = {
     "backup_status": _Procedure("SUPER", (), backup.status),
     "archive_status": _Procedure("SUPER", (), backup.archive_status),
     "backup_runs": _Procedure("SUPER", (str,), backup.runs),
+    "backup_periods": _Procedure("SUPER", (str,), backup.periods),
     "backup_stop": _Procedure("SUPER", (), backup.stop),
     "blocks": _Procedure("REPLICATION SLAVE", (int, int, int, int), blocks.blocks),
     "chain_heads": _Procedure("REPLICATION SLAVE", (int, int), blocks.chain_heads, optional=2),

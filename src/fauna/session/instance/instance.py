@@ -331,11 +331,11 @@ def started_witness(settings: Settings, checkpoints: Checkpoints) -> Witness:
 
 
 def start_archiving(settings: Settings, backups: Backups) -> None:
-    """Start the configured automatic backup; raise StartError if its secret cannot be read."""
+    """Start the configured automatic backup; raise StartError if its target or secret is unusable."""
     try:
         secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
+        backups.archive(Path(settings.archive_target).absolute(), settings.archive_interval, secret)
     except BackupError as problem:
-        raise StartError(str(problem)) from None
+        raise StartError(f"archive_target: {problem}") from None
     for warning in backup_warnings(Path(settings.archive_target), settings.data):
         logging.getLogger("fauna").warning("archive_target: %s", warning)
-    backups.archive(Path(settings.archive_target).absolute(), settings.archive_interval, secret)

@@ -37,4 +37,4 @@ class Verifier:
     def _of_directory(self, table: str, stop: Callable[[], bool]) -> Report:
         from fauna.verification.verify import Request, verify
 
-        return verify(self._directory, configure, Request(table), at_rest=False, stop=stop)
+        return verify(self._directory, configure, Request((table,) if table else ()), at_rest=False, stop=stop)

@@ -17,6 +17,7 @@ ON_TABLE = "{} command denied to user 'root'@'localhost' for table `d`.`t`"
 CALLS = {
     "archive_status()": ON_SERVER.format("SUPER"),
     "backup('/nowhere')": ON_SERVER.format("SUPER"),
+    "backup_periods('/nowhere')": ON_SERVER.format("SUPER"),
     "backup_runs('/nowhere')": ON_SERVER.format("SUPER"),
     "backup_status()": ON_SERVER.format("SUPER"),
     "backup_stop()": ON_SERVER.format("SUPER"),
