@@ -67,8 +67,9 @@ def test_no_other_use_tells_of_the_hashes(client: pymysql.Connection, ann: pymys
         assert refused.value.args[0] == 1235, text
     assert run(ann, "SELECT COUNT(password) FROM users WHERE password IS NOT NULL") == ((2,),)
     assert run(ann, "SELECT id FROM users WHERE password = 'x' OR id = 1") == ((1,),)
-    run(ann, "INSERT INTO t SELECT password FROM users", "UPDATE users SET username = password WHERE id = 1")
-    assert run(client, "SELECT a FROM t UNION SELECT username FROM users WHERE id = 1") == (("<secret>",),)
+    for text in ("INSERT INTO t SELECT password FROM users", "UPDATE users SET username = password WHERE id = 1"):
+        with pytest.raises(pymysql.MySQLError, match=r"DECRYPT .* column 'password'"):
+            run(ann, text)
     for text in (
         "SELECT p FROM (SELECT password AS p FROM users) x", "SELECT password FROM seen", "DELETE FROM users RETURNING password",
     ):  # fmt: skip

@@ -335,7 +335,7 @@ SCRIPTS = {
     "a hashed column for old rows": """
         CREATE TABLE old AS SELECT 1 AS id
         ALTER TABLE old ADD pw VARCHAR(200) HASHED NOT NULL => [] | node: 1235
-        SELECT COUNT(*) FROM old WHERE pw = '' => [(1,)] | node: 1054
+        SELECT COUNT(*) FROM old WHERE pw = '' => [(0,)] | node: 1054
         DROP TABLE old
     """,
     "hashes through views": """
@@ -347,9 +347,9 @@ SCRIPTS = {
         CREATE VIEW dp_own.masked AS SELECT * FROM dp.logins
         ann: CREATE TABLE dp_own.seen (id INT, pw VARCHAR(200))
         ann: INSERT INTO dp_own.seen SELECT * FROM (SELECT * FROM readable) AS d
-        ann: INSERT INTO dp_own.seen SELECT * FROM dp_own.masked
-        ann: INSERT INTO dp_own.seen SELECT * FROM (SELECT * FROM readable UNION ALL SELECT * FROM logins) AS d
-        SELECT DISTINCT id, LEFT(pw, 7) FROM dp_own.seen ORDER BY id => [(1, '$argon2'), (2, '<secret')]
+        ann: INSERT INTO dp_own.seen SELECT * FROM dp_own.masked => 1143
+        ann: INSERT INTO dp_own.seen SELECT * FROM (SELECT * FROM readable UNION ALL SELECT * FROM logins) AS d => 1143
+        SELECT DISTINCT id, LEFT(pw, 7) FROM dp_own.seen ORDER BY id => [(1, '$argon2')]
         CREATE DEFINER = dp_ann VIEW of_ann AS SELECT * FROM logins
         SELECT id FROM of_ann WHERE dp_far.fn() > '' => [(2,)]
         DROP VIEW readable, dp_own.masked, of_ann

@@ -458,9 +458,15 @@ def has_implicit_member(column: Column) -> bool:
     return column.sql_type.kind is Kind.ENUM and not (column.nullable or column.has_default or column.default_expr)
 
 
+NO_PASSWORD: Final = f"$argon2id$v=19$m=19456,t=2,p=1${'A' * 22}${'A' * 43}"
+"""A well-formed hash that no password has, for a NOT NULL HASHED column that is given none."""
+
+
 def implicit_default(column: Column) -> Stored:
     """Return the implicit default: the value of a NOT NULL column without DEFAULT when a statement may omit it."""
     sql_type = column.sql_type
+    if column.is_hashed:
+        return NO_PASSWORD
     if column.declared in _DECLARED_ZEROS:
         return _DECLARED_ZEROS[column.declared]
     if sql_type.kind in (Kind.DATETIME, Kind.TIMESTAMP):

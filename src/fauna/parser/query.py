@@ -243,7 +243,7 @@ _SELECT_OPTIONS: Final = frozenset(
 def select(p: Stream, alone: bool) -> Select:
     """Parse SELECT …; with ORDER BY, LIMIT, INTO and locking when it is no operand of a set operation."""
     p.advance()
-    distinct = keep_all = calc_found_rows = False
+    distinct = keep_all = calc_found_rows = no_cache = False
     while p.token.key in _SELECT_OPTIONS:
         option = p.advance().key
         if (option == "ALL" and distinct) or (option.startswith("DISTINCT") and keep_all):
@@ -251,6 +251,7 @@ def select(p: Stream, alone: bool) -> Select:
         keep_all = keep_all or option == "ALL"
         distinct = distinct or option.startswith("DISTINCT")
         calc_found_rows = calc_found_rows or option == "SQL_CALC_FOUND_ROWS"
+        no_cache = no_cache or option == "SQL_NO_CACHE"
     items = select_items(p)
     into = _into(p)
     source: TableRef | None = None
@@ -280,8 +281,9 @@ def select(p: Stream, alone: bool) -> Select:
             p.fail()
     into = into if into[0] or into[1] else _into(p)
     return Select(
-        items, source, where, group_by, rollup, having, windows, ordering, limit, distinct, calc_found_rows, locking, None, *into
-    )
+        items, source, where, group_by, rollup, having, windows, ordering, limit, distinct, calc_found_rows, locking, None, *into,
+        no_cache,
+    )  # fmt: skip
 
 
 def _named_window(p: Stream) -> tuple[str, WindowSpec]:

@@ -84,9 +84,8 @@ class SessionCalls:
     function     runs a stored function, given its database and name, the call's text and signature, and its arguments
     variable     the value of the variable in this slot of the running body
     may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name
-    may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error
+    may_mask     whether a column that is not shown gives the mask; otherwise it is an error
     named_locks  the session's locks of GET_LOCK; None outside a session
-    may_mask_hash  like `may_mask`, for a HASHED column, whose mask never decides a condition
     in_policy_call  whether the statement belongs to a stored function that a row policy has called
     """
 
@@ -100,7 +99,6 @@ class SessionCalls:
     variable: Callable[[int], Any] = lambda slot: None
     may_mask: Callable[[], bool] = lambda: True
     named_locks: NamedLocks | None = None
-    may_mask_hash: Callable[[], bool] = lambda: True
     in_policy_call: Callable[[], bool] = lambda: False
 
 

@@ -1,7 +1,7 @@
 """Messages without the values that they would quote.
 
 A value that does not convert ends up in a warning or an error.  Some statements compute with values that their account must
-not see: generated columns of rows that a policy hides, and ENCRYPTED columns in the condition of a view or a policy.  They
+not see: generated columns of rows that a policy hides, and ENCRYPTED columns in a CHECK, a view or a policy.  They
 report such conditions without the value.
 """
 

@@ -33,7 +33,6 @@ class RequiredPrivileges:
     hashes   texts are hashed, to be stored or compared
     calls    the statement calls stored functions
     copies   for each hash that is copied, DECRYPT on the target and on the source: the first requires the second
-    outputs  DECRYPT on the ENCRYPTED columns from which a query's result comes; without it the result has masks
     assigns  it sets user variables
     hides    it may compute with values that the reader must not see: see `hidden_values`.  Such a plan is always checked
     policy_secrets  DECRYPT on each secret column that a row policy may pass to a function, with the policy's author
@@ -50,7 +49,6 @@ class RequiredPrivileges:
         hashes: bool = False,
         calls: bool = False,
         copies: tuple[tuple[RequiredPrivilege, RequiredPrivilege], ...] = (),
-        outputs: tuple[RequiredPrivilege, ...] = (),
         assigns: bool = False,
         hides: bool = False,
         policy_secrets: tuple[tuple[str, RequiredPrivilege], ...] = (),
@@ -61,7 +59,6 @@ class RequiredPrivileges:
         self.hashes = hashes
         self.calls = calls
         self.copies = copies
-        self.outputs = outputs
         self.assigns = assigns
         self.hides = hides
         self.policy_secrets = policy_secrets

@@ -18,7 +18,6 @@ from fauna.session import locking_reads, reading, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls, one_snapshot
-from fauna.session.privileges.check import must_hold
 from fauna.session.routines.replans import must_be_repeatable
 from fauna.shard.postponed import Postponed
 from fauna.sqltypes import FLOATS, INT64_MAX, INTEGERS, Kind, MustMove, MustWait, Row, SqlType, Stored
@@ -93,17 +92,14 @@ def evaluated_text(session: State, expr: ast.Expr) -> str:
 def _evaluated(session: State, expr: ast.Expr, in_utc: bool) -> tuple[SqlType, Stored]:
     # An explicit LIMIT, so that sql_select_limit does not apply
     query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=_ONE)
-    types, rows = queried(session, query, in_utc=in_utc, is_kept=True)
+    types, rows = queried(session, query, in_utc=in_utc)
     if len(rows) > 1:
         raise error("SUBQUERY_NO_1_ROW")
     return types[0], rows[0][0] if rows else None
 
 
-def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: bool = False) -> tuple[list[SqlType], list[Row]]:
-    """Return the column types and all rows of a query that is part of the running statement.
-
-    is_kept: the values become variables or arguments, so they must not be masks.
-    """
+def queried(session: State, query: ast.Query, *, in_utc: bool = False) -> tuple[list[SqlType], list[Row]]:
+    """Return the column types and all rows of a query that is part of the running statement."""
     args = [value for _, value in session.statement.params]
     types = tuple([sql_type for sql_type, _ in session.statement.params])
     statement = ast.QueryStatement(query, is_value=True, in_utc=in_utc)
@@ -115,9 +111,6 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
         session.diagnostics.context.earlier = NO_CONDITIONS
         if session.security.audited:
             hooks.planned(session, plan)
-    if is_kept:
-        must_hold(session, plan.requirements.outputs)
-        session.statement.assigns = True
     begin_query(session, plan)
     if session.statement.inline and (plan.locking or plan.past):
         raise MustMove

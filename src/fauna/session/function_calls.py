@@ -32,7 +32,6 @@ def begin_calls(session: State, plan: Plan) -> None:
     session.statement.calls, session.diagnostics.reusable = True, None
     session.statement.definitions = session.storage.catalog
     session.statement.writes |= not isinstance(plan, QueryPlan)
-    session.statement.assigns |= plan.requirements.assigns
     session.statement.used |= frozenset([(requirement.database, requirement.table) for requirement in _of_tables(plan)])
 
 

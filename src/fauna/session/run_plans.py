@@ -40,7 +40,6 @@ from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.missed_conflicts import check_written_rows
 from fauna.session.privileges.check import must_hold_all
-from fauna.session.privileges.masked_values import check_query
 from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of
 from fauna.session.triggers import Firing, atomic_with_triggers
@@ -93,8 +92,6 @@ def _query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | Non
         hooks.planned(session, plan)
     if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
-    if plan.requirements.outputs or plan.requirements.assigns:
-        check_query(session, plan.requirements)
     if session.table_locks.active or plan.locking and table_access.is_restricted(session):
         table_access.check_plan(session, plan.requirements, writes=bool(plan.locking) and not plan.shared)
     if session.variables.values["max_execution_time"]:

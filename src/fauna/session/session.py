@@ -45,7 +45,7 @@ from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
-from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.check import may_describe, must_hold
 from fauna.session.privileges.restrictions import check_restrictions, must_be_free
 from fauna.session.remote.executor import RemoteRows
 from fauna.session.routines import functions
@@ -567,7 +567,7 @@ class Session(State):
         if self.database is None:
             raise error("NO_DB")
         query = ast.Select((ast.SelectItem(ast.Star(), None, "*"),), ast.NamedTable(ast.TableName(table)))
-        plan = bind(self, ast.QueryStatement(query))
+        plan = planned(self, bind_context(self, SlotTypes()), ast.QueryStatement(query), may_describe)
         assert isinstance(plan, QueryPlan)
         if not wild:
             return plan.columns

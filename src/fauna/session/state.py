@@ -203,11 +203,8 @@ class State:
         own = self.temporaries.by_name
         return catalog.with_temporaries(own) if own else catalog
 
-    def _wants_masks(self) -> bool:
-        return bool(self.variables.values["mask_secrets"])
-
     def _may_mask(self) -> bool:
-        return self._wants_masks() and self.security.may_mask()
+        return bool(self.variables.values["mask_secrets"])
 
     def scope_changed(self) -> None:
         """Invalidate the plan scope after a variable, the database or the temporary tables have changed."""
@@ -382,7 +379,6 @@ class State:
                 self.bodies.variable,
                 self._may_mask,
                 self.variables.named_locks,
-                self._wants_masks,
                 lambda: self.security.policy_for is not None,
             ),  # fmt: skip
         )

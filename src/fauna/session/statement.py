@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.schema import Catalog
-from fauna.errors import SqlError
 from fauna.execute.scatter_gather import Fetched
 from fauna.sqltypes import SqlType, Stored
 
@@ -56,11 +55,8 @@ class Statement:
     writes            it, or an enclosing statement, is a write that calls functions or fires triggers
     selects           it, or the statement whose function it is part of, is a SELECT that calls functions
     lax_sources       on a cluster: it, or the write that it is part of, locks no source rows at READ COMMITTED
-    assigns           it, or an enclosing statement, stores what its functions return, as `SET @v` does
-    takes             its rows go to a routine's variables
     hides_values      its messages quote no values: see `plan.hidden_values`
     outermost         the client's statement, if this one is part of a routine
-    mask              in a client's statement, the error for storing a mask that a routine has taken; see `masked_values`
     taken_hashes      in a client's statement, the values of HASHED columns that a routine has read; see `routines.taken_hashes`
     taken             the row ids that its SKIP LOCKED subqueries have locked, as JSON, by the name that requests them
     note              its audit state; None if it is not audited, or not yet
@@ -73,7 +69,7 @@ class Statement:
 
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "fetch_stats", "params", "past_states", "retried", "runs",
-        "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
+        "started_s", "taken", "text", "times", "used", "wide", "writes", "outermost",
         "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects", "definitions",
         "lax_sources", "bodies_wrote", "body_plans", "past_ranges",
     )  # fmt: skip
@@ -93,10 +89,9 @@ class Statement:
         self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES
-        self.writes = self.selects = self.lax_sources = self.assigns = self.takes = self.hides_values = False
+        self.writes = self.selects = self.lax_sources = self.hides_values = False
         self.outermost: Statement | None = None
         self.definitions: Catalog | None = None
-        self.mask: SqlError | None = None
         self.taken_hashes: set[Stored] | None = None
         self.received_s = started_s
         self.digest = ""

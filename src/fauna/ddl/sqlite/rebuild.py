@@ -327,7 +327,7 @@ def _value_for_old_rows(work: DdlWork, column: Column) -> int | float | str | by
         return _hashed(column, column.default)
     if column.declared_json and not column.nullable:
         return "null"  # as in MySQL: the empty text is no JSON
-    return None if column.nullable else _hashed(column, implicit_default(column))
+    return None if column.nullable else implicit_default(column)
 
 
 def _now(work: DdlWork, column: Column) -> str:

@@ -492,6 +492,7 @@ class Select(Query):
     with_: With | None = None
     into_variables: tuple[str, ...] = ()  # SELECT … INTO @a, @b
     into_outfile: str | None = None
+    no_cache: bool = False  # SQL_NO_CACHE, which marks the queries of dump programs
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,14 +23,14 @@ from fauna.session.accounts.names import account_or_role, could_hold
 from fauna.session.binding import planned
 from fauna.session.ddl.table_expressions import compile_expression, convert_constant, fresh_context, parse_expression
 from fauna.session.evaluation import evaluate
-from fauna.session.privileges.check import may_name, must_hold
+from fauna.session.privileges.check import may_describe, may_name, must_hold
 from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
 from fauna.session.statements.stop_words import rules_of_new_keys
 from fauna.session.variable_definitions import must_variable
 from fauna.shard.sqlite.compile.table import expression
 from fauna.sql.bind.query import QueryBinder
-from fauna.sql.bind.secret_values import secrets_of
+from fauna.sql.bind.secrets.masks import reveal_encrypted
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import lasting_name
 from fauna.sqltypes import ResultColumn, SqlType, Stored
@@ -109,11 +109,12 @@ def select_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
     """Return the columns of a table that is created from a query."""
     context = fresh_context(session)
     context.users.define_columns = True
-    columns = columns_of_plan(session, planned(session, context, ast.QueryStatement(query)))
-    found = secrets_of(QueryBinder(fresh_context(session)).bind(query))
+    columns = columns_of_plan(session, planned(session, context, ast.QueryStatement(query), may_describe))
+    context = fresh_context(session)
+    found = reveal_encrypted(context, QueryBinder(context).bind(query))
     return [
-        column._replace(secret=column.secret or "ENCRYPTED") if secrets else column
-        for column, secrets in zip(columns, found, strict=True)
+        column._replace(secret=column.secret or "ENCRYPTED") if is_secret else column
+        for column, is_secret in zip(columns, found, strict=True)
     ]
 
 
@@ -134,7 +135,7 @@ def columns_in(session: State, catalog: Catalog, database: str | None, query: as
     """Return the columns of a query that is bound to `catalog` and `database` instead of the session's."""
     context = fresh_context(session)
     context.catalog, context.scope = catalog, replace(context.scope, database=database)
-    plan = planned(session, context, ast.QueryStatement(query))
+    plan = planned(session, context, ast.QueryStatement(query), may_describe)
     assert isinstance(plan, QueryPlan)
     return [_selected(catalog, column) for column in plan.columns]
 

@@ -34,7 +34,7 @@ from fauna.session.ddl.early_errors import is_early
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.session.ddl.stored_expressions import independent_of_session
 from fauna.session.ddl.transaction_pause import RowWaits
-from fauna.session.privileges.check import must_hold, must_keep_masks
+from fauna.session.privileges.check import hide_values, must_hold, must_keep_masks
 from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.statements.hash_wait import awaited
 from fauna.shard.engine_errors import EngineError
@@ -43,6 +43,7 @@ from fauna.shard.row_locks import RowTicket
 from fauna.shard.shard import Transaction, waited
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.functions import is_native
+from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import is_spread, spread_of
 from fauna.sqltypes import MustMove, MustWait
 from fauna.ticket import done_ticket
@@ -67,6 +68,10 @@ def run(session: State, statement: ast.Statement) -> Result:
     ends_transaction = commits_first(session, statement)
     if ends_transaction:
         _commit_open_transaction(session, statement, temporary=temporary)
+    if isinstance(statement, ast.AlterTable):
+        altered = session.catalog.relation(*_key(session, statement.table))
+        if isinstance(altered, Table) and checks_plaintext(altered):
+            hide_values(session)
     define = partial(_run, session, statement, temporary=temporary, ends_transaction=ends_transaction)
     if not isinstance(statement, ast.CreateTable) or statement.query is None:
         return define()
@@ -516,7 +521,6 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: Onlin
                 hooks.read(session, requirement.database, requirement.table)
     insert = replace(insert, requirements=RequiredPrivileges((), (), (), calls=bool(context.needed.functions)))
     must_hold(session, [requirement for requirement in context.needed.columns if requirement.privilege == DECRYPT])
-    session.statement.assigns = True  # the results of its functions are stored
     must_keep_masks(session, context.needed.hashes.copies)
     statement = session.new_context(storing=True)
     for condition, *parts in insert.notes:

@@ -13,6 +13,7 @@ from fauna.access.privileges import ANY_OF_ROWS, GrantedPrivileges, RequiredPriv
 from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.cte_scope import table_references
+from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.hidden_values import HIDING
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.accounts.names import could_hold, lacks
@@ -26,10 +27,8 @@ if TYPE_CHECKING:
 def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     """Raise error 1142, 1143 or 1356 unless the session has the privileges that a plan requires."""
     granted_privileges = session.security.granted_privileges
-    if requirements.hides and granted_privileges is not None:
-        session.statement.hides_values = True
-        if session.statement.has_context:
-            session.diagnostics.context.scratch[HIDING] = None
+    if requirements.hides:
+        hide_values(session)
     if granted_privileges is not None and granted_privileges.allowed.get(requirements):
         requirements.held_by = granted_privileges
         return
@@ -54,6 +53,20 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
         requirements.held_by = granted_privileges
         if granted_privileges is not None:
             granted_privileges.allowed.put(requirements, True)
+
+
+def hide_values(session: State) -> None:
+    """Keep the running statement's errors and warnings from quoting values, unless the session has all privileges."""
+    if session.security.granted_privileges is not None:
+        session.statement.hides_values = True
+        if session.statement.has_context:
+            session.diagnostics.context.scratch[HIDING] = None
+
+
+def may_describe(session: State, requirements: RequiredPrivileges) -> None:
+    """Check like `must_hold_all`, for a query that is bound only for the names and types of its columns."""
+    columns = tuple([each for each in requirements.columns if each.privilege != DECRYPT])
+    must_hold_all(session, RequiredPrivileges(requirements.tables, requirements.views, columns))
 
 
 def _only_reader_holds(session: State, author: GrantedPrivileges | None, decrypt: RequiredPrivilege) -> bool:

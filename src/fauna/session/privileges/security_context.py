@@ -59,10 +59,6 @@ class SecurityContext:
         self.role = acl.default_role(account) if account is not None else ""
         return float(account.document.options.get("max_statement_time", 0)) if account is not None else 0.0
 
-    def may_mask(self) -> bool:
-        """Return whether a mask may replace a value.  It may not in a policy's function that runs as the invoker."""
-        return self.policy_for is None or self.policy_for != self.principal
-
     @property
     def principal(self) -> Principal:
         return Principal(self.definer, self.role)

@@ -13,7 +13,6 @@ from fauna.result import LocalInfile, Result
 from fauna.session.evaluation import plain_value
 from fauna.session.failures import failed
 from fauna.session.function_calls import AtomicCalls, one_snapshot
-from fauna.session.privileges.masked_values import must_hold_no_mask
 from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
@@ -388,20 +387,18 @@ def _next_result(run: Running, frame: Frame, it: code.Run) -> Result:
         frame.inner = None
         if inner is not None:
             return _counted(run, inner(inline=False))
-        return _result_of(run, frame, it.statement, it.slots, takes=it.into is not None)
+        return _result_of(run, frame, it.statement, it.slots)
     except MustWait:
         frame.inner, frame.waiting = inner, calls.procedure
         raise
 
 
-def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...], *, takes: bool) -> Result:
-    """Run a statement as if the client had sent it.  With `takes`, its rows go to variables."""
+def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...]) -> Result:
+    """Run a statement as if the client had sent it."""
     session = run.session
     given = arguments(session, frame, slots)
-    begin_statement(session, frame, given).takes = takes
+    begin_statement(session, frame, given)
     must_not_compare_hashes(session, statement, given)
-    if slots and not isinstance(statement, ast.QueryStatement):
-        must_hold_no_mask(session)
     result: Result | LocalInfile
     if isinstance(statement, CACHED):
         result = session.run_cached(frame.linked.statement(statement, len(slots)), given)
@@ -500,7 +497,7 @@ def _closed_cursor(run: Running, frame: Frame, it: code.ClosedCursor) -> None:
 def _open(run: Running, frame: Frame, it: code.Open) -> int | None:
     if frame.cursors[it.cursor] is not None:
         raise error("SP_CURSOR_ALREADY_OPEN")
-    frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots, takes=True))
+    frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots))
     return frame.at if run.session.diagnostics.context.warnings_count and run.warned(frame) else None
 
 

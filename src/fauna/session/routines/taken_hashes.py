@@ -1,6 +1,6 @@
 """Refusal of comparisons with a variable that holds the value of a HASHED column.
 
-Such a variable holds the hash or its mask, so `IF stored = given` would refuse the right password and accept the mask.
+Such a variable holds the hash, so `IF stored = given` would refuse the right password and accept the hash.
 Values are tracked instead of variables, which also covers copies, parameters and function results.
 """
 
@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.catalog.schema import MASK
 from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -26,16 +25,11 @@ _EQUALITIES: Final = frozenset({"=", "<>", "<=>"})
 def note_hashes(session: State, columns: Sequence[ResultColumn], row: Sequence[Stored]) -> None:
     """Record the hashes in a row that goes to variables, until the client's statement ends."""
     for column, value in zip(columns, row, strict=False):
-        if column.form in (HASH, HASHED) and value is not None and _is_hash_or_mask(value):
+        if column.form in (HASH, HASHED) and isinstance(value, str) and value.startswith("$argon2"):
             client = session.statement.outermost or session.statement
             taken = client.taken_hashes = client.taken_hashes or set()
             if len(taken) < _TAKEN_MAX:
                 taken.add(value)
-
-
-def _is_hash_or_mask(value: Stored) -> bool:
-    """Exclude the ordinary text that IFNULL and the like may return instead of a hash."""
-    return isinstance(value, str) and (value == MASK or value.startswith("$argon2"))
 
 
 def must_not_compare_hashes(session: State, node: object, given: Sequence[tuple[SqlType, Stored]]) -> None:

@@ -12,7 +12,6 @@ from fauna.session.audit import hooks
 from fauna.session.evaluation import begin_query, end_query
 from fauna.session.function_calls import one_snapshot, shares_table
 from fauna.session.privileges.check import must_hold_all
-from fauna.session.privileges.masked_values import check_query, must_hold_no_mask
 from fauna.session.routines.fast_expressions import OutOfRange, quick
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import types_of
@@ -51,7 +50,7 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     running = session.statement = Statement(around.text, given, False, around.started_s)
     running.note, running.outermost = before.note, around.outermost or around
     if session.transactions.within:
-        running.used, running.writes, running.assigns = around.used, around.writes, around.assigns
+        running.used, running.writes = around.used, around.writes
         running.selects, running.lax_sources = around.selects, around.lax_sources
         if running.outermost.body_plans is not None:
             running.wide, running.constants_by_row = running.outermost.body_plans.get(frame.position, (False, False))
@@ -128,9 +127,6 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         hooks.planned(session, plan)
     if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
-    if plan.requirements.outputs or plan.requirements.assigns:
-        session.statement.takes = True
-        check_query(session, plan.requirements)
     of_target = bool(plan.tables) and shares_table(session, plan)
     begin_query(session, plan)
     statement = plan.statement
@@ -182,7 +178,6 @@ def give_back(session: State, caller: Frame | None, values: Iterable[tuple[Targe
     """Copy OUT parameters to the calling body's variables or to user variables."""
     for target, name, value in values:
         if isinstance(target, str):
-            must_hold_no_mask(session)
             user_variables.store(session.variables.user_defined, target[1:], kept(*as_local_time(*value, session.zone())))
         else:
             assert caller is not None
@@ -193,7 +188,6 @@ def assign(session: State, frame: Frame, target: Target, name: str, given: Value
     """Assign to a routine variable, converting to its type, or to a user variable."""
     sql_type, value = given
     if isinstance(target, str):
-        must_hold_no_mask(session)
         user_variables.store(session.variables.user_defined, target[1:], kept(*as_local_time(sql_type, value, session.zone())))
         return
     own = frame.values[target][0]

@@ -55,7 +55,7 @@ def _checksum(session: State, table: Table) -> int:
     context = bind_context(session, SlotTypes())
     if not table.row_security.enabled:  # a policy compares times in the session's zone
         context.scope = replace(context.scope, time_zone="UTC")  # the sum is of the stored instants
-    plan = planned(session, context, ast.QueryStatement(ast.Select(items, source)))
+    plan = planned(session, context, ast.QueryStatement(ast.Select(items, source, no_cache=True)))
     assert isinstance(plan, QueryPlan)
     if session.security.audited:
         hooks.planned(session, plan)

@@ -26,7 +26,7 @@ from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.search_conditions import conditions_of_write
-from fauna.sql.bind.secret_values import check_conditions
+from fauna.sql.bind.secrets.masks import check_conditions
 from fauna.sql.bind.security_barrier import fenced, is_leakproof_over
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns

@@ -83,7 +83,6 @@ from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, bitwise, comparable, compare, integer_of
 from fauna.sql.bind.random_seed import random_sequence
 from fauna.sql.bind.rounding_digits import constant_digits
-from fauna.sql.bind.secret_values import check_kept
 from fauna.sql.bind.security import session_value
 from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
@@ -734,7 +733,6 @@ def _last_insert_id(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
         return before
     value = to_integer(args[0])
     binder.context.volatile = True
-    check_kept(binder.context, value)
     return Op(UBIGINT_TYPE, value.nullable, "LAST_INSERT_ID", (value,), CallbackFunction("set_insert_id"), deterministic=False)
 
 

@@ -72,7 +72,7 @@ from fauna.sql.bind.returning import echoed_positions, needs_query, returned_col
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, with_row_defaults
 from fauna.sql.bind.row_queries import generated_query, row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
-from fauna.sql.bind.secret_values import check_written
+from fauna.sql.bind.secrets.masks import check_written
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.bind.triggers import as_given, meets_triggers, update_if_assigned, with_assigned
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
@@ -334,8 +334,7 @@ class InsertBinder:
             if self.strict:
                 raise error(*condition)
             self.context.notes.append(condition)
-        value = Const(column.sql_type, False, implicit_default(column))
-        return stored(self.context, value, self.table, column, insert=True) if column.is_hashed else value
+        return Const(column.sql_type, False, implicit_default(column))
 
     def _is_updated(self, column: Column) -> bool:
         """Return whether ON DUPLICATE KEY UPDATE sets the column.  MariaDB then lets VALUES leave it out, unless the table

@@ -38,7 +38,7 @@ from fauna.sql.bind.point import unique_read
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.repeatable_search import repeatable_search
 from fauna.sql.bind.search_conditions import conditions_of_read
-from fauna.sql.bind.secret_values import check_result
+from fauna.sql.bind.secrets.masks import check_result
 from fauna.sql.bind.short_sort import short_sort
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
 from fauna.sql.distribute.query import distribute
@@ -69,7 +69,8 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     """Bind and plan a SELECT."""
     context.locking.outermost = query.locking if isinstance(query, ast.Select) else None
     bound = QueryBinder(context).bind(query)
-    check_result(context, bound, into=bool(into))
+    context.needed.assigns |= bool(into)
+    check_result(context, bound)
     if _is_in_utc(context):
         bound = with_instants(context, bound, range(len(bound.outputs)) if _is_assigned(context) else ())
     if not into and _is_for_client(context):

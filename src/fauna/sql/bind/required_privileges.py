@@ -46,7 +46,7 @@ class PrivilegeCollector:
     system   the database and name of each system table that needs privileges, by row source alias
     past     for each history table's alias: the latest name of each column that still exists, by column number
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
-    outputs, assigns  see `RequiredPrivileges`
+    assigns  see `RequiredPrivileges`
     has_side_effects  the text can pass a value to other sessions through a stored function, a named lock or a sequence
     policy_secrets  see `RequiredPrivileges`; shared by the whole statement
     hashes, sequences, functions  shared by the whole statement: hash use, ids of the sequences used, stored functions called
@@ -65,7 +65,6 @@ class PrivilegeCollector:
     sequences: list[int] = field(default_factory=list)
     functions: list[tuple[str, str]] = field(default_factory=list)
     concealed: set[int] = field(default_factory=set)
-    outputs: tuple[RequiredPrivilege, ...] = ()
     assigns: bool = False
     has_side_effects: bool = False
     policy_secrets: list[tuple[str, RequiredPrivilege]] = field(default_factory=list)
@@ -159,7 +158,7 @@ class PrivilegeCollector:
         asked = tuple(self.tables), tuple(self._of_views()), tuple(self.columns)
         copies = tuple(self.hashes.copies)
         return RequiredPrivileges(
-            *asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns,
+            *asked, hashes=self.hashes.any, calls=calls, copies=copies, assigns=self.assigns,
             hides=bool(self.concealed), policy_secrets=tuple(self.policy_secrets),
         )  # fmt: skip
 

@@ -15,6 +15,7 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder, pin_all
 from fauna.sql.bind.scope import Scope, ScopeSource
+from fauna.sql.bind.secrets.masks import check_returned
 from fauna.sqltypes import INTEGERS, ResultColumn, SqlType
 
 
@@ -61,4 +62,6 @@ def returned_columns(
         outputs = queries._outputs(items, scope, binder)
     finally:
         context.slots.literals = normalized
-    return result_columns(tuple(outputs)), tuple([output.expr for output in outputs])
+    values = tuple([output.expr for output in outputs])
+    check_returned(context, values)
+    return result_columns(tuple(outputs)), values

@@ -64,15 +64,6 @@ def _computes(table: Table) -> bool:
     return any(column.generated for column in table.columns)
 
 
-def note_hidden_children(context: BindContext, parent: Table) -> None:
-    """Hide the values in messages if a foreign key action may compute the columns of a hidden row."""
-    subject = context.policies.subject
-    if subject is not None and context.catalog.children_of(parent):
-        for table in context.catalog.secured_tables():
-            if table.foreign_keys and _computes(table) and policies_for(subject, table, "SELECT") is not None:
-                context.needed.concealed.add(table.id)
-
-
 def may_be_written(context: BindContext, table: Table, columns: Columns, command: Command, bind_in: BindIn) -> Typed | None:
     """Return the WITH CHECK condition for new rows.  columns: their values."""
     policies = _that_hold(context, table, command)

@@ -50,7 +50,7 @@ from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.search_conditions import conditions_of_write
-from fauna.sql.bind.secret_values import check_conditions, check_written
+from fauna.sql.bind.secrets.masks import check_conditions, check_written
 from fauna.sql.bind.security_barrier import fenced, is_leakproof, is_leakproof_over
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns

@@ -16,7 +16,6 @@ from fauna.sql.bind.coerce import converted, shown, to_text, unrounded
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
 from fauna.sql.bind.merge import value_type, with_implicit_collation
-from fauna.sql.bind.secret_values import check_assigned
 from fauna.sql.user_variables import BINARY, UNDEFINED, assignment_type, type_in_variable
 from fauna.sqltypes import (
     BIGINT_TYPE,
@@ -115,8 +114,7 @@ def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
                 value = shown(unrounded(binder.scalar(node.value)))
     if value.type.kind in (Kind.ENUM, Kind.SET):
         value = to_text(value, value.type.collation)
-    check_assigned(context, value)
-    context.volatile = True
+    context.volatile = context.needed.assigns = True
     context.users.assigned[name] = type_in_variable(value.type)
     context.users.assignments += 1
     setting = CallbackFunction("uv_set", (type_key(value.type),), (name,))

@@ -41,8 +41,8 @@ from fauna.sql.bind.bound_trees import derived_sources, rewritten, sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.required_privileges import PrivilegeCollector
-from fauna.sql.bind.row_policies import note_hidden_children
 from fauna.sql.bind.row_queries import if_present, is_row, row_query
+from fauna.sql.bind.secrets.messages import note_hidden_values
 from fauna.sql.bind.security import policies_in
 from fauna.sql.bind.security_barrier import behind
 from fauna.sql.bind.target_rows import may_change, rowid_of
@@ -99,7 +99,7 @@ class WrittenTable:
             self._levels.append((self._needed, view))
             self._needed, self._policies = self._needed.inside(view.view), policies_in(view.view, self._policies)
             view = next((each for each in view.below if any(table.alias == source.alias for table in each.tables)), None)
-        note_hidden_children(context, source.table)
+        note_hidden_values(context, source.table)
 
     def require(self, privilege: str, *columns: Column) -> None:
         """Require the privilege on these columns, or on the table without any."""

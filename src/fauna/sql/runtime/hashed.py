@@ -11,6 +11,7 @@ import apsw
 from fauna.access.secrets.hashed_text import is_hash
 from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.schema import MASK
+from fauna.catalog.values import NO_PASSWORD
 from fauna.errors import error
 from fauna.plan.context import current
 
@@ -41,7 +42,7 @@ def hashed(value: Any, column: str, *, loads: bool) -> Any:
     if text == MASK:
         raise error("MASK_GIVEN", column)
     if is_hash(text):
-        if loads:
+        if loads or text == NO_PASSWORD:
             return text
         raise error("HASH_GIVEN", column)
     return _hashes().of(text)
@@ -61,9 +62,10 @@ def _masked_hash(value: Any) -> Any:
 
 def _shown_hash(value: Any, database: str, table: str, column: str) -> Any:
     session = current().session
-    if value is None or session.may_decrypt(database, table, column):
+    # A row version from before the column became HASHED holds the password itself, which nobody sees.
+    if value is None or (not value or is_hash(value)) and session.may_decrypt(database, table, column):
         return value
-    if not session.may_mask_hash():
+    if not session.may_mask():
         raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
     return MASK
 

@@ -328,9 +328,9 @@ def test_masked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         == seen("SELECT * FROM (SELECT * FROM t) x")
         == masked
     )
-    assert seen("SELECT id FROM t WHERE s = 'x' OR m > 4") == []
     assert seen("SELECT id FROM t WHERE m = 5") == [(1,)]
     for statement, problem in (
+        ("SELECT id FROM t WHERE s = 'x' OR m > 4", "1143.*DECRYPT"),
         ("UPDATE t SET s = '<secret>'", "1366.*not real data but the mask"),
         ("INSERT INTO t SELECT id + 1, s, m FROM t", "1143.*DECRYPT"), ("UPDATE t SET m = m + 1", "1143.*DECRYPT"),
         ("CREATE TABLE u AS SELECT m FROM t", "1143.*DECRYPT"), ("ALTER TABLE t MODIFY s TEXT", "1227.*DECRYPT"),

@@ -20,7 +20,7 @@ def test_a_session_that_wants_no_masks_gets_none(story):
         ann: SET mask_secrets = OFF
         ann: SELECT pw FROM h => 1227
         ann: SELECT id FROM h WHERE pw = 'pw' => [(1,)]
-        ann: INSERT INTO h (id, plain) SELECT 2, pw FROM h => 1227
+        ann: INSERT INTO h (id, plain) SELECT 2, pw FROM h => 1143
         ann: CALL fauna.history('h', 1) => 1227
         ann: CALL fauna.history('e', 1) => 1227
         bob: SET mask_secrets = OFF
@@ -28,13 +28,13 @@ def test_a_session_that_wants_no_masks_gets_none(story):
     """)
 
 
-def test_a_plain_column_gets_the_hash_as_the_account_sees_it(story):
+def test_a_plain_column_gets_the_hash_only_with_decrypt(story):
     story.tell(HASHED)
     story.tell("""
         CREATE TABLE p (s TEXT)
-        ann: INSERT INTO p SELECT pw FROM h
+        ann: INSERT INTO p SELECT pw FROM h => 1143
         bob: INSERT INTO p SELECT pw FROM h
-        SELECT LEFT(s, 9) FROM p ORDER BY 1 => [('$argon2id',), ('<secret>',)]
+        SELECT LEFT(s, 9) FROM p ORDER BY 1 => [('$argon2id',)]
     """)
 
 

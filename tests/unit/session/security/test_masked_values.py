@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
+from fauna.errors import SqlError
 from tests.unit.session.security.stories import Story
 
 MASKS = """
@@ -38,13 +41,13 @@ ann: DO @v := bal(1) => 1143
 ann: SELECT @v := x FROM (SELECT b x FROM p LIMIT 1) t => 1143
 ann: SELECT id FROM p WHERE (@v := b) IS NULL => 1143
 ann: EXECUTE IMMEDIATE 'UPDATE p SET b = ?' USING bal(1) => 1143
-ann: SELECT bal(1) => [(None,)]
+ann: SELECT bal(1) => 1143
 ann: SELECT @row := 1, d FROM p => [(1, '<secret>')]
-ann: CALL look() => [('<secret>',)]
+ann: CALL look() => 1143
 ann: CALL tally() => [('<secret>',)]
 ann: CREATE TRIGGER copied BEFORE INSERT ON q FOR EACH ROW SET NEW.n = (SELECT b FROM p)
 ann: INSERT INTO q VALUES (0) => 1143
-SELECT * FROM p => [(1, 'cold', 10, 1)]
+SELECT * FROM p => [(1, 'cold', 10, 0)]
 ann: SET mask_secrets = OFF
 ann: SELECT b FROM p => 1227
 ann: SELECT id FROM p => [(1,)]
@@ -62,6 +65,114 @@ ann: INSERT IGNORE INTO o SELECT JSON_ARRAYAGG(REPEAT('a', 1000)) FROM seq_1_to_
 ann: UPDATE o SET j = (SELECT JSON_OBJECTAGG(seq, REPEAT('a', 1000)) FROM seq_1_to_100) => 1260
 ann: SELECT JSON_LENGTH(j) FROM o => [(17,)]
 """
+
+
+VALUES = {
+    "VARCHAR(9)": "'a'", "TEXT CHARACTER SET latin1": "'a'", "INT": "1", "DECIMAL(30,2)": "1.5", "DOUBLE": "1.5", "FLOAT(6,2)": "1.5",
+    "TIMESTAMP(3) NULL": "'2020-01-01'", "DATE": "'2020-01-01'", "TIME": "'1:00'", "YEAR": "2020", "ENUM('a')": "'a'", "SET('a')": "'a'",
+    "BIT(3)": "1", "BLOB": "'a'", "JSON": "'[1]'", "UUID": "UUID()", "INET6": "'::1'", "POINT": "POINT(1, 1)",
+}  # fmt: skip
+SOURCES = [
+    "t", "v", "(SELECT * FROM t) z", "(SELECT * FROM v ORDER BY id LIMIT 5) z", "t FOR SYSTEM_TIME ALL", "t FOR SYSTEM_TIME AS OF NOW(6)",
+    "(SELECT * FROM t UNION ALL SELECT * FROM t WHERE id = 0) z", "(WITH w AS (SELECT * FROM t) SELECT * FROM w) z",
+    "(SELECT t.* FROM o LEFT JOIN t ON t.id = o.n) z", "(SELECT DISTINCT t.* FROM t, o) z", "(SELECT * FROM t GROUP BY id) z",
+    "(SELECT id, (SELECT c FROM t LIMIT 1) c FROM t) z",
+]  # fmt: skip
+DISPLAYS = [
+    "SELECT c FROM {}", "SELECT c, id FROM {} WHERE id = 1 ORDER BY id + 1 DESC LIMIT 3", "SELECT c, ROW_NUMBER() OVER () FROM {}",
+    "BEGIN NOT ATOMIC SELECT c FROM {}; END",
+]  # fmt: skip
+USES = [
+    "SELECT id FROM {} WHERE c > ''", "SELECT HEX(c) FROM {}", "SELECT IFNULL(c, 0) FROM {}", "SELECT COUNT(DISTINCT c) FROM {}",
+    "SELECT MAX(c) FROM {}", "SELECT id FROM {} ORDER BY c", "SELECT c FROM {} ORDER BY 1", "SELECT COUNT(*) FROM {} GROUP BY c",
+    "SELECT DISTINCT c FROM {}", "SELECT c FROM {} UNION SELECT NULL", "SELECT n FROM o WHERE n IN (SELECT c FROM {})",
+    "SELECT RANK() OVER (ORDER BY c) FROM {}", "SELECT c INTO @v FROM {}", "SET @v = (SELECT c FROM {})", "SELECT @v := c FROM {}",
+    "SELECT /*!40001 SQL_NO_CACHE */ * FROM {}", "INSERT INTO o (s) SELECT c FROM {}", "UPDATE o SET s = (SELECT c FROM {})",
+    "BEGIN NOT ATOMIC DECLARE k CURSOR FOR SELECT c FROM {}; OPEN k; END", "DELETE FROM o RETURNING (SELECT HEX(c) FROM {})",
+]  # fmt: skip
+
+
+@pytest.mark.configurations("story")
+@pytest.mark.parametrize("kind", [*VALUES, "HASHED"])
+def test_a_mask_is_displayed_and_never_used(story: Story, kind: str) -> None:
+    story.tell(f"""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE t (id INT PRIMARY KEY, c {f"{kind} ENCRYPTED" if kind in VALUES else "TEXT HASHED"})
+        CREATE TABLE o (n INT, s LONGBLOB)
+        CREATE VIEW v AS SELECT * FROM t
+        INSERT INTO t VALUES (1, {VALUES.get(kind, "'a'")})
+        INSERT INTO o VALUES (1, NULL)
+        ann: SET time_zone = '+02:00'
+        ann: CHECKSUM TABLE t => 1143
+    """)
+    ((mask,),) = story.rows("ann", "SELECT c FROM t")
+    assert mask in (None, "<secret>")
+    for source in SOURCES:
+        is_converted = ("UNION" in source or "LIMIT 1" in source) and kind.startswith(("ENUM", "SET"))  # to text
+        for text in () if is_converted else DISPLAYS:
+            rows = story.answer("ann", text.format(source))
+            assert isinstance(rows, list) and [row[0] for row in rows] == [mask], (text.format(source), rows)
+        for text in random.Random(kind + source).sample(USES, 6):
+            refusal = story.answer("ann", text.format(source))
+            assert isinstance(refusal, SqlError) and refusal.errno in (1143, 1227, 1235, 4078, 4079), text.format(source)
+            assert refusal.errno != 1143 or "DECRYPT" in refusal.message and "column 'c'" in refusal.message
+
+
+def test_what_a_mask_does_not_decide_needs_no_decrypt(story: Story) -> None:
+    story.tell("""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE t (id INT PRIMARY KEY, pw TEXT HASHED, m VARCHAR(9) ENCRYPTED DETERMINISTIC, n INT ENCRYPTED)
+        INSERT INTO t VALUES (1, 'pw', 'a', 5), (2, NULL, 'b', 6)
+        CREATE VIEW v AS SELECT id, n + 1 AS more FROM t WHERE n > 5
+        ann: SELECT * FROM t WHERE m = 'a' AND pw = 'pw' FOR UPDATE => [(1, '<secret>', '<secret>', None)]
+        ann: SELECT DISTINCT * FROM t WHERE pw IS NULL AND m IN ('b', 'c') => [(2, None, '<secret>', None)]
+        ann: SELECT m, COUNT(pw) FROM t GROUP BY id, m, n ORDER BY id => [('<secret>', 1), ('<secret>', 0)]
+        ann: SELECT id FROM v => [(2,)]
+        ann: SELECT more FROM v => 1143
+        ann: INSERT INTO t VALUES (3, 'x', 'c', 7) RETURNING id, pw, n => [(3, '<secret>', None)]
+        ann: DELETE FROM t WHERE id = 3 RETURNING n + 1 => 1143
+        UPDATE t SET pw = 'new', m = pw => 1235
+    """)
+
+
+def test_a_missing_password_matches_none(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, pw TEXT NOT NULL HASHED)
+        INSERT IGNORE INTO t (id) VALUES (1)
+        INSERT IGNORE INTO t VALUES (2, NULL), (3, 'x'), (4, 'x')
+        UPDATE IGNORE t SET pw = NULL WHERE id = 3
+        UPDATE IGNORE t SET pw = DEFAULT WHERE id = 4
+        ALTER TABLE t ADD pin VARCHAR(128) NOT NULL HASHED
+        SELECT SUM(pw = '' OR pin = '' OR pw = 'x'), SUM(pw <> '') FROM t => [(0, 4)]
+    """)
+
+
+def test_a_function_passes_on_that_its_result_is_encrypted(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE e (id INT PRIMARY KEY, s TEXT ENCRYPTED)
+        INSERT INTO e VALUES (1, 'a')
+        CREATE VIEW v AS SELECT s AS renamed FROM e
+        CREATE FUNCTION f() RETURNS TEXT RETURN (SELECT renamed FROM v)
+        CREATE FUNCTION g() RETURNS INT RETURN (SELECT COUNT(*) FROM e)
+        CREATE TABLE c SELECT f() AS s, g() AS n
+        REVOKE DECRYPT ON d.* FROM ann
+        ann: SELECT * FROM c => [('<secret>', 1)]
+    """)
+
+
+def test_a_check_quotes_no_hidden_value(story: Story) -> None:
+    story.tell("""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE c (id INT PRIMARY KEY, n INT, pin TEXT ENCRYPTED, CHECK (n = 0 OR CAST(pin AS SIGNED) > 0))
+        CREATE TABLE h (id INT PRIMARY KEY, n INT, pin TEXT, CHECK (n = 0 OR CAST(pin AS SIGNED) > 0))
+        INSERT INTO c VALUES (1, 0, '4711-x')
+        INSERT INTO h VALUES (1, 0, '4711-x')
+        CREATE POLICY p ON h FOR UPDATE USING (TRUE)
+        ALTER TABLE h ENABLE ROW LEVEL SECURITY
+    """)
+    upsert = "INSERT INTO c (id) VALUES (1) ON DUPLICATE KEY UPDATE n = 1"
+    for text in ("UPDATE c SET n = 1", "UPDATE h SET n = 1", upsert, "UPDATE IGNORE c SET n = 1", "ALTER TABLE c FORCE"):
+        assert "4711" not in str((story.answer("ann", text), story.rows("ann", "SHOW WARNINGS"))), text
 
 
 def test_masks_are_not_stored_through_variables(story: Story) -> None:

@@ -372,7 +372,7 @@ def test_a_proof_of_a_secret_needs_decrypt(story: Story) -> None:
     story.tell("\n".join(f"u: CALL fauna.change_proof('{position}')" for position, _ in inserts))
 
 
-def test_a_former_shard_key_is_grouped_by_its_mask(story: Story) -> None:
+def test_a_former_shard_key_is_not_grouped_by(story: Story) -> None:
     story.tell("""
         CREATE TABLE g (id INT, v INT PRIMARY KEY)
         INSERT INTO g VALUES (1, 1), (2, 2), (3, 3), (4, 4), (5, 5)
@@ -380,7 +380,7 @@ def test_a_former_shard_key_is_grouped_by_its_mask(story: Story) -> None:
         u: USE d
         u: SET @t = NOW(6)
         ALTER TABLE g MODIFY v INT ENCRYPTED DETERMINISTIC
-        u: SELECT v, COUNT(*) FROM g FOR SYSTEM_TIME AS OF @t GROUP BY v => [(None, 5)]
+        u: SELECT v, COUNT(*) FROM g FOR SYSTEM_TIME AS OF @t GROUP BY v => 1143
     """)
 
 
@@ -393,8 +393,9 @@ def test_keys_and_virtual_columns_do_not_bypass_later_masks(story: Story) -> Non
         u: SET @t = NOW(6)
         ALTER TABLE k DROP INDEX words, DROP loud
         ALTER TABLE k MODIFY id INT ENCRYPTED DETERMINISTIC, MODIFY pw VARCHAR(200) HASHED, MODIFY pin VARCHAR(200) HASHED
-        u: SELECT * FROM k FOR SYSTEM_TIME AS OF @t, (SELECT 1) z => [(None, '<secret>', None, '<SECRET>', 1)]
-        u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE pin = 1234 => []
+        u: SELECT id, pw, pin FROM k FOR SYSTEM_TIME AS OF @t, (SELECT 1) z => [(None, '<secret>', None)]
+        u: SELECT loud FROM k FOR SYSTEM_TIME AS OF @t => 1143
+        u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE pin = 1234 => 1143
         u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE MATCH (pw) AGAINST ('hun*' IN BOOLEAN MODE) => 1191
     """)
 

@@ -15,11 +15,13 @@ CREATE TABLE u (id INT PRIMARY KEY, pw TEXT HASHED, p2 TEXT HASHED, x TEXT, i IN
 CREATE TABLE z (id INT PRIMARY KEY, h TEXT HASHED, x TEXT, i INT)
 INSERT INTO u (id, pw) VALUES (1, 'old')
 INSERT INTO z (id) VALUES (1)
-ann: INSERT INTO z (id) SELECT id FROM u ON DUPLICATE KEY UPDATE x = u.pw, h = u.pw, i = (u.pw = 'old')
-ann: SELECT x, h = 'old', i FROM z => [('<secret>', 1, 1)]
-ann: INSERT INTO u (id) VALUES (1) ON DUPLICATE KEY UPDATE pw = pw, x = pw, p2 = pw
-ann: UPDATE u SET pw = IF((@l := pw) IS NULL, pw, pw)
-ann: SELECT x, @l, p2 = 'old' FROM u => [('<secret>', '<secret>', 1)]
+ann: INSERT INTO z (id) SELECT id FROM u ON DUPLICATE KEY UPDATE x = u.pw => 1143
+ann: INSERT INTO z (id) SELECT id FROM u ON DUPLICATE KEY UPDATE h = u.pw, i = (u.pw = 'old')
+ann: SELECT x, h = 'old', i FROM z => [(None, 1, 1)]
+ann: INSERT INTO u (id) VALUES (1) ON DUPLICATE KEY UPDATE x = pw => 1143
+ann: INSERT INTO u (id) VALUES (1) ON DUPLICATE KEY UPDATE pw = pw, p2 = pw
+ann: UPDATE u SET pw = IF((@l := pw) IS NULL, pw, pw) => 1143
+ann: SELECT x, @l, p2 = 'old' FROM u => [(None, None, 1)]
 ann: SELECT IFNULL(pw, '') = 'old', COALESCE(pw, '') <> 'old', IF(id = 2, pw, 'x') IN ('x', 'y') FROM u => [(1, 0, 1)]
 ann: UPDATE u SET pw = IF(pw = 'old', 'new', pw), i = (pw = 'new')
 ann: SELECT pw = 'old', pw = 'new', i FROM u => [(0, 1, 1)]
@@ -47,7 +49,7 @@ INSERT INTO t VALUES (1, 'public', 5, 1, 'a'), (2, 'Secret', NULL, 1, 'b'), (3, 
 CREATE SQL SECURITY INVOKER VIEW whole AS SELECT * FROM t
 CREATE VIEW v AS SELECT * FROM whole WHERE class <> 'secret' AND (cap IS NULL OR n <= cap) WITH CHECK OPTION
 ann: SELECT id, class, cap FROM v ORDER BY id => [(1, '<secret>', None), (3, '<secret>', None)]
-ann: SELECT id FROM v WHERE class = 'public' OR cap > 0 => []
+ann: SELECT id FROM v WHERE class = 'public' OR cap > 0 => 1143
 ann: SELECT id FROM v FOR SYSTEM_TIME ALL ORDER BY id => [(1,), (3,)]
 ann: DELETE FROM v WHERE id = 2 RETURNING id => []
 ann: UPDATE v SET n = 6 WHERE id = 1 => 1369
@@ -86,7 +88,7 @@ INSERT INTO o VALUES (1), (2)
 ALTER TABLE o ENABLE ROW LEVEL SECURITY
 CREATE FUNCTION closed(i INT) RETURNS INT SQL SECURITY INVOKER RETURN (SELECT class = 'secret' FROM t WHERE id = i)
 CREATE POLICY p ON o USING (NOT closed(id))
-ann: SELECT * FROM o => 1227
+ann: SELECT * FROM o => 1143
 ALTER POLICY p ON o USING (NOT EXISTS (SELECT 1 FROM whole w WHERE w.id = o.id AND w.class = 'secret'))
 ann: LOCK TABLES o WRITE
 ann: SELECT * FROM o => [(1,)]
@@ -243,7 +245,7 @@ def test_converting_old_versions_quotes_no_hidden_value(story: Story) -> None:
         ALTER TABLE e MODIFY s INT ENCRYPTED
         ann: SELECT DISTINCT id FROM j FOR SYSTEM_TIME ALL WHERE s = 1 => [(1,)]
         ann: SHOW WARNINGS => []
-        ann: SELECT DISTINCT s FROM e FOR SYSTEM_TIME ALL => [(None,)]
+        ann: SELECT s FROM e FOR SYSTEM_TIME ALL LIMIT 1 => [(None,)]
         ann: SHOW WARNINGS => []
     """)
 
@@ -394,10 +396,10 @@ def test_a_routine_cannot_compare_a_hash_in_a_variable(story: Story, body: str) 
         INSERT INTO u VALUES (1, 'right')
         REVOKE DECRYPT ON d.* FROM ann
         CREATE FUNCTION login(given TEXT) {head}; {body}; END
-        ann: SELECT login('<secret>') => 1235
+        ann: SELECT login('<secret>') => 1143
         SELECT login('right') => 1235
         CREATE FUNCTION shown(given TEXT) {head}; SELECT pw INTO v FROM u WHERE pw = given; RETURN IFNULL(v, 'none'); END
-        ann: SELECT shown('right'), shown('wrong') => [('<secret>', 'none')]
+        SELECT LEFT(shown('right'), 9), shown('wrong') => [('$argon2id', 'none')]
     """)
 
 

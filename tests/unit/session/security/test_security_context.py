@@ -99,8 +99,8 @@ def test_a_view_is_read_as_its_definer(story: Story) -> None:
         w: CREATE FUNCTION ww.keep(x TEXT) RETURNS INT BEGIN INSERT ww.box VALUES (x); RETURN 1; END
         w: CREATE VIEW ww.kept AS SELECT ww.keep(e) FROM d.hid
         SELECT * FROM ww.kept => 1356
-        w: SELECT * FROM ww.kept
-        w: SELECT * FROM ww.box => [('<secret>',)]
+        w: SELECT * FROM ww.kept => 1143
+        w: SELECT * FROM ww.box => []
     """)
 
 

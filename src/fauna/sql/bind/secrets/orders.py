@@ -11,18 +11,21 @@ from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.locked_tables import sources_of
 
 
-def deciding_orders(tree: Any) -> set[int]:
-    """Return the `id` of each query in the tree whose order may reach a LIMIT, a window function or a list aggregate."""
+def deciding_orders(tree: Any, *, is_result: bool = False) -> set[int]:
+    """Return the `id` of each query in the tree whose order may reach a LIMIT, a window function or a list aggregate.
+
+    is_result: the tree is a statement's query, whose own order counts too."""
     queries = [part for part in everything(tree) if isinstance(part, BoundQuery)]
     ctes = {cte.name: cte.query for query in queries for cte in query.ctes}
-    pending = [query for query in queries if query.limit is not None]
+    pending = [query for query in queries if query.limit is not None or is_result and query is tree]
     pending += [each for query in queries if _follows_input_order(query) for each in _inputs(query, ctes)]
     found: set[int] = set()
     while pending:
         query = pending.pop()
         if id(query) not in found:
             found.add(id(query))
-            pending += [] if query.order_by else _inputs(query, ctes)
+            is_one_row = isinstance(query, BoundSelect) and query.aggregate and not query.group_by
+            pending += [] if query.order_by or is_one_row else _inputs(query, ctes)
     return found
 
 
