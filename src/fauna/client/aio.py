@@ -20,6 +20,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Itera
 from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, nullcontext
 from contextvars import ContextVar
 from datetime import date, datetime
+from functools import partial
 from itertools import islice
 from types import TracebackType
 from typing import Any, Final
@@ -41,7 +42,7 @@ _SAVEPOINTS: Final[ContextVar[tuple[asyncio.Lock, ...]]] = ContextVar("savepoint
 
 def connect(uri: str | None = None, **options: Any) -> Connecting:
     """Connect with the arguments of `database.connect`. Await the result, or use it in `async with`, which closes it."""
-    return Connecting(uri, options)
+    return Connecting(partial(database.connect, uri, **options))
 
 
 def pool(uri: str | None = None, *, size: int = 10, wait_s: float = 30.0, **options: Any) -> Pool:
@@ -52,9 +53,8 @@ def pool(uri: str | None = None, *, size: int = 10, wait_s: float = 30.0, **opti
 class Connecting:
     """A pending connection from `connect`: an awaitable and an async context manager."""
 
-    def __init__(self, uri: str | None, options: dict[str, Any]) -> None:
-        self._uri = uri
-        self._options = options
+    def __init__(self, connect: Callable[[], database.Database]) -> None:
+        self._connect = connect
         self._opened: Database | None = None
 
     def __await__(self) -> Generator[Any, None, Database]:
@@ -63,7 +63,7 @@ class Connecting:
     async def _open(self) -> Database:
         worker = WorkerThread()
         try:
-            return Database(await worker.run(database.connect, self._uri, **self._options), worker)
+            return Database(await worker.run(self._connect), worker)
         except BaseException:
             worker.end()
             raise
@@ -304,7 +304,7 @@ class Pool:
     async def connection(self) -> AsyncIterator[Database]:
         """Check out a connection for the block; raise OperationalError if none becomes free in time.
 
-        Session settings persist afterwards; a transaction left open is rolled back.
+        Afterwards its session is reset, which rolls back a transaction left open.
         """
         if self._closed:
             raise InterfaceError(0, "the pool is closed")
@@ -327,16 +327,14 @@ class Pool:
     async def _open(self) -> Database:
         if self._in_memory and self._anchor is None:
             self._anchor = await connect(self._uri, **self._options)
-        return await connect(self._uri, **self._options)
+        return await Connecting(partial(database.connect_for_pool, self._uri, **self._options))
 
     async def _give_back(self, connection: Database) -> None:
         try:
-            if connection.in_transaction:
-                await connection.execute("ROLLBACK")
-        except Error:
-            pass  # it is closed below
+            if connection.open:
+                await connection._worker.finish(connection._blocking._recycle)
         finally:
-            if connection.open and not connection.in_transaction and not self._closed:
+            if connection.open and not self._closed:
                 self._free.append(connection)
             else:
                 await connection.close()

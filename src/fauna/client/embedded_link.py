@@ -148,31 +148,40 @@ class EmbeddedLink:
         self, path: Path, database: str | None, settings: Settings, *,
         local_infile: bool = False, multi_statements: bool = False, found_rows: bool = False,
     ) -> None:  # fmt: skip
-        from fauna.client.embedded_statements import EmbeddedStatements
-        from fauna.session.client_info import ClientInfo
-        from fauna.session.session import Session
-
         self.key = _key_of(path)
+        self._database = database
+        self._local_infile, self._multi_statements, self._found_rows = local_infile, multi_statements, found_rows
         self._session: Any = None
         self._statements: EmbeddedStatements | None = None
         instance = _acquire(self.key, settings)
         self._held = True
         try:
-            info = ClientInfo(
-                connection_id=next(_connection_ids), user="root", host="localhost", database=None, local_infile=local_infile,
-                found_rows=found_rows, attributes={"_client_name": "fauna", "_pid": str(os.getpid())},
-            )  # fmt: skip
-            self._session = Session(instance, info)
-            self._statements = EmbeddedStatements(self._session, local_infile=local_infile, multi_statements=multi_statements)
+            statements = self._begin(instance)
             _links.add(self)
             if database is not None:
-                self._use(database, self._statements)
+                self._use(database, statements)
         except SqlError as problem:
             self.close()
             raise from_sql_error(problem) from None
         except BaseException:
             self.close()
             raise
+
+    def _begin(self, instance: Instance) -> EmbeddedStatements:
+        """Open a session without a current database."""
+        from fauna.client.embedded_statements import EmbeddedStatements
+        from fauna.session.client_info import ClientInfo
+        from fauna.session.session import Session
+
+        info = ClientInfo(
+            connection_id=next(_connection_ids), user="root", host="localhost", database=None, local_infile=self._local_infile,
+            found_rows=self._found_rows, attributes={"_client_name": "fauna", "_pid": str(os.getpid())},
+        )  # fmt: skip
+        self._session = Session(instance, info)
+        self._statements = EmbeddedStatements(
+            self._session, local_infile=self._local_infile, multi_statements=self._multi_statements
+        )
+        return self._statements
 
     def _use(self, database: str, statements: EmbeddedStatements) -> None:
         """Select the database, creating it if it does not exist.
@@ -242,6 +251,19 @@ class EmbeddedLink:
         session = self._session
         if session is not None:
             session.interrupt()
+
+    def reset(self) -> None:
+        session = self._session
+        if session is None or self._statements is None:
+            raise InterfaceError(0, "the connection is closed")
+        self._statements.end_stream()
+        try:
+            session.close()
+            self._begin(session.instance)
+            if self._database is not None:
+                self._session.use(self._database)
+        except SqlError as problem:
+            raise from_sql_error(problem) from None
 
     def ping(self) -> None:
         if self._session is None:

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from types import TracebackType
 from typing import Protocol
 
-from fauna.link.exceptions import Error, InterfaceError, OperationalError
+from fauna.link.exceptions import InterfaceError, OperationalError
 
 
 class Connection(Protocol):
@@ -21,9 +21,7 @@ class Connection(Protocol):
 
     @property
     def open(self) -> bool: ...
-    @property
-    def in_transaction(self) -> bool: ...
-    def execute(self, sql: str) -> int: ...
+    def _recycle(self) -> None: ...
     def close(self) -> None: ...
 
 
@@ -45,7 +43,7 @@ class Pool[Pooled: Connection]:
     def connection(self) -> Iterator[Pooled]:
         """Check out a connection for the block; raise OperationalError if none becomes free in time.
 
-        Session settings persist afterwards; a transaction left open is rolled back.
+        Afterwards its session is reset, which rolls back a transaction left open.
         """
         if self._closed:
             raise InterfaceError(0, "the pool is closed")
@@ -61,13 +59,11 @@ class Pool[Pooled: Connection]:
             self._places.release()
 
     def _give_back(self, connection: Pooled) -> None:
-        with suppress(Error):
-            if connection.in_transaction:
-                connection.execute("ROLLBACK")
-            if connection.open and not self._closed:
-                self._free.append(connection)
-                return
-        connection.close()
+        connection._recycle()
+        if connection.open and not self._closed:
+            self._free.append(connection)
+        else:
+            connection.close()
 
     def close(self) -> None:
         """Close the idle connections now, and the others when they are returned."""

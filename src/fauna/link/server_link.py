@@ -33,6 +33,7 @@ from fauna.link.session_record import SessionRecord
 from fauna.link.surrogate_utf8 import ANY_BYTES
 
 STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the least used is closed first
+_COM_RESET_CONNECTION: Final = 0x1F
 _SECURE_TRANSPORT_REQUIRED: Final = 3159
 _TOO_MANY_STATEMENTS: Final = 1461
 _SERVER_LOST: Final = 2013
@@ -87,6 +88,9 @@ class ServerLink:
         self._connection = _connect_to(self._address, self._unix_socket) if self._unix_socket else _connect(self._address)
         self._decoders = self._connection.decoders
         self._prepared.clear()
+        self._choose_reads()
+
+    def _choose_reads(self) -> None:
         if self._address.read != "primary":
             try:
                 self._connection.query(f"SET read_from = '{self._address.read}'")
@@ -440,6 +444,17 @@ class ServerLink:
                 raise _translated(problem) from None
             finally:
                 killer.close()
+
+    def reset(self) -> None:
+        with self._guard:
+            next(self._packets(_COM_RESET_CONNECTION, b""))
+            self._prepared.clear()
+            self._record = SessionRecord()
+            try:
+                self._connection.query("SET NAMES utf8mb4, autocommit = 1")  # as when connecting, whatever the server's defaults
+            except pymysql.err.Error as problem:
+                raise _translated(problem) from None
+            self._choose_reads()
 
     def ping(self) -> None:
         if self._connection is None:

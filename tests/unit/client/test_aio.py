@@ -231,3 +231,43 @@ def test_execute_many_is_atomic_in_a_transaction_and_when_cancelled(run: Any) ->
         assert await db.query("SELECT id FROM t ORDER BY id") == [(1,), (2,), (3,)]
 
     run(story)
+
+
+LEFT_BEHIND = [
+    "SET @tenant = 7, autocommit = 0, time_zone = '+05:00', sql_mode = 'NO_BACKSLASH_ESCAPES'", "SET NAMES latin1",
+    "SET SESSION TRANSACTION READ ONLY", "CREATE TEMPORARY TABLE t (id INT)", "DO GET_LOCK('pooled', 0)", "LOCK TABLES t READ",
+    "USE information_schema", "SET ROLE pooled", "START TRANSACTION", "INSERT INTO t VALUES (NULL)",
+]  # fmt: skip
+SESSION = (
+    "SELECT @tenant, @@autocommit, @@time_zone, @@sql_mode, @@collation_connection, @@tx_read_only, @@in_transaction, DATABASE(), "
+    "CURRENT_ROLE(), LAST_INSERT_ID(), IS_USED_LOCK('pooled'), (SELECT MIN(id) FROM t), (SELECT COUNT(*) FROM other), %s"
+)
+
+
+def test_each_borrower_of_a_pool_gets_a_fresh_session(connect_args: Given, db: database.Database) -> None:
+    db.execute("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY) SELECT 1 AS id")
+    db.execute("CREATE TABLE other (id INT)")
+    db.execute("CREATE OR REPLACE ROLE pooled")
+    with database.connect(**connect_args) as new:
+        fresh = new.query(SESSION, ("名",))
+
+    async def story() -> None:
+        async with aio.pool(**connect_args, size=1) as pool:
+            for statement in LEFT_BEHIND:
+                async with pool.connection() as mine:
+                    assert await mine.query(SESSION, ("名",)) == fresh
+                    await mine.execute(statement)
+            async with pool.connection() as mine:
+                assert await mine.query(SESSION, ("名",)) == fresh
+
+    asyncio.run(story())
+    with database.pool(**connect_args, size=1) as pool:
+        for statement in LEFT_BEHIND:
+            with pool.connection() as mine:
+                mine.execute(statement)
+            with pool.connection() as mine:
+                assert mine.query(SESSION, ("名",)) == fresh, statement
+                unread = mine.stream("SELECT * FROM t") if "INSERT" in statement else None
+        with pool.connection() as mine:
+            assert unread is not None and mine.query(SESSION, ("名",)) == fresh
+    db.execute("DROP ROLE pooled")
