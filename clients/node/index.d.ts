@@ -8,8 +8,22 @@ export interface ConnectOptions extends PoolOptions {
   acquireTimeout?: number;
 }
 
+/** An object of Temporal or a polyfill.  It is named by its tag, so that these types need no particular `lib`. */
+type Temporal<Kind extends string> = { readonly [Symbol.toStringTag]: `Temporal.${Kind}` };
+
+/** An object that stands for what its `toJSON` returns, such as a library's decimal or date. */
+type ValueObject = { toJSON(): unknown; readonly [Symbol.toStringTag]?: never } | { toJSON(): unknown; toFixed(): string };
+
+/** A point in time.  One without a zone is in the session's time zone. */
+export type Moment = string | Date | Temporal<'Instant' | 'ZonedDateTime' | 'PlainDateTime' | 'PlainDate'> | ValueObject;
+
+/** A plain object, which is sent as JSON text.  Arrays, maps, sets and promises are not. */
+type Document = Row & { readonly [Symbol.toStringTag]?: never; readonly flatMap?: never };
+
 /** A value that a statement or a row may be given.  An array in `query` and `execute` is a list, for `IN ?`. */
-export type Value = string | number | bigint | boolean | Date | Uint8Array | null | object;
+export type Value =
+  | number | bigint | boolean | null | ArrayBufferView | ArrayBufferLike | Moment | Temporal<'PlainTime' | 'Duration'> | Document;
+export type Params = Value | readonly (Value | readonly unknown[])[];
 export type Row = Record<string, any>;
 
 /** The rows of a result, with non-enumerable properties that describe the statement's effect. */
@@ -24,9 +38,9 @@ export type Key = Value | readonly Value[];
 
 export interface Queries {
   /** Runs one statement and returns its rows; for CALL, those of its first SELECT. */
-  query<R extends object = Row>(sql: string, params?: Value | readonly unknown[]): Promise<Rows<R>>;
+  query<R extends object = Row>(sql: string, params?: Params): Promise<Rows<R>>;
   /** Runs one statement and returns the number of affected rows. */
-  execute(sql: string, params?: Value | readonly unknown[]): Promise<number>;
+  execute(sql: string, params?: Params): Promise<number>;
   readonly write: {
     /** Atomically inserts these rows, replacing rows with the same primary key, and returns their number. */
     table(name: string, rows: readonly object[]): Promise<number>;
@@ -97,8 +111,8 @@ export interface Database extends Queries {
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   /** Returns the versions of the row with that primary key, newest first. */
   history<R extends object = Row>(table: string, ...key: Key[]): Promise<Rows<Version<R>>>;
-  /** Returns the database as it was at a time.  A string is a time in the session's time zone, a Date an instant. */
-  asOf(moment: string | Date): { query<R extends object = Row>(sql: string, params?: Value | readonly unknown[]): Promise<Rows<R>> };
+  /** Returns the database as it was at a time. */
+  asOf(moment: Moment): { query<R extends object = Row>(sql: string, params?: Params): Promise<Rows<R>> };
   /** Closes all connections after their statements finish. */
   close(): Promise<void>;
 }

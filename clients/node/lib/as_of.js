@@ -1,5 +1,7 @@
 'use strict';
 
+const { unwrapped } = require('./parameters.js');
+
 /** A read-only view of a past time, from `db.asOf(…)`.  Names are resolved as of that time. */
 class AsOf {
   constructor(db, moment) {
@@ -15,13 +17,13 @@ class AsOf {
   }
 }
 
-/** Returns the SQL for a time, and its parameter.  A Date is an instant; text is a time in the session's time zone. */
-function form(moment) {
-  if (moment instanceof Date && !Number.isNaN(moment.getTime())) {
-    return ['FROM_UNIXTIME(?)', (moment.getTime() / 1000).toFixed(3)];
-  }
-  if (typeof moment === 'string' && /^[0-9T :.-]+$/.test(moment)) return ['?', moment.replace('T', ' ')];
-  throw new TypeError(`the time must be a Date or a string 'YYYY-MM-DD hh:mm:ss', not ${JSON.stringify(moment)}`);
+/** Returns the SQL for a time, and its parameter.  A time without a zone is in the session's time zone. */
+function form(given) {
+  const moment = unwrapped(given);
+  if (moment instanceof Date) return form(moment.toTemporalInstant());
+  if (moment instanceof Temporal.Instant) return ['FROM_UNIXTIME(?)', (Number(moment.epochNanoseconds / 1000n) / 1e6).toFixed(6)];
+  if (typeof moment === 'string' && /^\d{4}[0-9T :.-]*$/.test(moment)) return ['?', moment.replace('T', ' ')];
+  throw new TypeError(`the time must be a Date, a Temporal date or a string 'YYYY-MM-DD hh:mm:ss', not ${moment}`);
 }
 
 module.exports = { AsOf };

@@ -5,9 +5,12 @@ const { AsOf } = require('./as_of.js');
 const options = require('./options.js');
 const { Queries } = require('./queries.js');
 const { scan } = require('./read_rows.js');
+const { borrow, giveBack } = require('./session.js');
 const { shardConfig } = require('./shards.js');
 const { explained, run } = require('./statement.js');
 const { transaction } = require('./transaction.js');
+
+const FOR_LATER_CALLS = /^\s*(USE|BEGIN(?=\s*(?:WORK\s*)?;?\s*$)|START\s+TRANSACTION|LOCK\s+TABLES?)\b[^;]*;?\s*$/i;
 
 /** Returns the names with `_2`, `_3` and so on after repeated ones. */
 function uniqueNames(given) {
@@ -64,6 +67,13 @@ class Database extends Queries {
     await this._ended;
   }
 
+  /** Refuses a statement that only prepares for later calls, which would run without it. */
+  async _run(sql, params) {
+    const [, words] = FOR_LATER_CALLS.exec(sql) ?? [];
+    if (words) throw new TypeError(`${words} would have no effect, because each call has a fresh session: use db.transaction(…)`);
+    return super._run(sql, params);
+  }
+
   async _together(work, options) {
     return this.transaction((tx) => tx._use(work), options);
   }
@@ -77,7 +87,7 @@ class Database extends Queries {
       atEnd = true;
     } finally {
       // A caller that stops early does not wait for the remaining rows.
-      if (atEnd) connection.release();
+      if (atEnd) await giveBack(connection);
       else connection.destroy();
     }
   }
@@ -87,18 +97,18 @@ class Database extends Queries {
     try {
       return await work(connection);
     } finally {
-      connection.release();
+      await giveBack(connection);
     }
   }
 
   /** Waits up to acquireTimeout for a free connection.  One that arrives later is returned to the pool. */
   async _connection() {
     if (this._ended) throw new Error('the connection is closed');
-    const coming = this._pool.getConnection();
+    const coming = borrow(this._pool);
     let timer;
     const late = new Promise((_, reject) => {
       timer = setTimeout(() => {
-        coming.then((connection) => connection.release(), () => {});
+        coming.then(giveBack, () => {});
         reject(new Error(
           `no connection was free for ${this._acquireTimeout} ms: inside a transaction, call tx.query(…) instead of db.query(…)`,
         ));
@@ -117,10 +127,8 @@ class Database extends Queries {
 async function open(given, closed) {
   const { pool, acquireTimeout } = options.read(given);
   const db = new Database(mysql.createPool(pool), acquireTimeout, closed);
-  // The server's default may be off, and nobody would commit a write.
-  db._pool.on('connection', (connection) => connection.query('SET autocommit = 1', (problem) => problem && connection.destroy()));
   try {
-    await db._use((connection) => run(connection, 'DO 1'));
+    await db._use(() => {});
   } catch (problem) {
     await db._pool.end().catch(() => {});
     throw problem;

@@ -14,7 +14,7 @@ class Queries {
 
   /** Runs one statement and returns its rows; for CALL, those of its first SELECT. */
   async query(sql, params) {
-    const { rows, columns, header } = await this._use((connection) => run(connection, sql, params));
+    const { rows, columns, header } = await this._run(sql, params);
     const hidden = { columns, affectedRows: header?.affectedRows ?? 0, insertId: header?.insertId ?? 0 };
     for (const [name, value] of Object.entries(hidden)) Object.defineProperty(rows, name, { value, enumerable: false });
     return rows;
@@ -22,7 +22,11 @@ class Queries {
 
   /** Runs one statement and returns the number of affected rows. */
   async execute(sql, params) {
-    return this._use(async (connection) => (await run(connection, sql, params)).header?.affectedRows ?? 0);
+    return (await this._run(sql, params)).header?.affectedRows ?? 0;
+  }
+
+  async _run(sql, params) {
+    return this._use((connection) => run(connection, sql, params));
   }
 
   async _readKeys(name, keys) {

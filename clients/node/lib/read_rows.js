@@ -1,10 +1,11 @@
 'use strict';
 
 const { batches } = require('./batches.js');
+const { isPlain, unwrapped } = require('./parameters.js');
 const { explained, run, toPrepare } = require('./statement.js');
 const { remember, selectRows } = require('./stored_values.js');
 const { describe } = require('./table.js');
-const { forColumn, isInteger, isPlain, keyCondition, keyMark, keyParams } = require('./values.js');
+const { forColumn, isInteger, keyCondition, keyMark, keyParams } = require('./values.js');
 
 const NONE = Symbol('no key');
 const ROWS_AHEAD = 100;
@@ -26,7 +27,7 @@ function keyOf({ primaryKey }, key, at) {
   if (values.length !== primaryKey.length || values.includes(undefined)) {
     throw new TypeError(`keys[${at}] must have a value for each of: ${primaryKey.map((column) => column.name).join(', ')}`);
   }
-  return values.map((value, part) => (isInteger(primaryKey[part]) ? asInteger(value) : forColumn(primaryKey[part], value)));
+  return values.map((value, part) => (isInteger(primaryKey[part]) ? asInteger(unwrapped(value)) : forColumn(primaryKey[part], value)));
 }
 
 const named = (row, name) => row[name] ?? row[Object.keys(row).find((each) => each.toLowerCase() === name.toLowerCase())];

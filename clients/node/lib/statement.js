@@ -1,5 +1,8 @@
 'use strict';
 
+const { parameter } = require('./parameters.js');
+const { noteStatement } = require('./session.js');
+
 // Matches strings, quoted names and comments, in which a question mark is not a placeholder, or else a placeholder.
 const TOKEN = /'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|`[^`]*`|--[ \t\n][^\n]*|#[^\n]*|\/\*.*?\*\/|\?/gs;
 
@@ -72,11 +75,12 @@ function explained(problem) {
 async function run(connection, sql, params, { rowsAsArray = false } = {}) {
   if (typeof sql !== 'string') throw new TypeError(`the statement must be a string, not ${typeof sql}`);
   let answer;
+  noteStatement(connection, sql);
   try {
     if (params === undefined || params === null) answer = await connection.query(sql);
     else {
-      const [text, values] = arrange(sql, params);
-      for (const value of values) refuse(value);
+      const [text, given] = arrange(sql, params);
+      const values = given.map((value) => parameter(value, connection.connection.config.timezone));
       answer = await (values.length ? connection.execute({ sql: toPrepare(connection, text), rowsAsArray }, values) : connection.query(text));
     }
   } catch (problem) {
@@ -94,11 +98,5 @@ async function run(connection, sql, params, { rowsAsArray = false } = {}) {
 }
 
 const names = (fields) => (fields ?? []).map((field) => field.name);
-
-/** Throws for a value that the protocol cannot represent, for which mysql2 would send a different value. */
-function refuse(value) {
-  if (typeof value === 'number' && !Number.isFinite(value)) throw new TypeError(`${value} cannot be expressed in SQL`);
-  if (value instanceof Date && Number.isNaN(value.getTime())) throw new TypeError('an invalid Date cannot be expressed in SQL');
-}
 
 module.exports = { arrange, explained, run, toPrepare };

@@ -1,13 +1,9 @@
 'use strict';
 
+const { unwrapped } = require('./parameters.js');
+
 const DOUBLE_DIGITS = 15;
 const DECIMAL_DIGITS = 65;
-
-const isPlain = (value) => {
-  if (value === null || typeof value !== 'object') return false;
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
-};
 
 const isInteger = (column) => /^(tiny|small|medium|big)?int\b/.test(column.type);
 const isTimestamp = (column) => /^timestamp\b/.test(column.type);
@@ -16,16 +12,16 @@ const isBit = (column) => /^bit\b/.test(column.type);
 const isText = (column) => /char\b|text\b|^enum\b|^set\b/.test(column.type);
 
 /**
- * Converts a column's value for mysql2: a document to JSON text, a number for a text column to a string (so that the column's
- * index applies), and an object with its own representation (a library's decimal or date) to that representation.
+ * Converts a column's value like `unwrapped`, and a number for a text column to a string, so that the column's index applies.
+ * In a text column, an instant keeps its own spelling, which names its zone.
  */
-function forColumn(column, value) {
+function forColumn(column, given) {
+  if (/blob|binary|^bit/.test(column.type) && given?.type === 'Buffer') return Buffer.from(given); // after JSON.stringify
+  const value = unwrapped(given);
   if (column.format === 'json' && typeof value === 'boolean') return String(value);
-  if (isText(column) && (Number.isFinite(value) || typeof value === 'bigint')) return String(value);
-  if (/blob|binary|^bit/.test(column.type) && value?.type === 'Buffer') return Buffer.from(value); // after JSON.stringify
-  if (Array.isArray(value) || isPlain(value)) return JSON.stringify(value);
-  const ownForm = value !== null && typeof value === 'object' && !(value instanceof Date) && !ArrayBuffer.isView(value);
-  return ownForm && typeof value.toJSON === 'function' ? value.toJSON() : value;
+  if (!isText(column)) return value;
+  if (value instanceof Temporal.Instant) return column.format === 'json' ? JSON.stringify(given) : given.toJSON();
+  return typeof value === 'number' || typeof value === 'bigint' ? String(value) : value;
 }
 
 /** Converts bytes to the form that compares equal in WHERE: digits for BIT, and text for a member of a binary ENUM or SET. */
@@ -50,4 +46,4 @@ const keyCondition = (table, key) => table.primaryKey.map((column, at) => `${col
 /** Applies `forKey` to each value of a primary key. */
 const keyParams = (table, key) => key.map((value, at) => forKey(table.primaryKey[at], value));
 
-module.exports = { forColumn, forKey, hasMembers, isInteger, isPlain, isTimestamp, keyCondition, keyMark, keyParams };
+module.exports = { forColumn, forKey, hasMembers, isInteger, isTimestamp, keyCondition, keyMark, keyParams };

@@ -62,7 +62,7 @@ function inOrder(table, row, at) {
     const stored = storedForm(row, column, value);
     if (stored !== undefined) return stored;
     unresolved.push([column, value]);
-    return forColumn(column, value);
+    return typeof value === 'number' ? value : forColumn(column, value); // Infinity may be how a stored 1e999 reads
   });
   for (const unknown of given.keys()) throw new TypeError(`rows[${at}]: ${table.name} has no column '${unknown}'`);
   return { values, unresolved };

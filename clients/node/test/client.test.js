@@ -362,3 +362,77 @@ onFaunaDB('nothing commits after any error that has rolled the transaction back'
   await assert.rejects(db.transaction(work), { errno: 1644 });
   assert.deepEqual(await db.query('SELECT * FROM halves'), []);
 });
+
+test('each call has a fresh session', async () => {
+  await db.execute('CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY) SELECT 1 AS id');
+  await db.execute('CREATE TRIGGER sets BEFORE INSERT ON t FOR EACH ROW SET @tenant = 1');
+  await db.execute('CREATE FUNCTION enter() RETURNS INT RETURN @tenant := 2');
+  await db.execute('CREATE OR REPLACE ROLE pooled');
+  const one = await fauna.connect({ ...options, database: NAME, connectionLimit: 1 });
+  const session = () => one.query(
+    `SELECT @tenant, @@autocommit, @@time_zone, @@collation_connection, DATABASE(), CURRENT_ROLE(), LAST_INSERT_ID(),
+     IS_USED_LOCK('pooled'), (SELECT MIN(id) FROM t), ?`, ['名'],
+  );
+  try {
+    const fresh = await session();
+    for (const statement of [
+      "SET @tenant = 7, autocommit = 0, time_zone = '+05:00'", 'SET NAMES latin1', 'CREATE TEMPORARY TABLE t (id INT)',
+      "SELECT GET_LOCK('pooled', 0)", 'SELECT COUNT(enter ())', 'SELECT 1 INTO @tenant', 'INSERT INTO t VALUES (NULL)', 'SET ROLE pooled',
+    ]) {
+      await one.execute(statement);
+      assert.deepEqual(await session(), fresh, statement);
+    }
+    for (const statement of ['USE information_schema', 'LOCK TABLES t AS other READ', 'BEGIN']) {
+      await assert.rejects(one.execute(statement), { name: 'TypeError', message: /fresh session/ });
+      await one.transaction((tx) => tx.execute(statement));
+      assert.deepEqual(await session(), fresh, statement);
+    }
+  } finally {
+    await one.close();
+    await db.execute('DROP ROLE pooled');
+  }
+});
+
+test('Temporal and other value objects are sent as values', async () => {
+  class Wrapped {
+    constructor(form) { this.toJSON = () => form; }
+  }
+  const instant = Temporal.Instant.from('2026-03-04T05:06:07.123456789Z');
+  const east = await fauna.connect({ ...options, database: NAME, timezone: '+08:00' });
+  try {
+    for (const [type, value, stored, other] of [
+      ['DATE', Temporal.PlainDate.from('2026-03-04').withCalendar('japanese'), '2026-03-04', '2020-03-04'],
+      ['DATETIME(6)', Temporal.PlainDateTime.from('2026-03-04T05:06:07.000008'), '2026-03-04 05:06:07.000008', '2020-03-04'],
+      ['DATETIME(6)', instant, '2026-03-04 13:06:07.123456', '2026-03-04 13:06:07'],
+      ['DATETIME(6)', instant.toZonedDateTimeISO('America/Lima'), '2026-03-04 13:06:07.123456', '2020-03-04'],
+      ['DATETIME', new Wrapped('2026-03-04T05:06:07.000Z'), '2026-03-04 13:06:07', '2026-03-04 05:06:07'],
+      ['TIME', Temporal.PlainTime.from('05:06'), '05:06:00', '00:00'],
+      ['TIME(3)', Temporal.Duration.from('-P2DT90M0.5S'), '-49:30:00.500', '-50:00'],
+      ['DECIMAL(10,2)', new Wrapped('1.50'), '1.50', '0'],
+      ['INT', new Wrapped('7'), 7, 0],
+      ['VARCHAR(20)', new URL('https://a.example/'), 'https://a.example/', ''],
+    ]) {
+      await east.execute(`CREATE OR REPLACE TABLE t (k ${type} PRIMARY KEY)`);
+      await east.execute('INSERT INTO t VALUES (?), (?)', [value, other]);
+      assert.equal(await east.execute('DELETE FROM t WHERE k >= ?', value), 1, type);
+      await east.write.table('t', [{ k: value }]);
+      for (const found of [east.read.table('t', [value]), east.query('SELECT k FROM t WHERE k IN ?', [[value]])]) {
+        assert.deepEqual(await found, [{ k: stored }]);
+      }
+    }
+  } finally {
+    await east.close();
+  }
+  for (const value of [
+    Temporal.PlainYearMonth.from('2026-03'), Temporal.Duration.from('P1M'), Temporal.PlainDate.from('+012026-03-04'), new Map(),
+    new Wrapped(null), new Wrapped(NaN), Symbol('a'), () => 1,
+  ]) {
+    await assert.rejects(db.execute('DELETE FROM t WHERE k <> ?', [value]), { name: 'TypeError', message: /cannot be expressed/ });
+    await assert.rejects(db.write.table('t', [{ k: value }]), { name: 'TypeError', message: /cannot be expressed/ });
+  }
+  if (!isFaunaDB) return;
+  const [{ now }] = await db.query('SELECT UTC_TIMESTAMP(6) AS now');
+  await db.execute('DELETE FROM t');
+  const then = Temporal.PlainDateTime.from(now).toZonedDateTime('UTC');
+  for (const moment of [then, then.toInstant()]) assert.equal((await db.asOf(moment).query('SELECT * FROM t')).length, 2);
+});

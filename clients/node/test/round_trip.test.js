@@ -9,9 +9,10 @@ const NAME = 'node_round_trip';
 let db;
 
 before(async () => {
-  db = await fauna.connect({ uri: process.env.FAUNA_DB_TEST, connectionLimit: 1 }); // one session, so that USE and SET last
-  await db.execute(`CREATE OR REPLACE DATABASE ${NAME} CHARACTER SET utf8mb4`);
-  await db.execute(`USE ${NAME}`);
+  const first = await fauna.connect(process.env.FAUNA_DB_TEST);
+  await first.execute(`CREATE OR REPLACE DATABASE ${NAME} CHARACTER SET utf8mb4`);
+  await first.close();
+  db = await fauna.connect({ uri: process.env.FAUNA_DB_TEST, database: NAME, connectionLimit: 1 });
 });
 
 after(async () => {
@@ -97,16 +98,16 @@ for (const unique of ['', 'UNIQUE']) {
     const [{ known }] = await db.query("SELECT CONVERT_TZ('2024-01-01', '+00:00', 'Europe/Berlin') AS known");
     if (!known) return t.skip('the server has no time zone tables');
     await db.execute(`CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, u INT ${unique}, at TIMESTAMP(3) NULL ON UPDATE CURRENT_TIMESTAMP(3))`);
-    await db.execute("SET time_zone = '+00:00'");
+    await db.execute("SET GLOBAL time_zone = '+00:00'");
     await db.execute("INSERT INTO t VALUES (1, 1, '2024-10-27 00:30:00.5'), (2, 2, '2024-10-27 01:30:00.5'), (3, 3, '2024-10-27 01:30:00')");
-    await db.execute("SET time_zone = 'Europe/Berlin'");
+    await db.execute("SET GLOBAL time_zone = 'Europe/Berlin'");
     const instants = async () => (await db.query('SELECT UNIX_TIMESTAMP(at) AS s FROM t ORDER BY id')).map(({ s }) => s && Number(s));
     await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row, u: row.u + 10 })));
     assert.deepEqual(await instants(), [1729989000.5, 1729992600.5, 1729992600]);
     await db.write.table('t', [{ id: 1, at: null }, { id: 2, at: '2024-01-01 01:00:00' }, { id: 3 }]);
     assert.deepEqual(await instants(), [null, 1704067200, null]);
     await assert.rejects(db.write.table('t', [{ id: 2, at: 'never' }]), { errno: 1292 });
-    return db.execute('SET time_zone = DEFAULT');
+    return db.execute('SET GLOBAL time_zone = SYSTEM');
   });
 }
 
@@ -172,14 +173,14 @@ test('an ambiguous TIMESTAMP key is refused', async (t) => {
   const [{ known }] = await db.query("SELECT CONVERT_TZ('2024-01-01', '+00:00', 'Europe/Berlin') AS known");
   if (!known) return t.skip('the server has no time zone tables');
   await db.execute('CREATE OR REPLACE TABLE t (id INT, at TIMESTAMP(3), n INT, PRIMARY KEY (id, at))');
-  await db.execute("SET time_zone = '+00:00'");
+  await db.execute("SET GLOBAL time_zone = '+00:00'");
   await db.execute("INSERT INTO t VALUES (1, '2021-10-31 01:30:00.5', 1), (2, '2021-10-31 00:30:00.5', 2), (3, '2021-10-31 02:30:00', 3)");
-  await db.execute("SET time_zone = 'Europe/Berlin'");
+  await db.execute("SET GLOBAL time_zone = 'Europe/Berlin'");
   const rows = (await scanned(db, 't')).map((row) => ({ ...row, n: row.n + 10 }));
   await assert.rejects(db.write.table('t', rows), { name: 'RangeError', message: /ambiguous/ });
   await db.write.table('t', rows.filter(({ id }) => id > 1));
   assert.deepEqual(await selected('SELECT UNIX_TIMESTAMP(at), n FROM t ORDER BY id'), [[1635643800.5, 1], [1635640200.5, 12], [1635647400, 13]]);
-  return db.execute('SET time_zone = DEFAULT');
+  return db.execute('SET GLOBAL time_zone = SYSTEM');
 });
 
 test('0 in an AUTO_INCREMENT column outside the primary key', async () => {
@@ -277,13 +278,15 @@ test('an unchanged row is found without the flag FOUND_ROWS', async () => {
 
 test('statements follow USE', async () => {
   await db.execute(`CREATE OR REPLACE DATABASE ${NAME}_2`);
-  for (const name of [`${NAME}_2`, NAME]) {
-    await db.execute(`USE \`${name}\``);
-    await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, v TEXT)');
-    const rows = [{ id: 1, v: name }];
-    await db.write.table('t', rows);
-    for (const read of [scanned(db, 't'), db.read.table('t', [1]), db.query(`SELECT * FROM ${name}.t`)]) assert.deepEqual(await read, rows);
-  }
+  for (const name of [`${NAME}_2`, NAME]) await db.execute(`CREATE OR REPLACE TABLE ${name}.t (id INT PRIMARY KEY, v TEXT)`);
+  await db.transaction(async (tx) => {
+    for (const name of [`${NAME}_2`, NAME]) {
+      await tx.execute(`USE \`${name}\``);
+      const rows = [{ id: 1, v: name }];
+      await tx.write.table('t', rows);
+      for (const read of [scanned(tx, 't'), tx.read.table('t', [1]), tx.query(`SELECT * FROM ${name}.t`)]) assert.deepEqual(await read, rows);
+    }
+  });
   await db.execute(`DROP DATABASE ${NAME}_2`);
 });
 

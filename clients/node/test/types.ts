@@ -17,6 +17,8 @@ export async function allowed(): Promise<void> {
   }, { isolation: 'SERIALIZABLE', attempts: 5 });
   const [newest] = await db.history<Stock>('stock', 'A1');
   const before: Stock[] = await db.asOf(newest.row_start).query<Stock>('SELECT * FROM stock');
+  await db.query('SELECT ?, ?, ?, ?, ?', [Temporal.Now.instant(), Temporal.Duration.from('PT1H'), before[0], new URL('a:b'), Buffer.of(1)]);
+  await db.asOf(Temporal.Now.zonedDateTimeISO()).query('SELECT ?', Temporal.Now.plainDateISO());
   console.log(slots, placements, left, before);
   await db.close();
 }
@@ -26,6 +28,12 @@ export async function refused(db: fauna.Database): Promise<void> {
   await fauna.connect({ dialect: 'postgres' });
   // @ts-expect-error a row is an object
   await db.write.table('stock', ['A1']);
+  // @ts-expect-error SQL has no such value
+  await db.query('SELECT ?', [Temporal.PlainYearMonth.from('2026-03')]);
+  // @ts-expect-error nor has it a map
+  await db.query('SELECT ?', [new Map()]);
+  // @ts-expect-error a time of day is no point in time
+  db.asOf(Temporal.Now.plainTimeISO());
   // @ts-expect-error no such level
   await db.transaction(async () => 1, { isolation: 'CHAOS' });
   // @ts-expect-error all rows are not a promise of an array
