@@ -163,3 +163,21 @@ def test_what_is_too_wide_goes_through_a_pager(terminal: Terminal, tmp_path: Pat
     assert "x" * 100 in (tmp_path / "seen").read_text()
     terminal.enter("select 'narrow';\r")
     terminal.expect("| narrow |")
+
+
+def test_the_history_file_has_no_secret_values(terminal: Terminal, tmp_path: Path) -> None:
+    harmless = ["create table plain (v text);", "insert into plain values ('ann@example.org');", "select * from logins;"]
+    for statement in (
+        "create table logins (id int, pin varchar(20) hashed);", "create view named as select * from logins;",
+        "create procedure enrol(p text) insert into logins values (0, p);", "insert into `logins` values (1, 'horse');",
+        "insert into shop.logins values (2, 4711);", "select * from named where pin = 'horse';", "call enrol('horse');",
+        "set @p = 'horse';", "insert into lgoins values (1, 'horse');", *harmless,
+        "create temporary table draft (pin text);", "create temporary table copy like draft;", "insert into copy values ('horse');",
+    ):  # fmt: skip
+        terminal.enter(f"{statement}\r")
+        terminal.expect("ERROR" if "lgoins" in statement else " sec)")
+    terminal.enter("\\q\r")
+    assert terminal.wait() == 0
+    history = (tmp_path / "history").read_text(encoding="utf-8")
+    assert "horse" not in history and "4711" not in history
+    assert all(f"+{statement}" in history for statement in harmless)

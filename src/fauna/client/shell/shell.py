@@ -82,12 +82,10 @@ class Shell:
                 self._learn(reader)
         return True
 
-    def run_typed(self, lines: Iterable[bytes]) -> None:
-        """Run interactive input up to the first error."""
+    def run_typed(self, lines: Iterable[bytes]) -> bool:
+        """Run interactive input; return False if it stopped at an error."""
         reader = Reader(self.delimiter)
-        for piece in pieces(reader, lines):
-            if not self._run_one(piece, reader, ""):
-                return
+        return all(self._run_one(piece, reader, "") for piece in pieces(reader, lines))
 
     def _run_one(self, piece: Piece, reader: Reader, place: str) -> bool:
         if not isinstance(piece, Command):

@@ -7,17 +7,17 @@ import re
 import shlex
 import subprocess
 import tempfile
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
 
+from fauna.client.shell.history_filter import HistoryFilter
 from fauna.client.shell.reader import complete, lines_of, unquoted
 from fauna.client.shell.shell import Failed, Leave, Shell
 from fauna.client.tables import shown
 from fauna.link.exceptions import Error
 
 PROMPT: Final = "faunadb [\\d]> "
-# Statements that carry a password are not written to the history file.
-_SECRET: Final = re.compile(r"identified|password", re.IGNORECASE)
 _CHANGES_NAMES: Final = re.compile(r"\s*(create|alter|drop|rename|use)\b", re.IGNORECASE)
 
 
@@ -73,8 +73,9 @@ def interact(shell: Shell, form: str = "", greeting: str = "") -> int:
     shell.ran = lambda sql: names.refresh(shell.database) if _CHANGES_NAMES.match(sql) else None
     shell.actions |= {"R": prompt.change, "e": prompt.edit}
     completer = SqlCompleter(names)
+    (history, save), saved = _history(), HistoryFilter(shell.connect)
     session: PromptSession[str] = PromptSession(
-        history=_history(), completer=completer, complete_while_typing=True, complete_in_thread=True, multiline=True,
+        history=history, completer=completer, complete_while_typing=True, complete_in_thread=True, multiline=True,
         key_bindings=_bindings(shell, completer), prompt_continuation=lambda width, line, wrapped: "-> ".rjust(width),
         lexer=PygmentsLexer(MySqlLexer), enable_open_in_editor=True,
     )  # fmt: skip
@@ -83,11 +84,16 @@ def interact(shell: Shell, form: str = "", greeting: str = "") -> int:
         try:
             typed, prompt.typed = prompt.typed, ""
             text = session.prompt(prompt.text(shell.database), default=typed)
-            if text.strip():
-                shell.run_typed(lines_of(text.encode("utf-8", "surrogateescape")))
+            succeeded = False
+            try:
+                succeeded = bool(text.strip()) and shell.run_typed(lines_of(text.encode("utf-8", "surrogateescape")))
+            finally:
+                if text.strip() and saved.allows(text, succeeded=succeeded):
+                    save(text)
         except KeyboardInterrupt:
             continue
         except EOFError, Leave:
+            saved.close()
             shell.output.say("Bye")
             return 0
 
@@ -138,18 +144,15 @@ def _bindings(shell: Shell, completer: Any) -> Any:
     return bindings
 
 
-def _history() -> Any:
+def _history() -> tuple[Any, Callable[[str], None]]:
+    """Return the prompt's history, which begins with that of the file, and the function that adds an input to the file."""
     from prompt_toolkit.history import FileHistory, InMemoryHistory
-
-    class _FilteredHistory(FileHistory):
-        def store_string(self, string: str) -> None:
-            if not _SECRET.search(string):
-                super().store_string(string)
 
     path = history_path()
     try:
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         path.touch(mode=0o600)
     except OSError:
-        return InMemoryHistory()  # a read-only home is no reason not to work
-    return _FilteredHistory(str(path))
+        return InMemoryHistory(), lambda text: None  # a read-only home is no reason not to work
+    file = FileHistory(path)
+    return InMemoryHistory(list(file.load_history_strings())[::-1]), file.store_string
