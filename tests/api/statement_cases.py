@@ -240,3 +240,15 @@ def test_a_parameter_is_not_part_of_the_text(api: Client, db: str) -> None:
     assert api.rows(f"SELECT id FROM {db}.t WHERE id = 0--? AND id < 9", 1) == [["1"]]
     result = api.query("SELECT (SELECT 1 FROM t LIMIT 1) AS one, ? FROM t", "a", database=db)["results"][0]
     assert result["columns"][1]["name"] == "?"
+
+
+def test_counts_and_warnings_last_until_the_next_request(api: Client, db: str) -> None:
+    session = api.session(database=db)
+    api.query("CREATE PROCEDURE counts() SELECT ROW_COUNT(), FOUND_ROWS()", session=session)
+    api.query("SELECT SQL_CALC_FOUND_ROWS * FROM t LIMIT 1", session=session)
+    assert api.rows("CALL counts()", session=session) == [["-1", "2"]]
+    assert len(api.query("UPDATE IGNORE t SET v = CONCAT(v + 1, 'x')", session=session)["conditions"]) == 2
+    assert api.rows("CALL counts()", session=session)[0][0] == "2"
+    api.query("DO 1 / 0", session=session)
+    assert api.rows("SHOW WARNINGS", session=session)[0][1] == "1365"
+    api.ok("DELETE", f"/api/sessions/{session}")

@@ -87,3 +87,22 @@ def test_static_files_have_a_strict_policy_and_are_cacheable(tmp_path: Path) -> 
     for path in ("/../outside.txt", "/assets/", "/missing.js"):
         with pytest.raises(HttpError, match="404"):
             get(path)
+
+
+def test_a_login_to_another_server_ends_with_its_account(server: Server) -> None:
+    server.query("CREATE USER starter IDENTIFIED BY 'pw'")
+    with Console("console", "--uri", f"mysql://starter:pw@127.0.0.1:{server.port}") as console:
+        for revoking in ("ALTER USER bo IDENTIFIED BY 'other'", "ALTER USER bo ACCOUNT LOCK", "DROP USER bo"):
+            for way in ("session", "cursor", "statement"):
+                server.query("CREATE OR REPLACE USER bo IDENTIFIED BY 'pw'")
+                bo = console.client.logged_in("bo", "pw")
+                path = (
+                    f"/api/cursors/{bo.query('SELECT 1 UNION SELECT 2', rows=1)['cursor']}" if way == "cursor" else "/api/query"
+                )
+                body = {} if way == "cursor" else {"sql": "SELECT 1", "session": bo.session() if way == "session" else None}
+                server.query(revoking)
+                assert bo.ask("POST", path, body).status == 401, (revoking, way)
+                assert bo.ok("GET", "/api/me")["user"] is None
+        with console.client.logged_in(token=console.token).events() as events:
+            server.query("ALTER USER starter ACCOUNT LOCK")
+            events.next("end")

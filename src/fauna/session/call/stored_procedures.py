@@ -13,6 +13,7 @@ from fauna.parser import ast
 from fauna.parser.ast.routines import Compound, GetDiagnostics
 from fauna.result import OUT_PARAMETERS, Result
 from fauna.session.audit import hooks
+from fauna.session.call import session_state
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
 from fauna.session.function_calls import atomically, one_snapshot
@@ -43,7 +44,8 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
     from fauna.session.call import system_procedures  # on first use, which keeps it out of an idle server's memory
 
     if len(statement.name) > 1 and session.catalog.system_schema(statement.name[0]) == system_procedures.SCHEMA:
-        session.new_context(storing=False)
+        if not session_state.is_call(statement):
+            session.new_context(storing=False)
         return system_procedures.call(session, statement.name[-1], [argument_value(session, arg) for arg in statement.args])
     pending = _pending(session, params)
     if pending is None:

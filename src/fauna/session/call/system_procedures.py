@@ -38,6 +38,7 @@
     fauna.create_token('name', 'read' | 'write', seconds)   create an API token of the current account (see tokens)
     fauna.tokens()                        list API tokens
     fauna.revoke_token('id')              revoke one
+    fauna.session_state()                 report the session's database, last commit and warnings (see session_state)
 
 The first four start resharding and immediately return the result of shards_status().  backup() also returns immediately; its
 paths refer to the server's disk.  An argument in brackets may be NULL.
@@ -65,7 +66,7 @@ from fauna.resharding import goal
 from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Progress, Resharding
 from fauna.result import Result
-from fauna.session.call import backup, blocks, change_streams, commits, origin, proofs, secrets, tokens
+from fauna.session.call import backup, blocks, change_streams, commits, origin, proofs, secrets, session_state, tokens
 from fauna.session.evaluation import plain_value
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
@@ -267,6 +268,7 @@ _PROCEDURES: Final = {
     "create_token": _Procedure(ANYBODY, (str, str, int), tokens.create),
     "revoke_token": _Procedure(ANYBODY, (str,), tokens.revoke),
     "tokens": _Procedure(ANYBODY, (), tokens.listed),
+    "session_state": _Procedure(ANYBODY, (), session_state.read),
     "shred": _Procedure(ON_TABLES, None, secrets.shred),
 }
 NAMES: Final = frozenset(_PROCEDURES)

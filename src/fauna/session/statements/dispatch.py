@@ -26,7 +26,7 @@ from fauna.session import table_access
 from fauna.session.accounts import dumped_procedures, dumped_system_tables, grants, roles, routine_grants, users
 from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
-from fauna.session.call import stored_procedures
+from fauna.session.call import session_state, stored_procedures
 from fauna.session.ddl import run_ddl
 from fauna.session.evaluation import evaluate, evaluate_all, plain_value
 from fauna.session.events.schedule import define_event
@@ -154,7 +154,7 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
     name = counted(statement)
     if name is not None:
         session.status_counters.count(name)
-    if isinstance(result, Result) and result.columns:
+    if isinstance(result, Result) and result.columns and not session_state.is_call(statement):
         session.diagnostics.row_count = -1  # for any statement that returns rows
     return result
 

@@ -16,7 +16,7 @@ from fauna.web.api.calls import Call, Operation, Services, encoded, status_of
 from fauna.web.api.deployment import Deployment, Identity
 from fauna.web.api.documents import Page
 from fauna.web.api.logins import Login, OneTimeToken, RateLimit, is_same
-from fauna.web.api.operations import OPERATIONS, authenticated, unauthorized
+from fauna.web.api.operations import OPERATIONS, authenticated, must_be_valid, unauthorized
 from fauna.web.api.sessions import Sessions
 from fauna.web.change_stream import Channel
 from fauna.web.login import read_credentials
@@ -57,6 +57,8 @@ class Api:
         try:
             document = await operation.handler(call)
         except SqlError as problem:
+            if login is not None:
+                must_be_valid(self._services.deployment, login)
             raise HttpError(status_of(problem.errno), problem) from None
         if document is None:
             return None

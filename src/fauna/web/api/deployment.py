@@ -125,6 +125,10 @@ class Deployment(Protocol):
         """Raise SqlError if the login is no longer valid."""
         ...
 
+    async def confirm(self, identity: Identity) -> None:
+        """Bring the verdict of `check` up to date. Opening a session does so too."""
+        ...
+
     async def must_monitor(self, identity: Identity, request: Request) -> None:
         """Raise SqlError unless the account has the PROCESS privilege."""
         ...

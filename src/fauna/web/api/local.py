@@ -132,6 +132,9 @@ class LocalDeployment:
         if account.document.options.get("account_locked"):
             raise error("ACCOUNT_LOCKED")
 
+    async def confirm(self, identity: Identity) -> None:
+        """Do nothing: `check` reads the current account."""
+
     async def must_monitor(self, identity: Identity, request: Request) -> None:
         if identity.account is None:
             return

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import json
 import re
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,16 +16,16 @@ from fauna import background
 from fauna.access.acl import Name
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.errors import SqlError, error, unsupported
+from fauna.errors import SqlError, error
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer
 from fauna.link.server_link import ServerLink
-from fauna.link.sql_text import masked
 from fauna.link.stored_values import bind
 from fauna.sqltypes import Kind
 from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value
 from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
+from fauna.web.api.logins import LOGINS_MAX
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.messages import Request
 from fauna.web.series import INTERVAL_S, Reading, Series
@@ -39,13 +40,13 @@ _TYPES: Final = {
 _STRING_TYPES: Final = {15: ("varchar", "varbinary"), 253: ("varchar", "varbinary"), 254: ("char", "binary")}
 _LEADING: Final = r"(?is)(?:[\s(]|(?:--|#)[^\n]*|/\*[^!].*?\*/|SET STATEMENT\b.*?\bFOR\b)*+"
 _QUERY: Final = re.compile(_LEADING + r"(?:SELECT|SHOW|WITH|TABLE|VALUES|EXPLAIN|DESC|DESCRIBE)\b")
-_WRITES_ROWS: Final = re.compile(_LEADING + r"(?:INSERT|UPDATE|DELETE|REPLACE)\b")
-_HAS_BODY: Final = re.compile(_LEADING + r"(?:CREATE|ALTER|BEGIN)\b")
-_COUNTS: Final = re.compile(r"(?:\b(?=\w+\s*\()|\bDIAGNOSTICS\b[^;]{0,200}=\s*)(ROW_COUNT|FOUND_ROWS)\b", re.IGNORECASE)
 _DENIED: Final = (1044, 1045, 1142, 1227)
 _MONITOR_S: Final = 10.0  # how long a check of the PROCESS privilege holds; each takes a connection
 _MONITORS_MAX: Final = 100
+_REVOKED: Final = (1045, 1130, 1698, 1820, 1862, 4151)  # the errors of a login that is no longer valid
+_VALID_S: Final = 5.0  # how long the check of an idle login holds; each takes a connection
 _OF_ACCOUNT: Final = "SELECT height FROM fauna.blocks WHERE shard = ? AND height > ? AND user <> '' ORDER BY height DESC LIMIT 1"
+_ACCOUNT: Final = "SELECT CURRENT_USER() LIMIT 1"
 _STATUS: Final = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Questions', 'Threads_connected')"
 
 
@@ -66,6 +67,8 @@ class RemoteDeployment:
         self._heads: dict[int, int] = {}
         self._heights: dict[int, int] = {}
         self._monitors: BoundedCache[Identity, tuple[float, SqlError | None]] = BoundedCache(_MONITORS_MAX)
+        self._logins: BoundedCache[Identity, tuple[float, SqlError | None]] = BoundedCache(LOGINS_MAX)  # until when, and refusal
+        self._confirming: set[asyncio.Task[None]] = set()
         self._is_denied = False
         self._polling: asyncio.Task[None] | None = None
         self.kind: Literal["embedded", "server", "cluster", "remote"] = "remote"
@@ -113,8 +116,8 @@ class RemoteDeployment:
 
     async def with_password(self, user: str, password: str, request: Request) -> Identity:
         identity = Identity(user, request.peer_host, Name(user, "%"), credential=password)
-        account = await self._ask(identity, "SELECT CURRENT_USER() LIMIT 1")
-        return replace(identity, account=Name(user, str(account[0][0]).rpartition("@")[2]))
+        account = await self._ask(identity, _ACCOUNT)
+        return self._accepted(replace(identity, account=Name(user, str(account[0][0]).rpartition("@")[2])))
 
     async def with_token(self, token: str, request: Request) -> Identity:
         raise error(
@@ -122,10 +125,37 @@ class RemoteDeployment:
         )
 
     def owner(self) -> Identity:
-        return Identity(self._address.user, "localhost", None)
+        return self._accepted(Identity(self._address.user, "localhost", None))
 
     def check(self, identity: Identity) -> None:
-        """Do nothing: the server checks the password of each new session."""
+        """Raise the error of the latest attempt to log in, and begin another attempt if that one is old."""
+        until_s, refusal = self._logins.get(identity) or (0.0, None)
+        if refusal is not None:
+            raise refusal.with_traceback(None)
+        if time.monotonic() > until_s:
+            confirming = asyncio.create_task(self.confirm(self._accepted(identity)))
+            self._confirming.add(confirming)
+            confirming.add_done_callback(self._confirming.discard)
+
+    async def confirm(self, identity: Identity) -> None:
+        with contextlib.suppress(SqlError), self._logging_in(identity):  # `check` raises it, if it concerns the login
+            ((account,),) = await self._ask(identity, _ACCOUNT)
+            if identity.account is not None and account.rpartition("@")[2] != identity.account.host:
+                raise error("ACCESS_DENIED", identity.user, identity.host, "YES")
+
+    def _accepted(self, identity: Identity) -> Identity:
+        self._logins.put(identity, (time.monotonic() + _VALID_S, None))
+        return identity
+
+    @contextlib.contextmanager
+    def _logging_in(self, identity: Identity) -> Iterator[None]:
+        """Record the server's refusal of a login, for `check`."""
+        try:
+            yield
+        except SqlError as problem:
+            if problem.errno in _REVOKED:
+                self._logins.put(identity, (0.0, problem))
+            raise
 
     async def must_monitor(self, identity: Identity, request: Request) -> None:
         until_s, refusal = self._monitors.get(identity) or (0.0, None)
@@ -158,7 +188,7 @@ class RemoteDeployment:
         )  # fmt: skip
 
     async def connect(self, identity: Identity, request: Request, killed: Callable[[], None]) -> RemoteConnection:
-        with _sql_errors():
+        with self._logging_in(identity), _sql_errors():
             return await asyncio.to_thread(RemoteConnection, self._address_of(identity), killed)
 
     async def heights(self) -> Mapping[int, int]:
@@ -179,10 +209,10 @@ class RemoteConnection:
     def __init__(self, address: Address, killed: Callable[[], None]) -> None:
         self._link = ServerLink(address)
         self._killed = killed
-        self._sql = ""  # the last statement, until the state after it has been read
-        self._streaming = self._is_query = False
-        self._replaced: set[str] = set()  # the functions whose values this class's own queries have replaced
+        self._streaming = False
+        self._is_outdated = False  # a statement has run since the state was read
         self._state = SessionState(False, address.database, None)
+        self._conditions: list[Condition] = []
         self.connection_id = int(next(iter(self._link.run("SELECT CONNECTION_ID() LIMIT 1").rows))[0])
 
     def use(self, database: str) -> None:
@@ -192,21 +222,11 @@ class RemoteConnection:
 
     def execute(self, sql: str, params: Sequence[Value] = ()) -> _RemoteResult:
         text = f"EXECUTE IMMEDIATE {quote_for_any_mode(sql)} USING {', '.join(map(_literal, params))}" if params else sql
-        asked = self._replaced.intersection(map(str.upper, _COUNTS.findall(sql))) if self._replaced else ()
-        if asked and not _HAS_BODY.match(sql) and _COUNTS.search(masked(sql)):
-            raise unsupported(
-                f"{min(asked)}() here, because `faunadb console --uri` has run queries of its own, which replaced that count; "
-                "open the console at the server's HTTPS port instead"
-            )
-        is_pending, self._is_query = bool(self._sql), False
-        self._sql = "several statements" if is_pending else sql
+        self._is_outdated, self._conditions = True, []
         with _sql_errors():
             answer = self._link.run(text, stream=True, as_text=True)
         self._streaming = answer.shape is not None
-        is_query = self._streaming and bool(_QUERY.match(sql))
-        self._is_query = is_query and not is_pending
-        self._replaced = set() if self._streaming else self._replaced - {"ROW_COUNT"}
-        return _RemoteResult(answer, self._link, may_stop=is_query)
+        return _RemoteResult(answer, self._link, may_stop=self._streaming and bool(_QUERY.match(sql)))
 
     def refused(self, sql: str, problem: SqlError) -> None:
         """Do nothing: only the server keeps statistics and an audit trail."""
@@ -217,30 +237,22 @@ class RemoteConnection:
             self._killed()
 
     def state(self) -> SessionState:
-        if self._sql and not self._streaming:
-            with contextlib.suppress(Error):
-                self._state, self._sql = self._read_state(), ""
+        self._read_state()
         return self._state if self._link.open else self._state._replace(in_transaction=False)
 
-    def _read_state(self) -> SessionState:
-        """Ask for no more than the last statement can have changed, because a query replaces ROW_COUNT() and FOUND_ROWS()."""
-        link, (_, database, last_commit, *_) = self._link, self._state
-        has_warnings = bool(self._replaced)  # after a query, only `conditions` replaces anything
-        link.ping()  # an error has no status flags, and PyMySQL drops those of a result set
-        status = link.status
-        if self._is_query:
-            if "(" in self._sql and not (link.in_transaction or has_warnings):  # a stored function may have written
-                last_commit = _texts(link, "SHOW VARIABLES LIKE 'last_commit'")[-1]
-        elif not (link.in_transaction and _WRITES_ROWS.match(self._sql)):
-            database, last_commit = _texts(link, "SELECT DATABASE(), @@last_commit LIMIT 1")
-            self._replaced = {"ROW_COUNT", "FOUND_ROWS"}
-        return SessionState.of(status, database, last_commit)
-
     def conditions(self) -> list[Condition]:
-        self._replaced.add("ROW_COUNT")
-        with _sql_errors():
-            rows = self._link.run("SHOW WARNINGS").rows
-        return [Condition(_text(level) or "", number, _text(message) or "") for level, number, message in rows]
+        self._read_state()
+        return self._conditions
+
+    def _read_state(self) -> None:
+        if not self._is_outdated or self._streaming:
+            return
+        with contextlib.suppress(Error):
+            self._link.ping()  # an error has no status flags, and PyMySQL drops those of a result set
+            self._state = SessionState.of(self._link.status, self._state.database, self._state.last_commit)
+            database, last_commit, conditions = map(_text, next(iter(self._link.run("CALL fauna.session_state()").rows)))
+            self._state = self._state._replace(database=database, last_commit=last_commit)
+            self._conditions, self._is_outdated = [Condition(*each) for each in json.loads(conditions or "[]")], False
 
     def interrupt(self) -> None:
         with contextlib.suppress(Error):  # the server is down or full, and the statement ends with its connection
@@ -253,10 +265,6 @@ class RemoteConnection:
 
 def _text(value: str | bytes | None) -> str | None:
     return (value.decode("utf-8", "replace") if isinstance(value, bytes) else value) or None
-
-
-def _texts(link: ServerLink, query: str) -> list[str | None]:
-    return [_text(value) for value in next(iter(link.run(query).rows), (None,))]
 
 
 class _RemoteResult:

@@ -33,6 +33,7 @@ CALLS = {
     "changes(NULL, 1, 0, 'd.t')": ON_TABLE.format("SELECT"),
     "checkpoint()": ON_SERVER.format("SUPER"),
     "checkpoint_key()": "",
+    "session_state()": "",
     "commits(1, 'd', 't')": ON_TABLE.format("SELECT"),
     "consistency('')": ON_SERVER.format("SELECT"),
     "history('d.t', 1)": ON_TABLE.format("SELECT"),
