@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import logging
 import threading
+from collections.abc import Callable
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from time import monotonic, time_ns
 from typing import Final, Protocol
@@ -55,23 +57,41 @@ class HybridClock:
 
     Its value is microseconds since 1970 UTC, or the previous value plus one if the system clock has not advanced or has gone
     back.
+
+    record   called while the system clock is far behind, with its time, this clock's, and the time at which that was found
     """
 
-    __slots__ = ("_behind_since_us", "_clock", "_last_us", "_lock")
+    __slots__ = ("_behind_since_us", "_clock", "_last_us", "_lock", "record")
 
     def __init__(self, clock: Clock | None = None) -> None:
         self._clock: Clock = clock if clock is not None else SystemClock()
         self._last_us = 0
         self._behind_since_us = 0
         self._lock = threading.Lock()
+        self.record: Callable[[int, int, int], None] | None = None
 
     def next_us(self) -> int:
         """Return a unique time, later than all times returned or observed so far."""
         now_us, lock = self._clock.utc_us(), self._lock
+        if self._last_us - now_us > _BEHIND_US_MAX:
+            return self._next_while_behind_us()
         lock.acquire()  # `with` is slower in compiled code
         self._last_us = last_us = max(now_us, self._last_us + 1)
         lock.release()
         return last_us
+
+    def _next_while_behind_us(self) -> int:
+        self.is_far_behind()
+        with self._lock:
+            now_us = self._clock.utc_us()
+            self._last_us = last_us = max(now_us, self._last_us + 1)
+            if self.record is not None:
+                self.record(now_us, last_us, self._behind_since_us)
+        return last_us
+
+    def system_us(self) -> int:
+        """Return the time of the system clock, which may be earlier than the latest commit."""
+        return self._clock.utc_us()
 
     def observe(self, time_us: int) -> None:
         """Record an event at `time_us`, so that all times issued from now on are later."""
@@ -85,25 +105,31 @@ class HybridClock:
     def statement_s(self) -> float:
         """Return the time of NOW() in seconds: `now_us`, or the system clock if that is far behind the latest commit."""
         now_us, last_us = self._clock.utc_us(), self._last_us
-        if now_us < last_us and not self._is_far_behind(now_us):
+        if now_us < last_us and not self.is_far_behind():
             now_us = last_us
         return now_us / 1_000_000
 
     def is_out_of_order(self, time_us: int) -> bool:
         """Return whether `time_us` may be a reading of a system clock that is far behind. It would precede earlier commits."""
-        now_us = self._clock.utc_us()
-        return self._is_far_behind(now_us) and self._behind_since_us - 1_000_000 <= time_us <= now_us
+        return self.is_far_behind() and self._behind_since_us - 1_000_000 <= time_us <= self._clock.utc_us()
 
-    def _is_far_behind(self, now_us: int) -> bool:
-        if self._last_us - now_us <= _BEHIND_US_MAX:
-            return False
-        if not 0 < self._behind_since_us <= now_us:
-            self._behind_since_us = now_us
-            logging.getLogger("fauna").warning(
-                "The system clock is behind the latest commit; commit times stay at %s UTC until the clock reaches it",
-                shown(self._last_us),
-            )
-        return True
+    def is_far_behind(self) -> bool:
+        """Return whether the system clock is far behind the latest commit. The first time, log and record that."""
+        with self._lock:
+            now_us = self._clock.utc_us()
+            if self._last_us - now_us <= _BEHIND_US_MAX:
+                self._behind_since_us = 0
+                return False
+            if not 0 < self._behind_since_us <= now_us:
+                self._behind_since_us = now_us
+                logging.getLogger("fauna").warning(
+                    "The system clock is behind the latest commit; commit times stay at %s UTC until the clock reaches it",
+                    shown(self._last_us),
+                )
+                if self.record is not None:
+                    with suppress(OSError):  # reads continue on a full disk
+                        self.record(now_us, self._last_us, now_us)
+            return True
 
     def has_come(self, time_us: int) -> bool:
         """Return whether `time_us` is not in the future."""

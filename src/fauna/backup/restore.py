@@ -28,6 +28,7 @@ from fauna.backup.row_keys import restore_keys
 from fauna.backup.secrets import Key, Secret
 from fauna.catalog.sqlite import store
 from fauna.chain.encoding import Malformed, decode_header
+from fauna.clock import SystemClock, shown
 from fauna.directories import remove_database, sync_directory
 from fauna.directories.staging import is_occupied, publish, staging_directory
 from fauna.errors import StartError
@@ -47,6 +48,7 @@ from fauna.ticket import done_ticket
 MARK: Final = "RESTORING"
 """The marker file in a directory that a restore created and may remove."""
 _SYNC_EVERY: Final = 512
+_CLOCK_SLACK_US: Final = 3_600_000_000
 _OLD_BLOCKS: Final = "old-blocks.db"
 
 
@@ -290,18 +292,29 @@ class _RestoreRun:
         newest = self._manifest.head(shard.number)[0]
         while shard.height < newest:
             element = self._files[shard.number].holding(shard.height + 1)
-            if element is None or element.first_us > time_us:
+            if element is None or self._ends_before(element.first_us, time_us):
                 return  # `_check_time` has shown that a missing block is later
             self._apply_until(replay, shard, element, time_us, newest)
             if shard.height < element.last:
                 return
+
+    @staticmethod
+    def _ends_before(block_us: int, time_us: int) -> bool:
+        """Return whether a block is after the restored time; raise BackupError if a wrong clock may have dated it so."""
+        if time_us <= (now_us := SystemClock().utc_us()) < block_us - _CLOCK_SLACK_US and time_us != block_us - 1:
+            raise BackupError(
+                f"the commits after {shown_utc(time_us)} are dated {shown_utc(block_us)} or later, ahead of the clock "
+                f"({shown_utc(now_us)}), so that time does not tell which of them to restore. Give --to-time the time of a "
+                f"commit, from CALL fauna.commits(), or {shown(block_us - 1)} for none of them"
+            )
+        return block_us > time_us
 
     def _apply_until(self, replay: Replay, shard: SqliteShard, element: Element, time_us: int, newest: int) -> None:
         begins = shard.height
         ticket: Ticket = done_ticket()
         for encoded, changes in self._blocks(element, begins + 1):
             header = decode_header(encoded)
-            if header.time_us > time_us:
+            if self._ends_before(header.time_us, time_us):
                 break
             ticket = replay.apply(encoded, changes)
             self._changes += header.changes

@@ -37,6 +37,7 @@ from fauna.settings import Settings
 
 FREE_MIN_BYTES: Final = 1 << 30
 SYNC_SLOW_S: Final = 0.02
+CLOCK_BEHIND_S_MAX: Final = 10
 SYNCS: Final = 20
 CERTIFICATE_DAYS_MIN: Final = 14
 DESCRIPTORS_OF_A_SNAPSHOT: Final = 2  # per shard, for a transaction that has read from it
@@ -161,6 +162,7 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
         must_not_be_cache(settings.data)
         keyring.unlock_to_read(settings.data, settings.key)
         broken = find_broken_keys(settings.data, configure_connection, progress)
+        findings = list(_clock(settings.data))
     except StartError as problem:
         return [Finding("keys", "warning", f"not checked: {problem.message}", problem.hint)]
     except CannotVerify as problem:
@@ -169,13 +171,35 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
         ]
     finally:
         progress.end()
-    findings = []
     for each in broken:
         check, state, detail, advice = KEY_FINDINGS[each.kind]
         more = f" (the first {len(each.rows)} are listed)" if each.count > len(each.rows) else ""
         words = {"table": each.table, "key": each.key, "count": each.count}
         findings.append(Finding(check, state, detail.format(**words) + more, advice.format(**words), rows=each.rows))
-    return findings or [Finding("keys", "ok", "shard keys, unique keys, foreign keys and BROADCAST copies are consistent")]
+    if not broken:
+        findings.append(Finding("keys", "ok", "shard keys, unique keys, foreign keys and BROADCAST copies are consistent"))
+    return findings
+
+
+def _clock(data: Path) -> Iterator[Finding]:
+    """Report a system clock that is behind the latest commit."""
+    from fauna.clock import shown
+    from fauna.execute.engine import configure as configure_connection
+    from fauna.shard.sqlite.chain.blocks import BlockReader
+    from fauna.verification.files import hold_offline, open_to_read, shard_files
+
+    latest_us = 0
+    with hold_offline(data) as alone:
+        for path in shard_files(data).values():
+            with contextlib.closing(open_to_read(path, configure_connection, at_rest=alone)) as connection:
+                head = BlockReader(connection).head()
+            latest_us = max(latest_us, head.time_us if head is not None else 0)
+    if latest_us / 1e6 > time.time() + CLOCK_BEHIND_S_MAX:
+        yield Finding(
+            "clock", "warning", f"the latest commit is dated {shown(latest_us)} UTC, ahead of the system clock",
+            "correct the clock if it is wrong. If it is right, AS OF and FLASHBACK work with real times, but new commits are "
+            "shown with that date and expire by it; faunadb export and import give a database with the right dates",
+        )  # fmt: skip
 
 
 def _python() -> Finding:

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 from fauna.catalog.lineage import Fate, dropped, present_table
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import CURRENT, Layout
-from fauna.clock import shown
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
 from fauna.session.as_of import local_time, microseconds
 from fauna.session.long_planning import own_context
 from fauna.shard.supervisor import shielded
 from fauna.sqltypes import MustMove, Stored
-from fauna.txn.history import Past
+from fauna.txn.clock_readings import ambiguous
+from fauna.txn.history import Past, last_commit_us
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -205,16 +206,12 @@ def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
 
 
 def named_time(session: State, text: str, zone: str) -> int:
-    """Return a time that a statement names, in microseconds; raise error 1525 if it is none, or is ambiguous."""
+    """Return the commit time that a statement names, in microseconds; raise error 1525 if it is none, or is ambiguous."""
     if (found := local_time(text, zone)) is None:
         raise error("WRONG_TEMPORAL_LITERAL", "DATETIME", text[:128])
-    us, clock = microseconds(*found), session.storage.clock
-    if clock.is_out_of_order(us):
-        latest = shown(clock.now_us())
-        raise error(
-            "WRONG_SYSTEM_TIME",
-            text,
-            f"the system clock is behind the latest commit ({latest} UTC), so this time is ambiguous; "
-            "give the exact time of a commit",
-        )
+    us, storage = microseconds(*found), session.storage
+    if storage.readings is not None and session.remote is None:
+        return storage.readings.commit_time(us, partial(last_commit_us, storage.shards))
+    if storage.clock.is_out_of_order(us):  # the commits are dated on another machine
+        raise ambiguous(us, storage.clock.now_us())
     return us

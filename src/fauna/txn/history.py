@@ -231,6 +231,16 @@ class Past:
         return layouts
 
 
+def last_commit_us(shards: Sequence[ChainedShard], time_us: int) -> int:
+    """Return the time of the last commit at or before a time on any shard, or 0."""
+    found = 0
+    for shard in shards:
+        with shard.chain.reading() as reader:
+            if height := reader.height_at(time_us):
+                found = max(found, reader.must_get_header(height).time_us)
+    return found
+
+
 def not_kept(time_us: int, kept_us: int) -> SqlError:
     return error("WRONG_SYSTEM_TIME", shown(time_us), f"the history of this table is kept only from {shown(kept_us)} UTC")
 

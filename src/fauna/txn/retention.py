@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -20,10 +21,14 @@ from fauna.chain.encoding import Change, decode_change, text
 from fauna.clock import HybridClock
 from fauna.shard.chained import ChainedShard
 from fauna.shard.interrupt import Watch
+from fauna.txn.history import last_commit_us
 
 _LOG = logging.getLogger(__name__)
 # The pause between background transactions, which gives clients priority.
 _REST_S: Final = 0.02
+# After a month without commits, the clock may be wrong. Pruning in the background then waits until it has run for a day.
+_LEAP_US: Final = 30 * 86_400_000_000
+_DOUBT_S: Final = 86_400.0
 _ENTRIES: Final = text("catalog_entries")
 
 
@@ -67,7 +72,7 @@ class Retention:
         need not index all blocks. Without row versions none are included, since building them costs as much as the writes
         did. `stop` is polled during indexing; if it returns True, only the tables known so far are returned.
         """
-        now_us = self._clock.now_us()
+        now_us = self._clock.system_us()  # a commit under a wrong clock may be dated far ahead
         catalog = self._catalog()
         found = [
             Kept(table.physical, table.schema, table.name, limit)
@@ -88,6 +93,11 @@ class Retention:
             if catalog.table_by_id(number) is None and ended_us <= limit_us(self._latest(origin or number, retentions), now_us):
                 found.append(Kept(f"t{number}", str(schema), str(name), int(ended_us)))
         return found
+
+    def has_clock_leapt(self) -> bool:
+        """Return whether the clock, a day ago by its own reading, was already far past the last commit of that time."""
+        earlier_us = self._clock.system_us() - round(_DOUBT_S * 1e6)
+        return 0 < last_commit_us(self._shards(), earlier_us) < earlier_us - _LEAP_US
 
     def _latest(self, number: int, retentions: Mapping[int, str | None]) -> str:
         """Return the retention of a lineage, or of the last one that continued it."""
@@ -171,10 +181,13 @@ class Pruner:
         self._stopping.wait(_REST_S)
 
     def _run(self) -> None:
+        steady_s, offset_s = time.monotonic(), time.time() - time.monotonic()
         while not self._stopping.wait(self._every_s):
-            if not self._may():
-                continue
+            if abs(time.time() - time.monotonic() - offset_s) > _DOUBT_S:  # the clock has been set
+                steady_s, offset_s = time.monotonic(), time.time() - time.monotonic()
             try:
+                if not self._may() or time.monotonic() - steady_s < _DOUBT_S and self._retention.has_clock_leapt():
+                    continue
                 self._retention.prune(stop=self._stopping.is_set, rest=self._rest, at_once=False)
             except Exception:  # noqa: BLE001 (a busy shard, a full disk: it is tried again)
                 _LOG.exception("expired history could not be pruned; will retry")

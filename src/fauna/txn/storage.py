@@ -22,6 +22,7 @@ from fauna.shard.identity import decide_chain, identify, name_database
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Transaction, TransactionOptions, locked
 from fauna.sqltypes import MustMove
+from fauna.txn.clock_readings import ClockReadings
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.committer import Committer
@@ -37,6 +38,7 @@ class Storage:
     gate       the commit gate; None while there is one shard
     publishing  held from the commit of DDL until `catalog` has its result
     database   the name by which followers, backups and checkpoints identify the database
+    readings   the system times of commits that are dated ahead of the clock; None on a follower
     read_only  True on a follower, whose shards only the applier writes
     """
 
@@ -70,6 +72,9 @@ class Storage:
             _make_system_tables(self.shards[0])
             self._catalog = self._load_catalog()
             self._open_others(wanted)
+            self.readings: Final = None if read_only else ClockReadings(directory.path)
+            clock.record = self.readings.add if self.readings is not None else None
+            clock.is_far_behind()
         except BaseException:
             self.close()
             raise
