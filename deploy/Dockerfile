@@ -21,8 +21,9 @@ ENV PATH=/opt/faunadb/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
     PYTHONUNBUFFERED=1
 
 FROM base AS build
+# On Python 3.15, pip also builds pcre2, which needs g++ and make.
 RUN apt-get update \
-    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends gcc libc6-dev \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends gcc g++ make libc6-dev \
     && python3 -m venv /opt/faunadb
 # 1 also compiles the hot path with mypyc, which makes the server faster and the build several minutes longer.
 ARG COMPILE=0
@@ -41,6 +42,8 @@ RUN apt-get update \
         mariadb-server mariadb-backup etcd-server etcd-client \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/lib/mysql
 COPY --from=build /opt/faunadb /opt/faunadb
+# SQLite's sorts spill to this directory.
+ENV SQLITE_TMPDIR=/var/lib/faunadb
 USER 10001:10001
 WORKDIR /var/lib/faunadb
 VOLUME /var/lib/faunadb
@@ -51,7 +54,7 @@ CMD ["node", "--help"]
 
 FROM base AS server
 COPY --from=build /opt/faunadb /opt/faunadb
-# Sorts and large writes spill to TMPDIR. A container's /tmp is often a tmpfs, which counts towards its memory limit.
+# SQLite's sorts and uploads spill to TMPDIR. A container's /tmp is often a tmpfs, which counts towards its memory limit.
 ENV TMPDIR=/var/lib/faunadb \
     FAUNADB_DATA=/var/lib/faunadb \
     FAUNADB_HOST=0.0.0.0 \

@@ -13,6 +13,7 @@ from pathlib import Path
 import pymysql
 import pytest
 
+from fauna import database
 from tests.harness import Server, faunadb, free_port
 
 
@@ -171,6 +172,20 @@ def test_start_on_existing_data_is_quick(data: Path) -> None:
     with faunadb.start(data=data):
         took = time.monotonic() - start
     assert took < 5, f"{took:.1f} s; 0.7 s on an idle machine"
+
+
+def test_large_transactions_spill_into_the_data_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def spilled() -> list[str]:
+        links = [os.path.realpath(each) for each in Path("/proc/self/fd").iterdir()]
+        return [link for link in links if link.endswith("(deleted)") and link.startswith(f"{tmp_path.resolve()}/data/")]
+
+    monkeypatch.setattr("fauna.directories.spill.is_in_memory", lambda path: False)
+    with database.connect(path=tmp_path / "data", database="shop") as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, v TEXT)")
+        with db.transaction() as transaction:
+            transaction.execute("INSERT INTO t SELECT seq, REPEAT('x', 300) FROM seq_1_to_60000")
+            assert spilled()
+    assert not spilled()
 
 
 def test_files_are_their_owners_alone(tmp_path: Path) -> None:

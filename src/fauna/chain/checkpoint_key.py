@@ -18,7 +18,6 @@ from fauna.operating_system import sync_file
 
 KEY_FILE: Final = "checkpoint-key.pem"
 _KEY_MAX: Final = 64 * 1024
-_OTHERS: Final = stat.S_IRWXG | stat.S_IRWXO
 
 
 def load_or_make(directory: Path) -> Ed25519PrivateKey:
@@ -44,6 +43,15 @@ def public_pem(public_key: bytes) -> str:
     )
 
 
+def _forbidden_bits(key: os.stat_result, directory: os.stat_result) -> int:
+    """Return the permissions that a key must not have.
+
+    A group that can write the directory can replace the key anyway. Kubernetes gives its `fsGroup` such access at every mount.
+    """
+    is_shared = key.st_gid == directory.st_gid and directory.st_mode & stat.S_IWGRP
+    return stat.S_IRWXO if is_shared else stat.S_IRWXG | stat.S_IRWXO
+
+
 def _load(path: Path) -> Ed25519PrivateKey:
     # Check and read through one descriptor, without following links, so that the file cannot be swapped.
     descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -51,7 +59,7 @@ def _load(path: Path) -> Ed25519PrivateKey:
         status = os.fstat(descriptor)
         if not stat.S_ISREG(status.st_mode):
             raise CheckpointError(f"the checkpoint signing key '{path}' is not a file", "restore the key from a backup")
-        if status.st_mode & _OTHERS:
+        if status.st_mode & _forbidden_bits(status, path.parent.stat()):
             raise CheckpointError(
                 f"the checkpoint signing key '{path}' is accessible to other users (mode {stat.S_IMODE(status.st_mode):04o})",
                 "run chmod 600 on the file; if others may have read it, move it away: a new key is then generated, "

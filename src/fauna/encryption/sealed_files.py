@@ -16,6 +16,7 @@ from typing import IO, TYPE_CHECKING, Final, cast
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
+from fauna.directories.spill import spill_directory
 from fauna.encryption import keyring
 
 if TYPE_CHECKING:
@@ -149,7 +150,7 @@ class SealedFile(io.RawIOBase):
 
 def temporary_file(prefix: str = "faunadb-", within: Path | None = None, *, buffered: bool = True) -> IO[bytes]:
     """Return an anonymous temporary file, encrypted if this process has an encrypted data directory open."""
-    buffering = _BUFFER if buffered else 0
+    buffering, within = _BUFFER if buffered else 0, within or spill_directory()
     file: IO[bytes] = tempfile.TemporaryFile(prefix=prefix, dir=within, buffering=buffering)  # noqa: SIM115 (the caller closes it)
     if not keyring.encrypts_temporary_files():
         return file

@@ -8,7 +8,7 @@ import os
 from pathlib import Path
 from typing import Final
 
-from fauna.directories import remove_database, sync_directory
+from fauna.directories import remove_database, spill, sync_directory
 from fauna.directories.occupied import must_hold_no_other_database
 from fauna.directories.staging import must_not_be_restoring
 from fauna.encryption import keyring
@@ -35,6 +35,8 @@ class DataDirectory:
         self._descriptor = _lock(self.path)
         self.is_from_earlier_version = os.pread(self._descriptor, _PID_BYTES_MAX, 0).endswith(b"\n")
         self._write_pid()
+        self._absolute = self.path.absolute()
+        spill.offer(self._absolute)
 
     def mark_upgraded(self) -> None:
         """Record that this version has opened all shards."""
@@ -66,6 +68,7 @@ class DataDirectory:
         """Let others open the directory.  Idempotent."""
         if self._descriptor >= 0:
             keyring.forget(self.path)
+            spill.withdraw(self._absolute)
             os.close(self._descriptor)
             self._descriptor = -1
 

@@ -184,6 +184,17 @@ def test_a_key_that_others_can_read_is_refused(tmp_path: Path, mode: int) -> Non
         load_or_make(tmp_path)
 
 
+def test_a_group_that_shares_the_directory_may_share_the_key(tmp_path: Path) -> None:
+    """These are the modes that Kubernetes sets for `fsGroup`."""
+    key = load_or_make(tmp_path)
+    tmp_path.chmod(0o2770)
+    (tmp_path / KEY_FILE).chmod(0o660)
+    assert load_or_make(tmp_path).private_bytes_raw() == key.private_bytes_raw()
+    (tmp_path / KEY_FILE).chmod(0o664)
+    with pytest.raises(CheckpointError, match="accessible to other users"):
+        load_or_make(tmp_path)
+
+
 def test_a_damaged_key_is_refused_and_left_as_it_is(tmp_path: Path) -> None:
     path = tmp_path / KEY_FILE
     elliptic = generate_private_key(SECP256R1()).private_bytes(
