@@ -217,6 +217,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "REQUIRES_PRIMARY_KEY": (1173, "42000", "This table type requires a primary key"),
     "KEY_DOES_NOT_EXIST": (1176, "42000", "Key '{}' doesn't exist in table '{}'"),
     "UNKNOWN_SYSTEM_VARIABLE": (1193, "HY000", "Unknown system variable '{}'"),
+    "CRASHED_ON_USAGE": (1194, "HY000", f"A page of the database file is damaged ({{}}). {REPAIR_ADVICE}"),
     "CHECK_NOT_IMPLEMENTED": (1178, "42000", "The storage engine for the table doesn't support {}"),
     "LOCK_WAIT_TIMEOUT": (1205, "HY000", "Lock wait timeout exceeded; try restarting transaction"),
     "UNRESOLVED_TABLE_LOCK": (3568, "HY000", "Unresolved table name `{}` in locking clause."),

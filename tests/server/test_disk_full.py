@@ -10,6 +10,7 @@ import pymysql
 import pytest
 
 from tests.harness import Server, faunadb
+from tests.harness.monitoring import health
 
 ROWS = 30
 READS = (
@@ -71,6 +72,13 @@ def test_statements_and_starts(small_disk: Path, shards: int) -> None:
         assert set(answers(server, past, small_disk).values()) <= {0, 1021}
         assert answers(server, WRITES, small_disk) == dict.fromkeys(WRITES, 1021)
         assert server.query("SELECT COUNT(*) FROM t", database="test") == ((ROWS,),)
+        fill(small_disk)
+        assert health(faunadb.http_port(server)) == (
+            503,
+            {"status": "unavailable", "reason": "the disk is full, so writes are refused"},
+        )
+        assert health(faunadb.http_port(server), "/healthz")[0] == 200
+        assert 1 <= sum("is full: writes fail" in line for line in server.output) <= 3
         for end in (server.kill, server.stop):
             fill(small_disk)
             end()
@@ -79,6 +87,7 @@ def test_statements_and_starts(small_disk: Path, shards: int) -> None:
             assert server.query("SELECT COUNT(*), SUM(v = 'b') FROM t", database="test") == ((ROWS, 8),)
             assert set(answers(server, past[:3], small_disk).values()) <= {0, 1021}
         (small_disk / "ballast").unlink()
+        assert health(faunadb.http_port(server)) == (200, {"status": "ok"})
         server.query("INSERT INTO t VALUES (NULL, 'after')", database="test")
         assert server.query(past[0], database="test") == ((ROWS,),)
         server.stop()

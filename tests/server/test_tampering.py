@@ -36,6 +36,7 @@ from fauna.chain.packing import IN_PARTS, RAW
 from fauna.cli import main
 from fauna.execute.engine import configure
 from fauna.link.exceptions import Error
+from fauna.settings import Settings
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.verification.files import register
 from fauna.verification.findings import CannotVerify, Finding, Report, Stopped
@@ -473,6 +474,91 @@ def test_a_flipped_byte_of_each_row_is_found(data: Path, tmp_path: Path) -> None
                     assert contents(copy) == contents(data), (file, needle, place)
                 shutil.rmtree(copy)
     assert tried >= 20
+
+
+def damaged(copy: Path, seed: int) -> tuple[str, int]:
+    """Zero a page, or flip a bit of it, in a table or index that the chain holds. Return the table and the shard."""
+    dice = random.Random(seed)
+    number, name = dice.randrange(2), dice.choice(["people", "orders", "tags", "everywhere", "log"])
+    physical, path = table_of(copy, name), copy / f"shard-{number}.db"
+    own = [each for each in objects(copy) if each.file == path.name and re.fullmatch(rf"[ti]{physical[1:]}(_\d+)?", each.name)]
+    start = (dice.choice(dice.choice(own).pages) - 1) * 4096
+    if seed % 2:
+        flip(path, start + 4095, dice)
+    else:
+        with path.open("r+b") as file:
+            file.seek(start)
+            file.write(bytes(4096))
+    return f"shop.{name}", number
+
+
+@pytest.mark.parametrize("seed", range(extent(6, 60)))
+def test_damage_is_reported_and_repaired(copy: Path, tmp_path: Path, seed: int, capsys: pytest.CaptureFixture[str]) -> None:
+    def rows() -> dict[str, Any]:
+        return {name: found for name, found in contents(copy).items() if "history" not in name}
+
+    known, roots = rows(), [each.root for each in verify(copy, configure).shards]
+    table, number = damaged(copy, seed)
+    if verify(copy, configure).clean:
+        assert rows() == known  # the byte is unused
+        return
+    with database.connect(path=copy, database="shop") as db:
+        report = list(db.query("CHECK TABLE people, orders, tags, everywhere, log"))
+    assert {row.Table for row in report if row.Msg_text != "OK"} == {table}
+    assert any("faunadb repair" in row.Msg_text for row in report)
+    backup = ["backup", str(tmp_path / "backup"), "--data", str(copy)]
+    assert main(backup) == 1 and table in capsys.readouterr().err and not (tmp_path / "backup" / "manifest.json").exists()
+    assert main(["repair", "--data", str(copy), "--json"]) == 0
+    done = json.loads(capsys.readouterr().out)
+    assert (done["tables"], done["kept"]) == ([table], [f"{copy}/shard-{number}.db.damaged"])
+    after = verify(copy, configure)
+    assert_clean(after)
+    assert [each.root for each in after.shards] == roots and rows() == known and main(backup) == 0
+
+
+@pytest.mark.parametrize("shards", [1, 2])
+def test_a_damaged_page_names_its_table(tmp_path: Path, shards: int) -> None:
+    data = tmp_path / "data"
+    with database.connect(path=data, database="shop", settings=Settings(data=data, shards=shards)) as db:
+        for name in ("good", "bad"):
+            db.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, v TEXT, FULLTEXT (v))")
+            db.execute(f"INSERT INTO {name} SELECT seq, CONCAT('word', seq, REPEAT(' x', 50)) FROM seq_1_to_3000")
+        db.execute("CREATE VIEW hiding AS SELECT * FROM bad")
+    connection = opened(data / "shard-0.db")
+    page = connection.execute("SELECT max(pageno) FROM dbstat WHERE name = ?", (table_of(data, "bad"),)).get
+    connection.close()
+    with (data / "shard-0.db").open("r+b") as file:
+        file.seek((page - 1) * 4096)
+        file.write(bytes(4096))
+    statements = (
+        "SELECT * FROM bad", "SELECT MAX(good.v), MAX(bad.v) FROM good JOIN bad USING (id)", "SELECT MAX(v) FROM hiding",
+        "UPDATE bad SET v = 'x'", "DROP TABLE bad", "ALTER TABLE bad FORCE",
+    )  # fmt: skip
+    with faunadb.start(data=data) as server:
+        for statement in statements:
+            with pytest.raises(pymysql.MySQLError, match=r"1194.*\(in table shop.bad\).*faunadb repair"):
+                server.query(statement, database="shop")
+        assert server.query("SELECT COUNT(v) FROM good", database="shop") == ((3000,),)
+        assert main(["repair", "--data", str(data)]) == 1  # the directory is in use
+    assert sum("in table shop.bad" in line for line in server.output) == 1
+    assert main(["repair", "--data", str(data)]) == 0
+    with database.connect(path=data, database="shop") as db:
+        assert db.query("SELECT id FROM bad WHERE MATCH (v) AGAINST ('word2999')").scalar() == 2999
+
+
+def test_a_damaged_chain_is_neither_backed_up_nor_repaired(
+    copy: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    backup = ["backup", str(tmp_path / "backup"), "--data", str(copy)]
+    assert main(backup) == 0
+    with database.connect(path=copy, database="shop") as db:
+        db.execute("INSERT INTO everywhere VALUES (77777, 1, 'sealed')")
+    altered = "CAST(replace(CAST(payload AS TEXT), 'sealed', 'Sealed') AS BLOB)"
+    sql("shard-0.db", f"UPDATE fauna_blocks SET payload = {altered} WHERE height = (SELECT max(height) FROM fauna_blocks)")(copy)
+    known = contents(copy)
+    assert main(backup) == 1 and "do not match the hash" in capsys.readouterr().err
+    assert main(["repair", "--data", str(copy)]) == 1 and "restore a backup" in capsys.readouterr().err
+    assert contents(copy) == known and not list(copy.glob("*.damaged")) and not list(copy.glob("*repaired*"))
 
 
 def _places(stored: bytes, needle: bytes) -> Iterator[int]:

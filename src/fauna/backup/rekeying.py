@@ -18,6 +18,7 @@ from typing import Final
 import apsw
 from cryptography.hazmat.primitives import serialization
 
+from fauna.backup.repair import KEPT_SUFFIX
 from fauna.directories import write_private
 from fauna.encryption import directory_key, keyring, private_keys, rekeyed
 from fauna.encryption.directory_key import DirectoryKey
@@ -31,7 +32,7 @@ from fauna.verification.files import register
 
 ProgressCallback = Callable[[float, str], None]
 """A callback that receives the progress, from 0 to 1, and the name of what is being written. It may raise."""
-_LEFT_BY_OTHERS: Final = ("backup-copy-*", "follower-copy-*", "*.copying", "*.image", "*.new")
+_LEFT_BY_OTHERS: Final = ("backup-copy-*", "follower-copy-*", "*.copying", "*.image", "*.new", "*repaired-*.db*")
 _ROOM_BYTES: Final = 64 << 20
 
 
@@ -61,6 +62,8 @@ def rekey(data: Path, now: KeySource, new: KeySource, on_progress: ProgressCallb
 
 def _remove_left(data: Path) -> None:
     """Remove the copies that a killed process left. No server has the directory open."""
+    for kept in data.glob(f"*{KEPT_SUFFIX}"):
+        raise StartError(f"'{kept}', which faunadb repair has kept, would not get the new key", "delete it, or move it away")
     for pattern in _LEFT_BY_OTHERS:
         for path in data.glob(pattern):
             path.unlink(missing_ok=True)

@@ -55,6 +55,7 @@ COMMANDS: Final = (
     Command("history", "fauna.cli.history", "show the versions of a row"),
     Command("shards", "fauna.cli.shards", "show or add shards, and move rows between them"),
     Command("verify", "fauna.cli.verify", "check the stored data against its hash chain (the log of commits)"),
+    Command("repair", "fauna.cli.repair", "rebuild damaged tables from the hash chain"),
     Command("backup", "fauna.cli.backup", "take a full or incremental online backup, or verify one"),
     Command("restore", "fauna.cli.restore", "restore a backup, optionally to a point in time"),
     Command("encrypt", "fauna.cli.encrypt", "encrypt or decrypt a data directory"),

@@ -37,6 +37,11 @@ class ServerMonitor(Monitor):
     def __init__(self, instance: Instance) -> None:
         self._instance = instance
 
+    def health(self) -> Health:
+        return (
+            Health(UNAVAILABLE, "the disk is full, so writes are refused") if self._instance.trouble.is_disk_full() else Health()
+        )
+
     def metrics(self) -> Iterator[Metric]:
         instance, total = self._instance, StatusCounters()
         for each in instance.sessions.all_status_counters():

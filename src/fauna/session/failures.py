@@ -12,7 +12,7 @@ from fauna.access.visibility import sees_table
 from fauna.catalog.schema import MASK
 from fauna.catalog.secret_names import secret_names
 from fauna.catalog.sqlite.violations import explain_violation
-from fauna.errors import STOPPED, SqlError, error, without_names
+from fauna.errors import REPAIR_ADVICE, STOPPED, SqlError, error, without_names
 from fauna.parser.raw_text import with_shown_bytes
 from fauna.plan.hidden_values import IN_POLICY, without_value
 from fauna.session.audit import hooks
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 UNKNOWN_ERROR: Final = 1105
 PARSE_ERROR: Final = 1064
+_DAMAGED: Final = 1194
 _DEADLOCK: Final = 1213
 _INTERRUPTED: Final = frozenset({1317, 1969})
 _QUOTES_LARGE_VALUE: Final = 256  # characters of a message
@@ -58,7 +59,10 @@ def failed(
         problem = error("INVALID_CHARACTER_STRING", session.variables.values["character_set_client"], unfit)
     if isinstance(problem, SqlError) and (problem.errno in _OF_LIMITS or len(problem.message) > _QUOTES_LARGE_VALUE):
         traceback.clear_frames(raised.__traceback__)  # they hold the large values, and are in a cycle with the error
+    if isinstance(problem, SqlError):
+        problem = located(session, problem)
     if means_full(problem):
+        session.instance.trouble.lacked_space()
         problem = _disk_full(problem, ended=explicit and not session.transactions.explicit)
     if isinstance(problem, SqlError):
         problem = without_secrets_in_error(session, session.statement.text, problem)
@@ -88,6 +92,13 @@ def failed(
     if session.instance.audit.rules.on:
         hooks.failed(session, problem)
     return problem
+
+
+def located(session: State, problem: SqlError) -> SqlError:
+    """Return the error for a damaged page with its table's name, and log it. Any other error is returned as it is."""
+    if problem.errno != _DAMAGED or problem.tables or session.remote is not None or REPAIR_ADVICE not in problem.message:
+        return problem
+    return without_hidden_tables(session, session.instance.trouble.met_damage(session.statement.text))
 
 
 def without_hidden_tables(session: State, problem: SqlError) -> SqlError:

@@ -34,7 +34,7 @@ from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
 from fauna.session.ddl import lost_temporary_tables
 from fauna.session.ddl.table_expressions import compile_generated
-from fauna.session.failures import without_hidden_tables
+from fauna.session.failures import located, without_hidden_tables
 from fauna.session.fastpath.guard import is_alone
 from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
@@ -309,7 +309,7 @@ def _stream(session: State, rows: Rows, context: StatementContext, plan: QueryPl
             try:
                 batch = rows.fetch(BATCH_ROWS)
             except EngineError as problem:
-                raise problem.sql_error() from None
+                raise located(session, problem.sql_error()) from None
             except NarrowOverflow:
                 raise error("DATA_OUT_OF_RANGE", "DECIMAL", "the expression") from None
             except SqlError as problem:

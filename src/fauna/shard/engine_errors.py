@@ -93,6 +93,9 @@ class Busy(EngineError):
 class Corrupt(EngineError):
     """A damaged file. It must be reported and left unchanged."""
 
+    def sql_error(self) -> SqlError:
+        return error("CRASHED_ON_USAGE", self.text)
+
 
 class NoSuchObject(EngineError):
     """No such table, column, index …: the plan was made for another schema."""

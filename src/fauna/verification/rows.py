@@ -51,7 +51,8 @@ def _report_rows(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
             report_row(scope, shard, table, columns, keys, difference, "")
             reported.add(table)
     except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
-        scope.find(shard.number, f"cannot determine which rows differ: {problem}")
+        for table in tables:
+            scope.find(shard.number, f"cannot determine which rows differ: {problem}", table=scope.names.table(table))
     for table in tables:
         if table not in reported:
             scope.find(shard.number, "the rows do not match the chain", table=scope.names.table(table))

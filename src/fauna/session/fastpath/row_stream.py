@@ -9,6 +9,7 @@ from fauna.errors import SqlError, error
 from fauna.plan.context import StatementContext, this_thread
 from fauna.plan.query import QueryPlan
 from fauna.result.packets import PacketSource
+from fauna.session.failures import located
 from fauna.shard.engine_errors import EngineError
 from fauna.sql.bind.expression_text import with_arguments
 from fauna.sql.runtime.narrow import NarrowOverflow
@@ -41,7 +42,7 @@ class PacketRows:
         try:
             packets = source.take(bytes_max)
         except EngineError as problem:
-            raise problem.sql_error() from None
+            raise located(self._session, problem.sql_error()) from None
         except NarrowOverflow:
             raise error("DATA_OUT_OF_RANGE", "DECIMAL", "the expression") from None
         except SqlError as problem:

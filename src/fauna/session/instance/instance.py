@@ -50,6 +50,7 @@ from fauna.session.events.runs import EventRuns
 from fauna.session.instance.chain_services import ChainServices
 from fauna.session.instance.process_list import Sessions
 from fauna.session.instance.table_locks import TableLocks
+from fauna.session.instance.trouble import Trouble
 from fauna.session.instance.verifier import Verifier
 from fauna.session.plan_cache import PlanCache
 from fauna.session.remote.node import QueryNode
@@ -166,6 +167,7 @@ class Instance:
         self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.refresh_privileges)
         self.accounts.published = self.sessions.refresh_privileges
         self.verifier = Verifier(directory.path)
+        self.trouble = Trouble(storage)
 
     @property
     def past(self) -> Past | None:

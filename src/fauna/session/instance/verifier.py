@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from fauna.errors import error
 from fauna.execute.engine import configure
 
 if TYPE_CHECKING:
-    from fauna.verification.findings import Report
+    from fauna.verification.findings import Finding, Report
+
+_POLL_INTERVAL_S: Final = 0.1
 
 
 class Verifier:
@@ -31,6 +33,21 @@ class Verifier:
             raise error("UNKNOWN_ERROR", "another verification is running; wait until it has finished")
         try:
             return self.run(table, stop)
+        finally:
+            self._turn.release()
+
+    def damage(self, tables: Sequence[str], stop: Callable[[], bool]) -> list[Finding]:
+        """Return the damage in these tables and in the chain, like `verify`, after waiting for any other verification."""
+        from fauna.verification.findings import Stopped
+        from fauna.verification.verify import Request, verify
+
+        while not self._turn.acquire(timeout=_POLL_INTERVAL_S):
+            if stop():
+                raise Stopped
+        try:
+            if self.run != self._of_directory:
+                return [finding for table in tables for finding in self.run(table, stop).findings]
+            return verify(self._directory, configure, Request(tuple(tables), shards_only=True), at_rest=False, stop=stop).findings
         finally:
             self._turn.release()
 

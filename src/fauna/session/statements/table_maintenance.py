@@ -18,11 +18,10 @@ from fauna.session.accounts.changed_accounts import change
 from fauna.session.ddl.outdated_expressions import partition_advice, rebuild_advice
 from fauna.session.ddl.view_columns import present_columns
 from fauna.session.state import State
+from fauna.session.statements import check_table
 from fauna.session.statements.lock_tables import lock_for_flush
 from fauna.session.statements.show import table_result
 from fauna.session.statements.table_checksum import checksum_tables
-from fauna.shard.engine_errors import EngineError, NoSuchObject
-from fauna.shard.statement_thread import leniently
 from fauna.sql.bind.query import find_relation
 from fauna.sqltypes import Row
 from fauna.txn.statistics import analyze
@@ -69,7 +68,7 @@ def _read_certificate(session: State) -> None:
 def admin_tables(session: State, statement: ast.AdminTables) -> Result:
     """Run a table maintenance statement, which ends the open transaction as in MariaDB.
 
-    ANALYZE gathers the engine's statistics; CHECK reads the structure of the whole file.
+    ANALYZE gathers the engine's statistics; CHECK reads the table and, without QUICK, the whole chain.
     """
     session.transactions.must_be_ordinary()
     if statement.action == "CHECKSUM":
@@ -78,6 +77,7 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
     if ticket is not None:
         ticket.wait()
     rows: list[Row] = []
+    findings = check_table.compared(session, _to_compare(session, statement))
     for name in statement.tables:
         schema = name.schema or session.database
         if schema is None:
@@ -101,8 +101,20 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         if by is not None and (found := _of_partitions(by, statement)):
             rows += [(label, verb, *each) for each in found]
         else:
-            rows.extend(_admin_rows(session, statement.action, label, verb, relation))
+            report = list(_admin_rows(session, statement.action, label, verb, relation))
+            if isinstance(relation, Table) and not relation.temporary:
+                if errors := [(label, verb, "error", text) for text in check_table.differences(session, label, findings)]:
+                    report = [*[row for row in report if row[2] != "status"], *errors]
+            rows += report
     return table_result(("Table", "Op", "Msg_type", "Msg_text"), rows, session)
+
+
+def _to_compare(session: State, statement: ast.AdminTables) -> list[Table]:
+    """Return the tables whose rows the statement compares with the chain."""
+    if statement.action != "CHECK" or "QUICK" in statement.options:
+        return []
+    found = [session.catalog.relation(name.schema or session.database or "", name.name) for name in statement.tables]
+    return [each for each in found if isinstance(each, Table)]
 
 
 def _of_partitions(by: Partitioning, statement: ast.AdminTables) -> list[tuple[str, str]]:
@@ -133,22 +145,10 @@ def _admin_rows(session: State, action: str, label: str, verb: str, relation: ob
     if action == "ANALYZE" and isinstance(relation, Table) and session.storage.read_only:
         yield (label, verb, "note", "Skipped because the server is read-only")
     elif action == "CHECK" and physical.startswith("t"):
-        session.storage.await_ddl()
-        try:
-            check = f"PRAGMA integrity_check({physical})"
-            shards = session.storage.shards[: 1 if isinstance(relation, Table) and relation.temporary else None]
-            with leniently():  # the message of a VIRTUAL value that does not fit would quote a row that may be hidden
-                found = [row for shard in shards for row in shard.autocommit_query(check, (), inline=False)]
-            found = [row for row in found if row != ("ok",)] or [("ok",)]
-        except NoSuchObject:  # DDL has replaced the table, so the statement starts again
-            raise
-        except EngineError as problem:
-            found = [(problem.text,)]
-        if found == [("ok",)]:
-            yield (label, verb, "status", "OK")
-        else:
-            for (text,) in found[:10]:
-                yield (label, verb, "error", text)
+        problems = check_table.structure_problems(
+            session, physical, is_temporary=isinstance(relation, Table) and relation.temporary
+        )
+        yield from [(label, verb, "error", text) for text in problems] or [(label, verb, "status", "OK")]
     elif action == "CHECK" and isinstance(relation, View) and present_columns(session, relation) is None:
         yield (label, verb, "Error", error("VIEW_INVALID", relation.schema, relation.name).message)
         yield (label, verb, "error", "Corrupt")

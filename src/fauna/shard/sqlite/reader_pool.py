@@ -205,7 +205,7 @@ class ReaderPool:
         handle.end_reading()
         if handle.connection.in_transaction:  # the previous statement's watch can interrupt the COMMIT of end_reading
             handle.guard.start(None, inline=False)
-            handle.execute("COMMIT")
+            handle.execute("ROLLBACK")
             handle.reads_at = NOWHERE
         return handle
 

@@ -581,4 +581,4 @@ def _begin_read(reader: Handle, recent_commits: RecentCommits) -> int:
 def _end_read(reader: Handle) -> None:
     if reader.connection.in_transaction:
         reader.guard.start(None, inline=False)
-        reader.execute("COMMIT")
+        reader.execute("ROLLBACK")  # COMMIT fails once the transaction has met a damaged page

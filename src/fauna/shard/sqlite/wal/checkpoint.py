@@ -197,6 +197,8 @@ class WalCheckpointer:
         except apsw.BusyError:
             return False
         except apsw.Error as raised:
+            if self.failed != str(raised):
+                _LOG.error("cannot copy the write-ahead log into '%s', so the log grows: %s", self._connection.filename, raised)
             self.failed = str(raised)
             if getattr(raised, "extendedresult", 0) == apsw.SQLITE_IOERR_FSYNC:
                 self._group.fail(self.failed)

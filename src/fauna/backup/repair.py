@@ -1,0 +1,168 @@
+"""Offline repair: damaged tables are rebuilt from the chain, in a new copy of the shard's file.
+
+The chain is not changed, so checkpoints, backups and followers stay valid. The new files replace the damaged ones only if the
+whole directory then verifies, and those are kept as `shard-N.db.damaged`.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+import apsw
+
+from fauna.backup.errors import BackupError
+from fauna.backup.progress import Step, Watcher, unwatched
+from fauna.catalog.sqlite.row_versions import CURRENT
+from fauna.directories import remove_database, sync_directory
+from fauna.encryption.key_source import KeySource
+from fauna.errors import FaunaError
+from fauna.execute.engine import configure, open_directory
+from fauna.operating_system import sync_file
+from fauna.shard.sqlite import copying, full_text
+from fauna.shard.sqlite.columns import read_columns
+from fauna.shard.sqlite.history.versions import Versions
+from fauna.shard.sqlite.history.versions_file import versions_file
+from fauna.shard.sqlite.schema_edits import writable_schema
+from fauna.shard.sqlite_files import connect, engine_transaction
+from fauna.shard.statement_thread import leniently
+from fauna.verification.files import open_to_read, register, shard_files
+from fauna.verification.findings import Finding, Report
+from fauna.verification.names import Names, read_catalog
+from fauna.verification.verify import Request, verify
+
+KEPT_SUFFIX: Final = ".damaged"
+_OF_TABLE: Final = "(tbl_name = ?1 OR tbl_name GLOB ?2)"  # with its full-text indexes
+_NO_REMEDY: Final = "The directory is unchanged: restore a backup, or save what is readable with faunadb export"
+
+
+@dataclass(frozen=True, slots=True)
+class Repaired:
+    """The result of a repair: the findings that it removed, the tables that it rebuilt, and the damaged files that it kept."""
+
+    findings: Sequence[Finding]
+    tables: Sequence[str]
+    kept: Sequence[Path]
+
+
+def repair(data: Path, key: KeySource, watcher: Watcher = unwatched) -> Repaired:
+    """Repair the shards of a directory that no process has open; raise BackupError, changing nothing, if that is impossible."""
+    files = shard_files(data)
+    with closing(open_directory(data, key)):
+        findings = _verified(data, watcher).findings
+        if not findings:
+            return Repaired((), (), ())
+        damaged = {number: {each.table for each in findings if each.shard == number} - {""} for number in files}
+        shards = sorted({each.shard for each in findings} & files.keys())
+        new = {files[number]: files[number].with_name(f"repaired-{number}.db") for number in shards}
+        try:
+            with closing(open_to_read(files[0], configure, at_rest=True)) as first:
+                names = Names(read_catalog(first))
+            for number in shards:
+                tables = sorted([names.physical(label) or label for label in damaged[number]])
+                _rebuild(files[number], new[files[number]], tables, watcher)
+            with _exchanged(new) as kept:
+                if left := _verified(data, watcher).findings:
+                    raise BackupError(str(left[0]))
+        except (apsw.Error, FaunaError, OSError) as problem:
+            raise BackupError(f"'{data}' cannot be repaired from its chain ({problem}). {_NO_REMEDY}") from None
+        finally:
+            for path in new.values():
+                remove_database(path)
+        return Repaired(findings, sorted(set().union(*damaged.values())), kept)
+
+
+def _verified(data: Path, watcher: Watcher) -> Report:
+    def report(done: float, what: str) -> None:
+        watcher(Step("verifying", round(done * 100), 100, "percent"))
+
+    return verify(data, configure, Request(shards_only=True), at_rest=True, on_progress=report)
+
+
+@contextmanager
+def _exchanged(new: Mapping[Path, Path]) -> Iterator[list[Path]]:
+    """Put new files in the place of old ones, and yield where those are kept. Undo that if the block fails."""
+    kept: dict[Path, Path] = {}
+    try:
+        for path, replacement in new.items():
+            old = path.with_name(path.name + KEPT_SUFFIX)
+            old.unlink(missing_ok=True)
+            os.link(path, old)  # so that a crash never leaves the shard without a file
+            kept[path] = old
+            replacement.replace(path)
+            sync_directory(path.parent)
+        yield list(kept.values())
+    except BaseException:
+        for path, old in kept.items():
+            old.replace(path)
+            sync_directory(path.parent)
+        raise
+
+
+def _rebuild(path: Path, new: Path, tables: Sequence[str], watcher: Watcher) -> None:
+    """Write a copy of a shard's file in which these tables have the rows that the chain gives them, and no page is lost."""
+    draft = new.with_name(f"draft-{new.name}")
+    scratch = (draft, versions_file(draft))
+    for each in (new, *scratch):
+        remove_database(each)
+    try:
+        _copy(path, draft)
+        with closing(connect(draft)) as connection:
+            register(connection, configure)
+            if connection.execute("SELECT 1 FROM fauna_pruned WHERE changes").fetchall() and versions_file(path).exists():
+                _copy(versions_file(path), versions_file(draft))  # the only other record of rows whose changes are pruned
+            with closing(Versions(draft, lambda: connect(draft), configure)) as versions:
+                _index(versions, connection.execute("SELECT max(height) FROM fauna_blocks").get if tables else 0, watcher)
+                for table in tables:
+                    _refill(connection, versions, table)
+            copying.rewrite_file(connection, new, lambda done, total: watcher(Step(f"writing {path.name}", done, total)))
+        with new.open("rb") as written:
+            sync_file(written.fileno())
+    finally:
+        for each in scratch:
+            remove_database(each)
+
+
+def _copy(path: Path, copy: Path) -> None:
+    """Copy a file with the commits of its log, which is emptied."""
+    with closing(connect(path)) as connection:
+        connection.wal_checkpoint(mode=apsw.SQLITE_CHECKPOINT_TRUNCATE)
+    copying.must_have_room(path, copy.parent)
+    shutil.copy(path, copy)
+
+
+def _index(versions: Versions, height: int, watcher: Watcher) -> None:
+    def report() -> bool:
+        watcher(Step("reading the chain", versions.height, height, "blocks"))
+        return False
+
+    versions.catch_up(height, stop=report)
+
+
+@leniently()  # a generated value that does not fit its column may have been accepted under IGNORE
+def _refill(connection: apsw.Connection, versions: Versions, table: str) -> None:
+    """Create a table again and fill it. Its old pages are abandoned, because dropping them would have to read them."""
+    layouts, run, own = versions.layouts(table), connection.execute, (table, f"i{table[1:]}_*")
+    if not layouts:
+        raise BackupError(f"the chain does not hold the rows of {table}")
+    objects: list[Any] = run(f"SELECT type, name, sql FROM sqlite_schema WHERE {_OF_TABLE} AND sql NOT NULL", own).fetchall()
+    # A virtual table creates the ordinary tables of its index, and the index's triggers fill them.
+    virtual = [sql for _, _, sql in objects if sql.startswith("CREATE VIRTUAL")]
+    filling = [sql for kind, name, sql in objects if kind == "trigger" and full_text.is_index(name)]
+    later = [sql for kind, _, sql in objects if kind != "table" and sql not in filling]
+    written = ", ".join([f'"{each.name}"' for each in read_columns(run, table).stored if not each.computed])
+    with engine_transaction(connection), writable_schema(connection, run, "fauna_repair"):
+        run(f"DELETE FROM sqlite_schema WHERE {_OF_TABLE}", own)
+    with engine_transaction(connection), closing(connect(versions.path)) as past:
+        configure(past)
+        for sql in (*[sql for _, name, sql in objects if name == table], *virtual, *filling):
+            run(sql)
+        rows = past.execute(f"SELECT {written} FROM {layouts[-1].table} WHERE row_end = ?", (CURRENT,))
+        connection.executemany(f'INSERT INTO "{table}" ({written}) VALUES ({", ".join("?" * (written.count(",") + 1))})', rows)
+        for sql in later:
+            run(sql)
