@@ -67,17 +67,16 @@ def test_definitions_that_sqlite_does_not_get(tmp_path: Path, capfd: pytest.Capt
         assert main(export) == 1 and "would have the same name in SQLite" in capfd.readouterr().err
 
 
-def test_a_lost_definer_is_reported(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+def test_definers_other_than_root_are_kept(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     with database.connect(path=tmp_path / "data", database="d") as db:
         db.execute("CREATE DEFINER = ann VIEW limited AS SELECT 1")
         db.execute("CREATE DEFINER = ann SQL SECURITY INVOKER VIEW invoked AS SELECT 1")
         db.execute("CREATE DEFINER = ann FUNCTION f() RETURNS INT RETURN 1")
         db.execute("CREATE VIEW of_root AS SELECT 1")
     assert main(["export", "--data", str(tmp_path / "data"), "-D", "d", "-o", str(tmp_path / "d.sql")]) == 0
-    assert [line.partition(",")[0] for line in capfd.readouterr().err.splitlines() if line.startswith("left out")] == [
-        "left out: the definer ann@% of the view limited",
-        "left out: the definer ann@% of the routine f",
-    ]
+    assert "left out" not in capfd.readouterr().err
+    script = (tmp_path / "d.sql").read_text()
+    assert script.count("DEFINER=`ann`@`%`") == 3 and "root" not in script.replace("of_root", "")
 
 
 @pytest.mark.parametrize("sql", ["TRUNCATE t", "/* old */ DROP TABLE t", "DELETE FROM t"])

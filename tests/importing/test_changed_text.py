@@ -259,11 +259,11 @@ def test_an_export_to_sqlite_omits_a_foreign_key_to_another_database(importer: I
     assert "elsewhere.p" in capfd.readouterr().err and b"REFERENCES" not in path.read_bytes()
 
 
-def test_an_export_of_one_view_reports_its_definer(importer: Importer, capfd) -> None:
+def test_an_export_of_one_view_keeps_its_definer(importer: Importer, capfd) -> None:
     importer.clear("CREATE DEFINER = ann VIEW v AS SELECT 1 a", "CREATE DEFINER = bob VIEW w AS SELECT 1 a")
     assert export(importer, "v", "--format", "sql") == 0
-    told = capfd.readouterr().err
-    assert "ann@" in told and "bob@" not in told
+    script = capfd.readouterr().out
+    assert "DEFINER=`ann`@" in script and '-- Definer: ["ann"' in script and "bob" not in script
 
 
 def test_spaces_around_a_name_are_reported(importer: Importer) -> None:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pymysql
 import pytest
 
 from fauna import database
@@ -15,7 +16,8 @@ from fauna.cli import main
 from fauna.exporting.portable import portable_table
 from fauna.importing import server_views
 from fauna.importing.renaming import with_database_renamed
-from tests.harness import Server, other_releases
+from fauna.link.exceptions import Error
+from tests.harness import Server, faunadb, other_releases
 from tests.importing.importer import Importer
 
 
@@ -68,6 +70,34 @@ def test_a_renamed_copy_uses_its_own_tables_and_keeps_the_collation(copy: Copy, 
     assert "r: its references to the database origin now name copy" in copy.run(way)
     copy.rows("INSERT INTO t VALUES (7)")
     assert copy.rows("SELECT *, @@collation_database FROM v") == [(7, 0, "utf8mb4_bin")]
+
+
+@pytest.mark.parametrize("way", ["live", "dump", "export"])
+def test_a_copy_runs_with_the_rights_of_its_definer(copy: Copy, way: str) -> None:
+    definer = "DEFINER = tenant@localhost"
+    copy.prepare(
+        "CREATE TABLE own (a INT)", "CREATE TABLE log (a INT, b INT)", "CREATE TABLE pay (n INT)", "INSERT INTO pay VALUES (90000)",
+        "CREATE OR REPLACE USER tenant@localhost", "GRANT TRIGGER ON *.* TO tenant@localhost",
+        "GRANT EXECUTE ON origin.* TO tenant@localhost", "GRANT SELECT ON origin.own TO tenant@localhost",
+        "GRANT INSERT (a) ON origin.log TO tenant@localhost", f"CREATE {definer} PROCEDURE peek() SELECT * FROM pay",
+        f"CREATE {definer} VIEW seen AS SELECT a FROM own", f"CREATE {definer} VIEW unseen AS SELECT n FROM pay",
+        f"CREATE {definer} TRIGGER logged AFTER INSERT ON own FOR EACH ROW INSERT INTO log (a) VALUES (NEW.a)",
+    )  # fmt: skip
+    try:
+        assert "`tenant`@`localhost` does not exist, so a locked account" in copy.run(way)
+    finally:
+        copy.server.query("DROP USER tenant@localhost")
+    for sql in ("CALL peek()", "SELECT * FROM unseen"):
+        with pytest.raises(Error, match="1142|1356|1370"):
+            copy.rows(sql)
+    if way != "dump":  # which does not record privileges
+        copy.rows("INSERT INTO own VALUES (7)")
+        assert copy.rows("SELECT * FROM seen JOIN log USING (a)") == [(7, None)]
+    with faunadb.start(data=copy.data) as server:
+        server.query("CREATE USER tenant@localhost IDENTIFIED BY 'its own'")
+        assert len(server.query("SHOW GRANTS FOR tenant@localhost")) == 1
+        with pytest.raises(pymysql.MySQLError, match="1396"):
+            server.query("CREATE USER tenant@localhost")
 
 
 def test_a_dump_alters_the_copy(copy: Copy) -> None:

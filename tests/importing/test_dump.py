@@ -181,7 +181,10 @@ ALTER TABLE `items`
 COMMIT;
 /*!40101 SET CHARACTER_SET_CLIENT=@OLD_CHARACTER_SET_CLIENT */;
 """
-    note = "note: the definer `bob`@`%` does not exist; views and programs that run as it fail until you create it\n"
+    note = (
+        "note: the definer `bob`@`%` does not exist, so a locked account runs its views and programs, "
+        "with no privileges until you GRANT them; CREATE USER replaces that account\n"
+    )
     code, told = here.bring(dump)
     first, rest = told.split("\n", 1)
     assert (code, rest) == (0, note) and first.startswith("note: the dump does not name its server")

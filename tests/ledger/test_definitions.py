@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 
 import pymysql
 import pytest
 
-from tests.ledger.pair import Pair, ask, run
+from tests.ledger.pair import Pair, ask, followed, run
 
 pytestmark = pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
 FAMILY = """CREATE TABLE p (id INT PRIMARY KEY); INSERT INTO p VALUES (1), (2);
@@ -140,3 +140,17 @@ def test_a_two_phase_alter_applies_only_when_it_commits(pair: Pair) -> None:
     assert rows(pair, "SELECT * FROM t FOR SYSTEM_TIME ALL ORDER BY v") == ((1, 2, 0), (1, 3, 0))
     pair.follow("SET binlog_alter_two_phase = 1; ALTER TABLE t ADD x INT DEFAULT 7; CREATE INDEX i ON t (x); UPDATE t SET v = 4")
     assert rows(pair, "SELECT * FROM t") == ((1, 4, 0, 7),)
+
+
+@pytest.mark.parametrize("way", ["logged", "copied"])
+def test_a_program_keeps_its_definer(pair: Pair, way: str) -> None:
+    user = f"tenant_{way}"
+    run(pair.source, f"CREATE TABLE own (a INT); CREATE TABLE pay (n INT); CREATE USER {user}; GRANT SELECT ON own TO {user}")
+    pair.catch_up()
+    views = f"CREATE DEFINER = {user} VIEW seen AS SELECT * FROM own; CREATE DEFINER = {user} VIEW unseen AS SELECT * FROM pay"
+    pair.follow(views)
+    with followed(pair.source) if way == "copied" else nullcontext(pair) as other:
+        other.catch_up()
+        assert other.ledger.query("SELECT * FROM d.seen") == ()
+        with pytest.raises(pymysql.MySQLError, match="1356"):
+            other.ledger.query("SELECT * FROM d.unseen")

@@ -74,6 +74,8 @@ class Document:
     tokens: tuple[ApiToken, ...] = ()
 
 
+STAND_IN: Final = "Stand-in for the definer of copied views and programs"
+"""The comment that marks such an account."""
 DEFAULT_ROOT_DOCUMENT: Final = Document(Grants(EVERYTHING))
 """The document of a root account that has none stored, because it dates from the first start."""
 
@@ -91,6 +93,12 @@ class StoredAccount:
     @property
     def name(self) -> Name:
         return Name(self.user, self.host)
+
+    @property
+    def is_stand_in(self) -> bool:
+        """Tell whether this is only the locked definer of copied views and programs, which CREATE USER may replace."""
+        options = self.document.options
+        return bool(options.get("account_locked")) and STAND_IN in str(options.get("attribute", ""))
 
     @property
     def passwords(self) -> tuple[str, ...]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 import struct
-from collections.abc import Collection, Container, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -38,10 +38,7 @@ _LOCK_ATTEMPTS: Final = 10
 _LOCK_TIMEOUT, _DEADLOCK = 1205, 1213
 _COLUMN_LINE: Final = re.compile(r"^ +`_+` ", re.MULTILINE)
 _BYPASSES_POLICIES: Final = re.compile(r"GRANT ALL PRIVILEGES ON \*\.\* .* WITH GRANT OPTION")
-_DEFINER: Final = re.compile(
-    r"\s(?:/\*!\d+\s+)?DEFINER\s*=\s*(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|\w+)@(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|[\w%.]+)",
-    re.I,
-)
+_ROOT_AS_DEFINER: Final = re.compile(r"\A(CREATE(?:\s+ALGORITHM=\w+)?)\s+DEFINER=([`\"]?)root\2@\S+", re.I)
 
 
 class HiddenDefinition(InterfaceError):
@@ -125,6 +122,12 @@ def is_json_column(name: str, data_type: str, definition: str) -> bool:
     quoted = re.escape(quote_name(name))
     check = re.compile(rf"^ +{quoted} longtext .* CHECK \(json_valid\({quoted}\)\)(?:,?$| /\*| INVISIBLE)", re.MULTILINE)
     return data_type.lower() == "json" or check.search(definition) is not None
+
+
+def definer_clause(definer: str) -> str:
+    """Return the clause for a definer as information_schema writes it."""
+    user, _, host = definer.rpartition("@")
+    return f"DEFINER={quote_name(user)}{f'@{quote_name(host)}' if host else ''} "
 
 
 class Snapshot:
@@ -244,30 +247,12 @@ class Snapshot:
         return next(iter(self.link.run(sql).rows))
 
     def definition(self, what: str, name: str, place: int = 1) -> str:
-        """Return `shown` without the DEFINER clause, so that the account that runs the statement becomes the definer."""
-        return _DEFINER.sub("", self.shown(what, name, place), count=1)
+        """Return `shown`, without the DEFINER clause if that names root. Any account can then run it, and gains nothing."""
+        return _ROOT_AS_DEFINER.sub(r"\1", self.shown(what, name, place))
 
     def definer_clause(self, definer: str) -> str:
-        """Return the DEFINER clause for a statement that is rebuilt: none, as in `definition`."""
-        return ""
-
-    def lost_definers(self, only_views: Container[str] | None = None) -> list[str]:
-        """Report the objects that may gain privileges without their DEFINER clause: those that run as an account but root.
-
-        only_views  limits the report to the views with these names"""
-        kinds = (
-            ("view", "views", "table", "security_type"), ("routine", "routines", "routine", "security_type"),
-            ("trigger", "triggers", "trigger", "'DEFINER'"), ("event", "events", "event", "'DEFINER'"),
-        )  # fmt: skip
-        return [
-            f"the definer {definer} of the {kind} {name}, which will run with the privileges of the account that imports it"
-            for kind, table, prefix, security in kinds
-            for name, definer in self.link.run(
-                f"SELECT {prefix}_name, definer FROM information_schema.{table} WHERE {prefix}_schema = "
-                f"{quote_for_any_mode(self.database)} AND {security} = 'DEFINER' AND definer NOT LIKE 'root@%' ORDER BY 1"
-            ).rows
-            if only_views is None or kind == "view" and name in only_views
-        ]
+        """Return the DEFINER clause for a statement that is rebuilt, as in `definition`."""
+        return "" if definer.startswith("root@") else definer_clause(definer)
 
     def table_definition(self, table: str, notes: list[str]) -> str:
         """Return a CREATE TABLE that the server's own kind and MySQL 8 accept; add what may be inexact to `notes`."""

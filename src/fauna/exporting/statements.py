@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.definers import definers
 from fauna.exporting.portable import set_sql_mode, with_unique_check_names
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, in_database
@@ -68,9 +69,12 @@ def statements(
             for name, table in source.link.run(triggers).rows
             if table in tables
         ]
-    left_out += source.lost_definers(tables)
     views = [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)]
-    yield from _views(source, source.views(views, left_out))
+    readable = source.views(views, left_out)
+    for each in definers(source) if tables is None or readable else ():
+        if tables is None or any(f"DEFINER={each} " in text for text in readable.values()):
+            yield each.comment
+    yield from _views(source, readable)
     yield _TAIL
 
 

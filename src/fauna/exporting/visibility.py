@@ -20,7 +20,7 @@ _GRANT: Final = re.compile(
     r"(?P<grantee>(?:`[^`]*`|\S)+)",
     re.DOTALL,
 )
-_ALL: Final = "ALL PRIVILEGES"
+ALL: Final = "ALL PRIVILEGES"
 _PARTIAL_REVOKES: Final = "SHOW VARIABLES LIKE 'partial_revokes'"  # makes % and _ ordinary characters in grants
 _UNKNOWN_VARIABLE: Final = 1193
 _LISTS_ROUTINES: Final = frozenset({"EXECUTE", "ALTER ROUTINE", "CREATE ROUTINE", "SHOW_ROUTINE", "SHOW CREATE ROUTINE"})
@@ -40,26 +40,35 @@ def hidden_objects(source: Snapshot, *, programs: bool = True) -> list[str]:
 
     programs: also triggers, events and routines"""
     try:
-        grants = [found for line in source.strings("SHOW GRANTS") if (found := _GRANT.match(line))]
+        lines = source.strings("SHOW GRANTS")
     except Error as problem:
         return [f"any objects that the account cannot see; its grants are unknown: {problem.message}"]
-    wildcards = source.is_mariadb or not any(row[1] == "ON" for row in source.link.run(_PARTIAL_REVOKES).rows)
-    held = _privileges(grants, source.database, wildcards=wildcards)
-    if _ALL in held:
+    held = privileges_on_database(source, lines)
+    if ALL in held:
         return []
     scope = f"ON {quote_name(source.database)}.*"
     needed = {"SELECT": "other tables and views"} | ({"TRIGGER": "triggers", "EVENT": "events"} if programs else {})
     missing = {what: f"{privilege} {scope}" for privilege, what in needed.items() if privilege not in held}
-    if programs and not held & _LISTS_ROUTINES and not _reads_routine_table(source, grants):
+    if programs and not held & _LISTS_ROUTINES and not _reads_routine_table(source, _parsed(lines)):
         missing["procedures and functions"] = READ_ROUTINES
     return [f"{what}, if there are any: the source account cannot see them without {grant}" for what, grant in missing.items()]
 
 
+def privileges_on_database(source: Snapshot, lines: list[str]) -> set[str]:
+    """Return the privileges that an account with these lines of SHOW GRANTS is certain to have on the whole database."""
+    wildcards = source.is_mariadb or not any(row[1] == "ON" for row in source.link.run(_PARTIAL_REVOKES).rows)
+    return _privileges(_parsed(lines), source.database, wildcards=wildcards)
+
+
+def _parsed(lines: list[str]) -> list[re.Match[str]]:
+    return [found for line in lines if (found := _GRANT.match(line))]
+
+
 def _reads_routine_table(source: Snapshot, grants: list[re.Match[str]]) -> bool:
     global_grants = [grant for grant in grants if grant["database"] == "*" or grant["verb"] == "REVOKE"]
-    if {"SELECT", _ALL} & _privileges(global_grants, source.database):
+    if {"SELECT", ALL} & _privileges(global_grants, source.database):
         return True
-    return source.is_mariadb and bool({"SELECT", _ALL} & _privileges(grants, "mysql", "`proc`"))
+    return source.is_mariadb and bool({"SELECT", ALL} & _privileges(grants, "mysql", "`proc`"))
 
 
 def _privileges(grants: list[re.Match[str]], database: str, table: str = "*", *, wildcards: bool = True) -> set[str]:
@@ -69,7 +78,7 @@ def _privileges(grants: list[re.Match[str]], database: str, table: str = "*", *,
     for grant in grants:
         is_named = grant["database"] == quote_name(database)
         if grant["verb"] == "REVOKE":
-            held -= _named(grant) | {_ALL} if is_named else set()
+            held -= _named(grant) | {ALL} if is_named else set()
         elif grant["database"] == "*" or is_named and grant["table"] == table != "*":
             held |= _named(grant)
         elif grant["table"] == "*" and (_covers(grant["database"], database) if wildcards else is_named):
@@ -88,8 +97,8 @@ def _applied(grants: list[re.Match[str]]) -> set[str]:
     privileges that all patterns give are certain.
     """
     exact = [grant for grant in grants if not {"%", "_"} & set(_pattern_parts(grant["database"]))]
-    limited = [named for named in map(_named, exact or grants) if _ALL not in named]
-    return set.intersection(*limited) if limited else {_ALL}
+    limited = [named for named in map(_named, exact or grants) if ALL not in named]
+    return set.intersection(*limited) if limited else {ALL}
 
 
 def _pattern_parts(granted: str) -> list[str]:

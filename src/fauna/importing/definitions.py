@@ -31,7 +31,6 @@ EXPRESSION_ADVICE: Final = (
 )
 EXPRESSION_ERRORS: Final = frozenset({1139, 1292, 1365})  # an invalid pattern, a truncated value, a division by zero
 SYNTAX_ERROR: Final = 1064
-_NO_SUCH_GRANT: Final = 1141
 UNKNOWN_COLLATION: Final = 1273
 INVISIBLE_WITHOUT_DEFAULT: Final = 4108
 # The notes on an event whose time has passed, with the advice to append.
@@ -195,16 +194,6 @@ def collation_notes(link: Link, databases: Collection[str], version: str) -> Ite
         if not name.endswith("_bin") and list(link.run(used).rows):
             server, weights = ("a cluster", substitute) if on_cluster else ("FaunaDB", "MySQL's weights instead of MariaDB's")
             yield f"{server} compares {name} columns by {weights}, so some characters sort and match differently"
-
-
-def missing_definer_notes(link: Link, definers: Collection[str]) -> Iterator[str]:
-    """Report the quoted accounts that the target lacks, except root, whose local names refer to the initial account."""
-    for definer in sorted(each for each in definers if not each.startswith("`root`@")):
-        try:
-            link.run(f"SHOW GRANTS FOR {definer}")
-        except Error as problem:
-            if problem.errno == _NO_SUCH_GRANT:
-                yield f"the definer {definer} does not exist; views and programs that run as it fail until you create it"
 
 
 def scheduler_notes(link: Link, databases: Collection[str]) -> list[str]:

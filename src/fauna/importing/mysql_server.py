@@ -9,11 +9,12 @@ from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.definers import definers
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, is_generated
 from fauna.exporting.visibility import hidden_objects
-from fauna.importing import invalid_members
+from fauna.importing import invalid_members, stand_ins
 from fauna.importing.checksums import Checksums
 from fauna.importing.default_collations import with_default_collation
 from fauna.importing.definitions import (
@@ -179,9 +180,9 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         done += sizes[name][0]
     collation = value_of(link, "SELECT @@collation_connection") or ""
     computing += bring_programs(link, old, report)
-    report.notes += [f"not copied: {each}" for each in old.lost_definers()]
     views = _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
     _set_collation(link, collation)
+    report.notes += stand_ins.provide(link, definers(old), report.database)
     if views:
         progress(1.0, "comparing the views")
         report.notes += view_notes(link, old, views)
@@ -425,7 +426,7 @@ def _literal(value: str | bytes) -> str:
 
 
 def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
-    """Copy the stored programs, and return their names.  The importing account becomes their definer."""
+    """Copy the stored programs, and return their names."""
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
     created = []
     for program in programs(old, report.left_out):

@@ -31,7 +31,7 @@ from fauna.ledger.preflight import (
     reserved_databases,
     server_problems,
 )
-from fauna.ledger.programs import disable_finished_events, has_enabled_events
+from fauna.ledger.programs import definers_in, disable_finished_events, has_enabled_events, provide_definers
 from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
 from fauna.ledger.state import Name, State, listed, load_state
@@ -330,6 +330,7 @@ class Ledger:
         """Copy the state that only a writable database needs, and that the binlog lacks."""
         target = self._target
         disable_finished_events(source, target)
+        provide_definers(source, target, definers_in(target.catalog))
         for table in target.catalog.tables():
             copy_counter(source, target, table)
         target.commit_state(self._state)

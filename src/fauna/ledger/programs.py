@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
+from fauna.access.acl import ROOT
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.catalog.schema import Catalog, Database, Table, View
+from fauna.exporting.definers import Definer, definer
 from fauna.exporting.programs import Program, programs
+from fauna.importing import stand_ins
 from fauna.importing.definitions import make, run_in_dependency_order
 from fauna.importing.system_zone import zone_here
 from fauna.ledger.definitions import qualified
@@ -38,6 +41,38 @@ def read_programs(source: Source, database: str, collation: str, views: list[str
     zones = {name: zone_here(source.link, name) for name in {each.time_zone for each in found}}
     found = [each._replace(text=source.as_executed(each.text), time_zone=zones[each.time_zone]) for each in found]
     return [adapted_program(each, source.version, collation) for each in found]
+
+
+def provide_definers(source: Source, target: Target, names: Iterable[tuple[str, str]]) -> None:
+    """Give each definer that has no account here a stand-in, with its present privileges on the followed databases."""
+    for user, host in names:
+        account = target.instance.accounts.acl.definer(f"{user}@{host}")
+        if user == ROOT or not host or account is not None and not account.is_stand_in:
+            continue
+        statements, present = list[str](), {row[0] for row in source.rows("SHOW DATABASES")}
+        for database in target.catalog.databases:
+            if database in present:
+                statements += stand_ins.grants(definer(source.definitions(database), user, host), database)
+        if account is None or target.granted.get((user, host)) != statements:
+            target.use("")
+            target.run(stand_ins.creation(Definer(user, host)))
+            target.granted[user, host] = statements
+            for statement in statements:
+                try:
+                    target.run(statement)
+                except Error:  # its table or routine is left out, or comes later
+                    target.granted.pop((user, host), None)
+
+
+def definers_in(catalog: Catalog) -> set[tuple[str, str]]:
+    found: list[str] = []
+    for database in catalog.databases.values():
+        relations = database.relations.values()
+        found += [each.definer for each in relations if isinstance(each, View)]
+        found += [trigger.definer for each in relations if isinstance(each, Table) for trigger in each.triggers]
+        found += [each.definer for each in (*database.procedures.values(), *database.functions.values())]
+        found += [each.definer for each in database.events.values()]
+    return {each.rpartition("@")[::2] for each in found}
 
 
 def disable_finished_events(source: Source, target: Target) -> None:

@@ -19,7 +19,7 @@ from fauna.ledger.corrections import correct, correctable
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, is_same, qualified, sequences_first
 from fauna.ledger.errors import CannotFollow, RowsRefused
 from fauna.ledger.preflight import hidden_notes
-from fauna.ledger.programs import read_programs, replace_programs
+from fauna.ledger.programs import definers_in, provide_definers, read_programs, replace_programs
 from fauna.ledger.row_copy import copy_rows, source_batches
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State, listed
@@ -167,6 +167,8 @@ class Refresh:
                     wanted[database] = read_programs(self._source, database, collation, views, left_out)
         for note in left_out + replace_programs(self._target, wanted):
             log.warning("left out or changed: %s", note)
+        if wanted:
+            provide_definers(self._source, self._target, definers_in(self._target.catalog))
 
     def _copy(self, name: Name, definition: Definition, done: float) -> None:
         source, target, relation = self._source, self._target, self._target.catalog.relation(*name)

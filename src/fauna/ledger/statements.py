@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final, cast
 
+from fauna.access.acl import ROOT
 from fauna.binlog.query import Query
 from fauna.catalog import difference
 from fauna.catalog.charsets import COLLATIONS_BY_ID, Charset, charset_of, find_charset
@@ -22,6 +23,7 @@ from fauna.ledger.errors import CannotFollow
 from fauna.ledger.generated_columns import renamed
 from fauna.ledger.generated_ddl import ROWS_FOLLOW, as_written, has_fragile_text, may_be_lossy, readings, text_of
 from fauna.ledger.inner_statements import InnerStatements
+from fauna.ledger.programs import provide_definers
 from fauna.ledger.row_copy import is_empty
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State, listed, reserved_note
@@ -112,6 +114,9 @@ class StatementApplier:
         if reason := self._obstacle(query, statement, names):
             self._skip(names, reason)
             return
+        if (definer := getattr(statement, "definer", None)) is not None and definer[0] != ROOT:
+            provide_definers(self._source, self._target, [definer])
+            self._parsed(query, text)  # restores the statement's settings
         compare, before = None, self._target.catalog
         is_certain = is_trusted(statement, names, self._target.catalog, is_mariadb=query.is_mariadb)
         if not is_inexact and (has_fragile_text(query, statement) or not is_certain):
@@ -196,8 +201,8 @@ class StatementApplier:
             statement = statement.statement
         if not isinstance(statement, DDL_STATEMENTS):
             return None
-        if getattr(statement, "definer", None) is not None:  # the source's accounts do not exist here
-            return replace(statement, definer=None)  # type: ignore[call-arg]
+        if getattr(statement, "definer", None) is not None:  # see `may_need_adaptation` for a program's character sets
+            return statement
         return cast(ast.Statement, rebuilt(statement, lambda node: self._with_collation(node, query)))
 
     def _with_collation(self, node: object, query: Query) -> object:

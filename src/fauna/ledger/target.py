@@ -52,6 +52,7 @@ class Target:
         self.context = StatementContext(strict=False, foreign_key_checks=False)
         self._session = Session(instance, ClientInfo(_CONNECTION_ID, "root", "localhost", None, applies_binlog=True))
         instance.sessions.closed(self._session)  # KILL must not reach it
+        self.granted: dict[tuple[str, str], list[str]] = {}  # the GRANT statements that each stand-in has received
         self._branch: Branch | None = None
         self._unsynced: Ticket | None = None
         self.gaps = GapRecorder(self.shard, Gaps() if instance.past is None else instance.past.gaps)

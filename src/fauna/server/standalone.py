@@ -261,7 +261,7 @@ def serve_instance(instance: Instance, settings: Settings, ports: Ports) -> int:
 
 def first_start(instance: Instance, settings: Settings) -> None:
     password = settings.root_password
-    if instance.accounts.names:
+    if not all(account.is_stand_in for account in instance.accounts.acl.accounts.values()):
         if password:
             instance.accounts.recall_password("root", "%", password)
         return

@@ -10,10 +10,10 @@ from fauna.catalog.literals import quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import NEUTRAL_SETTINGS
+from fauna.importing import stand_ins
 from fauna.importing.definitions import (
     collation_notes,
     hidden_function_notes,
-    missing_definer_notes,
     missing_parent_notes,
     pass_through_notes,
     scheduler_notes,
@@ -106,7 +106,7 @@ def _closing_notes(run: Script) -> Iterator[str]:
     if run.has_programs:
         yield from scheduler_notes(run.link, {run.database, *run.databases.names})
         yield from hidden_function_notes(run.link, {run.database, *run.databases.names})
-    yield from missing_definer_notes(run.link, run.definers)
+    yield from stand_ins.provide(run.link, run.definers.values(), run.database)
     yield from run.databases.kept_collations()
     yield from pass_through_notes(run.link, run.counts.created)
     yield from missing_parent_notes(run.link, run.counts.created)

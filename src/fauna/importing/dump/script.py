@@ -9,8 +9,10 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
+from fauna.access.acl import ROOT
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.client.statements import Piece, Splitter
+from fauna.exporting.definers import Definer
 from fauna.exporting.snapshot import NOT_SUPPORTED
 from fauna.importing.default_collations import default_collation, with_default_collation
 from fauna.importing.definitions import (
@@ -77,7 +79,7 @@ class Script:
     sequence_tables: list[tuple[str, str]] = field(default_factory=list)  # by database and name
     has_collation: bool = False  # the dump records its database's
     has_programs: bool = False
-    definers: set[str] = field(default_factory=set)  # of views and programs, quoted
+    definers: dict[tuple[str, str], Definer] = field(default_factory=dict)  # of views and programs, except root
     computing: list[str] = field(default_factory=list)  # the objects that have expressions
     source: str = ""  # the dump's own database, according to its comments or its last USE
     with_0900: set[str] = field(default_factory=set)  # the databases whose definitions name a 0900 collation
@@ -105,6 +107,8 @@ class Script:
                 self.origin.is_export = source[3] is not None
             elif number == 2 and (collation := syntax.SOURCE_COLLATION.match(line)):
                 self._set_defaults(b"COLLATE " + collation[1])
+            elif definer := Definer.of_comment(line):
+                self.definers[definer[:2]] = definer
             self.origin.see_line(line)
             yield line
 
@@ -261,7 +265,9 @@ class Script:
         elif program := syntax.PROGRAM.match(sql):
             text = sql.decode("utf-8", "surrogateescape")
             self.computing.append(name_in(program))
-            self.definers.update(syntax.DEFINER.findall(program[0].decode("utf-8", "replace")))
+            for quoted in syntax.DEFINER.findall(program[0].decode("utf-8", "replace")):
+                if (definer := Definer(*[each.replace("``", "`") for each in quoted])).user != ROOT:
+                    self.definers.setdefault(definer[:2], definer)
             self.has_programs |= program["kind"].upper() != b"VIEW"
             if self.database:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)

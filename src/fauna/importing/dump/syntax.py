@@ -77,7 +77,7 @@ PROGRAM: Final = re.compile(
 )  # fmt: skip
 # mysqldump pauses the statistics while it loads them; a failed import would leave them off.
 PAUSES_STATISTICS: Final = re.compile(_BEFORE + rb"SET GLOBAL INNODB_STATS_AUTO_RECALC=(?:OFF|@OLD_)")
-DEFINER: Final = re.compile(r"DEFINER=(`(?:[^`]|``)+`@`(?:[^`]|``)+`)")
+DEFINER: Final = re.compile(r"DEFINER=`((?:[^`]|``)+)`@`((?:[^`]|``)+)`")
 ALTER_DATABASE: Final = re.compile(
     _BEFORE + rb"ALTER\s+(?:DATABASE|SCHEMA)\s++(?!(?:DEFAULT|CHARACTER|CHARSET|COLLATE|COMMENT)\b)(?P<name>" + _NAME + rb")",
     re.IGNORECASE,

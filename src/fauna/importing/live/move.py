@@ -14,7 +14,7 @@ from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.catalog.schema import is_reserved
-from fauna.exporting.snapshot import Column, Snapshot
+from fauna.exporting.snapshot import Column, Snapshot, definer_clause
 from fauna.importing import mysql_server
 from fauna.importing.definitions import run_in_dependency_order
 from fauna.importing.live.accounts import AccountCopy, must_hold_everything
@@ -33,7 +33,7 @@ _TIME_ZONE: Final = re.compile(r"^\) ENGINE=.* TIME_ZONE ?= ?('[^']*')", re.MULT
 
 
 class _Source(Snapshot):
-    """A snapshot of all databases, whose definitions keep their definers."""
+    """A snapshot of all databases, whose definitions keep root as their definer too."""
 
     def use(self, database: str) -> None:
         self.database = database
@@ -43,8 +43,7 @@ class _Source(Snapshot):
         return self.shown(what, name, place)
 
     def definer_clause(self, definer: str) -> str:
-        user, _, host = definer.rpartition("@")
-        return f"DEFINER = {quote_name(user)}{f'@{quote_name(host)}' if host else ''} "
+        return definer_clause(definer)
 
     def named(self, kind: str) -> list[str]:
         return [name for name, its in self.objects().items() if its == kind]

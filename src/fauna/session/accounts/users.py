@@ -36,7 +36,7 @@ def create_user(session: State, statement: CreateUser) -> Result:
         _check_name(name)
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
-        present_names = [name for name in names if name in acl.accounts]
+        present_names = [name for name in names if name in acl.accounts and not acl.accounts[name].is_stand_in]
         twice = [name for at, name in enumerate(names) if name in names[:at]]
         if twice or (present_names and not (statement.or_replace or statement.if_not_exists)):
             raise cannot("CREATE USER", [*present_names, *twice])
