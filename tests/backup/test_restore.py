@@ -17,6 +17,8 @@ from fauna.execute.engine import configure
 from fauna.verification.verify import verify as verify_directory
 from tests.backup.workload import ACCOUNTS, AMOUNT, Noted, Workload, differences, heads, opened, restored
 from tests.backup.workload import content as content_of
+from tests.extent import extent
+from tests.generators.life import Life
 
 pytestmark = pytest.mark.configurations("shards")
 
@@ -120,3 +122,14 @@ def test_a_block_names_a_moment(tmp_path: Path) -> None:
             assert node.storage.shards[2].height == height
             time_us = node.storage.shards[2].chain.header(height).time_us  # type: ignore[union-attr]
             assert max(shard.time_us for shard in node.storage.shards) == time_us
+
+
+@pytest.mark.parametrize("seed", range(extent(5, 200)))
+def test_a_life_of_small_commits(tmp_path: Path, seed: int) -> None:
+    Life(tmp_path, seed, rows_max=1000).run(30)
+
+
+@pytest.mark.parametrize(("seed", "steps"), [(5, 6), *[(seed, 30) for seed in range(extent(0, 20))]])
+def test_a_life_of_large_commits(tmp_path: Path, seed: int, steps: int) -> None:
+    """Seed 5 prunes 200,000 rows of four bytes, whose placeholders are several times as large."""
+    Life(tmp_path, seed).run(steps)
