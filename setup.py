@@ -15,7 +15,7 @@ from parallel_build import ParallelBuild  # noqa: E402
 
 
 class Build(ParallelBuild):
-    """The build command: always compiles `fauna.native`, and for a distributed wheel also the hot-path modules."""
+    """The build command: always compiles `fauna.native`, and with FAUNA_COMPILE=1 also the hot-path modules."""
 
     def run(self) -> None:
         if self.editable_mode:
@@ -23,7 +23,7 @@ class Build(ParallelBuild):
             return
         super().run()
         if compiling.for_a_package():
-            print(f"compiling {len(compiling.MODULES)} modules (several minutes; FAUNA_COMPILE=0 skips this)", flush=True)
+            print(f"compiling {len(compiling.MODULES)} modules (several minutes)", flush=True)
             compiling.build(compiling.SOURCES, compiling.MODULES, Path(self.build_lib))
 
 

@@ -5,11 +5,12 @@ Without a C compiler the modules run from source, and Python fallbacks replace t
     python tools/compile.py              compile; if that is impossible, print the reason and exit with status 0
                                          (status 1 with FAUNA_COMPILE=1, which CI sets; also for --native)
     python tools/compile.py --native     compile only the C extension, if it has changed (a few seconds)
+    python tools/compile.py --from WHEEL take the compiled modules from a wheel of these sources
     python tools/compile.py --list       list the modules' files
     python tools/compile.py --remove     remove the compiled modules
     python tools/compile.py --remove-old remove them if a source has changed since they were compiled
 
-setup.py compiles the same modules into wheels.
+With FAUNA_COMPILE=1, setup.py compiles the same modules into a wheel.
 
 Python prefers a compiled module to its source, so a change to one of these files requires a rebuild.  `make` does that, and
 the tests refuse to run compiled modules that are older than their sources.
@@ -29,8 +30,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
-import platform
-import re
 import shlex
 import shutil
 import subprocess
@@ -38,6 +37,7 @@ import sys
 import sysconfig
 import tempfile
 import time
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -89,32 +89,6 @@ MODULES = [
 ]
 # The first two make calls direct. The indentation check takes a fifth of the compile time, and generated code does not need it.
 MODULE_FLAGS = ["-fvisibility=hidden", "-fno-plt", "-Wno-misleading-indentation"]
-# Only error paths call these functions of mypyc's runtime. Those paths are most of the generated code; marked as cold, they are
-# moved out of the way of the others, which then need fewer cache lines.
-COLD_DECLARATIONS = "".join(
-    f"extern __typeof__({name}) {name} __attribute__((cold));\n"
-    for name in ("CPy_AddTraceback", "CPy_TypeErrorTraceback", "CPy_TypeError", "CPy_AttributeError", "CPyError_OutOfMemory")
-)
-# The definitions of the functions that run once, at import. The kernel maps the pages around each one that is used, so these
-# functions would make nearly the whole library resident if they were spread over it.
-RUN_AT_IMPORT = re.compile(
-    r"^(?=(?:\w[\w *]*[ *])?(?:CPyExec_\w+|CPyInit\w+|CPyDef_\w+_(?:_top_level__|trait_vtable_setup|coroutine_setup))"
-    r"\([^()\n]*\)\s*\{)",
-    re.MULTILINE,
-)
-IN_STARTUP_SECTION = '__attribute__((cold, section("fauna_startup"))) ' if sys.platform == "linux" else ""
-# A server calls this after its imports. The kernel maps a page again if a later import needs it.
-RELEASE_STARTUP_CODE = """
-#ifdef __linux__
-#include <sys/mman.h>
-#include <unistd.h>
-extern char __start_fauna_startup[], __stop_fauna_startup[];
-__attribute__((visibility("default"))) void fauna_release_startup_code(void) {
-    char *start = __start_fauna_startup - (uintptr_t)__start_fauna_startup % sysconf(_SC_PAGESIZE);
-    madvise(start, __stop_fauna_startup - start, MADV_DONTNEED);
-}
-#endif
-"""
 # The call with which mypyc passes an exception to an awaited coroutine. Python warns of this form, and may raise that warning.
 DEPRECATED_THROW = "PyObject_CallFunctionObjArgs(_m, type, value, traceback, NULL)"
 LOG_SHOWN_CHARACTERS = 8000
@@ -149,18 +123,6 @@ def obstacle() -> str:
     return ""
 
 
-def local_link_flags() -> list[str]:
-    """Return the flag that saves a megabyte of relocations in memory. Only glibc 2.36 and later load such a library."""
-    name, version = platform.libc_ver()
-    return ["-Wl,-z,pack-relative-relocs"] if name == "glibc" and tuple(map(int, version.split(".")[:2])) >= (2, 36) else []
-
-
-def cold_path_flags() -> list[str]:
-    """Return the flags with which GCC moves cold paths out of their functions at -O1, as it does at -O2."""
-    compiler = os.environ.get("CC") or sysconfig.get_config_var("CC") or ""
-    return ["-freorder-blocks-and-partition", "-freorder-functions"] if sys.platform == "linux" and "gcc" in compiler else []
-
-
 def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
     """Compile `modules` (paths relative to `sources`) in this process, next to their sources or to the same paths under
     `into`.
@@ -178,16 +140,13 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
             [*options, *modules], opt_level=level, debug_level="0", target_dir=scratch, group_name="fauna", multi_file=True
         )
         for written in Path(scratch).rglob("*.c"):
-            written.write_text(RUN_AT_IMPORT.sub(IN_STARTUP_SECTION, mend(written.read_text())))
+            written.write_text(mend(written.read_text()))
         runtime = Path(scratch, "misc_ops.c")
         before, found, after = runtime.read_text().partition(DEPRECATED_THROW)
         assert found, "mypyc's runtime has changed: check whether it still calls throw() with three arguments"
-        runtime.write_text(f"{before}PyObject_CallOneArg(_m, value){after}{RELEASE_STARTUP_CODE}")
-        for header in Path(scratch).rglob("__native_internal_*.h"):
-            header.write_text(header.read_text() + COLD_DECLARATIONS)
+        runtime.write_text(f"{before}PyObject_CallOneArg(_m, value){after}")
         for extension in extensions:
-            extension.extra_compile_args = [*extension.extra_compile_args, *MODULE_FLAGS, *cold_path_flags()]
-            extension.extra_link_args = [*extension.extra_link_args, *(local_link_flags() if into is None else [])]
+            extension.extra_compile_args = [*extension.extra_compile_args, *MODULE_FLAGS]
         command = ParallelBuild(Distribution({"name": "faunasql", "ext_modules": extensions, "package_dir": {"": "."}}))
         command.build_temp = scratch
         command.build_lib = target or scratch
@@ -197,30 +156,16 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
 
 
 def for_a_package() -> bool:
-    """Return whether the wheel being built gets compiled modules.
-
-    It does for `pip wheel` and `python -m build`.  It does not for `pip install` from source, where pip would make the user
-    wait without explanation.  FAUNA_COMPILE=1 enables compilation for both, and 0 disables it.
-    """
-    asked = os.environ.get("FAUNA_COMPILE")
-    return asked == "1" or (asked is None and _front_end() in ("wheel", "build") and not obstacle())
+    """Return whether the wheel being built gets compiled modules, which takes minutes."""
+    return os.environ.get("FAUNA_COMPILE") == "1"
 
 
-def _front_end() -> str:
-    """Return the command that is building the wheel.  A front end does not tell its backend, so parent processes are
-    inspected.
-    """
-    process = os.getppid()
-    while process > 1:
-        try:
-            words = Path(f"/proc/{process}/cmdline").read_text(errors="replace").split("\0")
-            process = int(Path(f"/proc/{process}/stat").read_text(errors="replace").rsplit(")", 1)[1].split()[1])
-        except OSError:
-            return ""
-        for word in words:
-            if word in ("install", "wheel", "build") or word.endswith("/pyproject-build"):
-                return word.replace("/", "-").rsplit("-", 1)[-1]
-    return ""
+def take_from(wheel: Path) -> None:
+    """Put the compiled modules of a wheel of these sources into the source tree, instead of compiling them again."""
+    remove()
+    with zipfile.ZipFile(wheel) as archive:
+        archive.extractall(SOURCES, [name for name in archive.namelist() if name.endswith(".so") and "/native/" not in name])
+    MADE.touch()
 
 
 def build_native() -> str:
@@ -274,6 +219,7 @@ def main() -> int:
     parser.add_argument("--remove", action="store_true", help="remove the compiled modules")
     parser.add_argument("--remove-old", action="store_true", help="remove the compiled modules if a source is newer")
     parser.add_argument("--native", action="store_true", help="compile only the C extension")
+    parser.add_argument("--from", dest="wheel", type=Path, help="take the compiled modules from this wheel")
     parser.add_argument("--build", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if arguments.native:
@@ -283,6 +229,9 @@ def main() -> int:
         return _status_after_failure("native.log") if reason else 0
     if arguments.list:
         print(*(f"src/{name}" for name in MODULES))
+        return 0
+    if arguments.wheel:
+        take_from(arguments.wheel)
         return 0
     if arguments.build:
         build(SOURCES, MODULES)

@@ -1,14 +1,9 @@
-"""The generation of a server's self-signed certificate, and the parts that a cluster's certificates share with it.
-
-A server runs this file in a child process, which keeps the X.509 library out of the server's memory. The program reads the
-private key from standard input and writes the certificate to standard output.
-"""
+"""The generation of a server's self-signed certificate, and the parts that a cluster's certificates share with it."""
 
 from __future__ import annotations
 
 import datetime
 import ipaddress
-import sys
 from collections.abc import Sequence
 
 from cryptography import x509
@@ -39,10 +34,8 @@ def builder(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateK
     )
 
 
-def certificate(key_pem: bytes, common_name: str, days: int, hosts: Sequence[str]) -> bytes:
-    """Return the certificate of an elliptic-curve key in PEM. Raise ValueError for an invalid host name."""
-    key = serialization.load_pem_private_key(key_pem, None)
-    assert isinstance(key, ec.EllipticCurvePrivateKey)
+def certificate(key: ec.EllipticCurvePrivateKey, common_name: str, days: int, hosts: Sequence[str]) -> bytes:
+    """Return the key's certificate in PEM. Raise ValueError for an invalid host name."""
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
     return (
         builder(name, name, key, days)
@@ -51,7 +44,3 @@ def certificate(key_pem: bytes, common_name: str, days: int, hosts: Sequence[str
         .sign(key, hashes.SHA256())
         .public_bytes(serialization.Encoding.PEM)
     )
-
-
-if __name__ == "__main__":
-    sys.stdout.buffer.write(certificate(sys.stdin.buffer.read(), sys.argv[1], int(sys.argv[2]), sys.argv[3:]))

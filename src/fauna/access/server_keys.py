@@ -6,18 +6,18 @@ import ipaddress
 import logging
 import os
 import ssl
-import subprocess
-import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-from fauna.access.tls_files import TlsFiles, fields_of, problem_of
+from fauna.access import self_signed
+from fauna.access.tls_files import TlsFiles, problem_of, read_certificate
 from fauna.directories import write_private
 from fauna.encryption.private_keys import password_of, pem
 from fauna.errors import StartError
@@ -65,12 +65,13 @@ def load_keys(directory: Path, certificate: str = "", key: str = "", authority: 
 
 def _is_over(certificate: Path, names: Sequence[str]) -> bool:
     """Return whether the certificate was generated here, and is not valid for long or has other names than the chosen ones."""
-    found = fields_of(certificate)
-    if not found["issuer"] == found["subject"] == ((("commonName", _OWN_NAME),),):
+    found = read_certificate(certificate)
+    if not found.issuer == found.subject == x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, _OWN_NAME)]):
         return False
     if problem_of(certificate):
         return True
-    return bool(names) and {_canonical(host) for _, host in found.get("subjectAltName", ())} != set(_hosts(names))
+    hosts = found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    return bool(names) and {_canonical(str(host.value)) for host in hosts} != set(_hosts(names))
 
 
 def _canonical(host: str) -> str:
@@ -87,22 +88,10 @@ def _hosts(names: Sequence[str]) -> list[str]:
 
 def _make_certificate(certificate: Path, key: Path, names: Sequence[str] = ()) -> None:
     private_key = ec.generate_private_key(ec.SECP256R1())
-    plain = private_key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-    made = _self_signed(plain, _OWN_NAME, _VALID_DAYS, _hosts(names))
+    made = self_signed.certificate(private_key, _OWN_NAME, _VALID_DAYS, _hosts(names))
     certificate.unlink(missing_ok=True)  # an existing certificate must always have its key
     write_private(key, pem(private_key, key))
     write_private(certificate, made)
-
-
-def _self_signed(key_pem: bytes, common_name: str, days: int, hosts: Sequence[str]) -> bytes:
-    """Call `self_signed.certificate` in a child process."""
-    command = [sys.executable, "-P", "-S", str(Path(__file__).with_name("self_signed.py")), common_name, str(days), *hosts]
-    environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
-    done = subprocess.run(command, input=key_pem, capture_output=True, env=environment, check=False)
-    if done.returncode:
-        reason = done.stderr.decode(errors="replace").strip().rpartition("\n")[2] or f"exit status {done.returncode}"
-        raise ValueError(f"generating the certificate failed: {reason}")
-    return done.stdout
 
 
 def new_rsa_key() -> rsa.RSAPrivateKey:

@@ -11,14 +11,15 @@ import os
 import ssl
 import time
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
+
+from cryptography import x509
 
 from fauna.encryption.private_keys import password_of
 
 log = logging.getLogger("fauna")
 _SOON_DAYS: Final = 14
 _LOG_EVERY_S: Final = 86_400.0
-_MONTHS: Final = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split()
 _Seen = tuple[tuple[int, int, int] | None, ...]
 
 
@@ -85,26 +86,16 @@ class TlsFiles:
             log.warning("the TLS certificate '%s' %s", self._certificate, problem)
 
 
-def fields_of(certificate: Path) -> dict[str, Any]:
-    """Return a file's first certificate in the form of `SSLSocket.getpeercert`. Raise OSError if it cannot be read.
-
-    The `ssl` module has no public function for this, and `cryptography.x509` would stay in a server's memory.
-    """
-    fields: dict[str, Any] = ssl._ssl._test_decode_cert(str(certificate))  # type: ignore[attr-defined]
-    return fields
-
-
-def _time_of(text: str) -> datetime.datetime:
-    """Read a time such as "Jan  5 09:34:43 2028 GMT"."""
-    month, day, clock, year, _ = text.split()
-    return datetime.datetime.fromisoformat(f"{year:0>4}-{_MONTHS.index(month) + 1:02}-{day:0>2}T{clock}Z")
+def read_certificate(path: Path) -> x509.Certificate:
+    """Return a PEM file's first certificate. Raise OSError or ValueError if it cannot be read."""
+    return x509.load_pem_x509_certificate(path.read_bytes())
 
 
 def problem_of(certificate: Path, now: datetime.datetime | None = None) -> str:
     """Return a message if the certificate has expired, expires soon or is not valid yet, otherwise ""."""
-    found = fields_of(certificate)
+    found = read_certificate(certificate)
     now = now or datetime.datetime.now(datetime.UTC)
-    begins, ends = _time_of(found["notBefore"]), _time_of(found["notAfter"])
+    begins, ends = found.not_valid_before_utc, found.not_valid_after_utc
     if now > ends:
         return f"expired on {ends:%Y-%m-%d %H:%M} UTC: clients that check it refuse to connect; renew it"
     if now < begins:

@@ -67,7 +67,6 @@ COMMANDS: Final = (
     Command("demo", "fauna.cli.demo", "run the blog, shop, inventory and ledger scenarios on a fresh server"),
     Command("bench", "fauna.cli.bench", "compare speed with MariaDB (needs a source checkout)"),
 )
-_SERVERS: Final = ("serve", "follow")
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -80,10 +79,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     command = next((c for c in COMMANDS if arguments[:1] == [c.name]), None)
     if command is None:
         return _without_command(arguments)
-    if argv is None and command.name in _SERVERS:
-        from fauna.module_memory import begin_compacting
-
-        begin_compacting()
     module = importlib.import_module(command.module)
     parser = _Parser(prog=f"faunadb {command.name}", description=module.__doc__)
     module.configure(parser)

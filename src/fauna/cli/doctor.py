@@ -39,7 +39,6 @@ FREE_MIN_BYTES: Final = 1 << 30
 SYNC_SLOW_S: Final = 0.02
 CLOCK_BEHIND_S_MAX: Final = 10
 SYNCS: Final = 20
-CERTIFICATE_DAYS_MIN: Final = 14
 DESCRIPTORS_OF_A_SNAPSHOT: Final = 2  # per shard, for a transaction that has read from it
 DESCRIPTORS_SPARE: Final = 200  # data files, WAL files and non-client sockets
 PACKAGES: Final = {"apsw": "apsw-sqlite3mc", "cryptography": "cryptography", "h11": "h11", "uvloop": "uvloop",
@@ -318,17 +317,12 @@ def _sync(data: Path) -> Finding:
 def _certificate(settings: Settings) -> Finding:
     if not settings.tls_cert:
         return Finding("TLS", "ok", "a self-signed certificate is generated at the first start")
-    import datetime
+    from fauna.access.tls_files import problem_of, read_certificate
 
     try:
-        from cryptography import x509
-
-        certificate = x509.load_pem_x509_certificate(Path(settings.tls_cert).read_bytes())
-    except (OSError, ValueError, ImportError) as problem:
+        until = read_certificate(Path(settings.tls_cert)).not_valid_after_utc
+    except (OSError, ValueError) as problem:
         return Finding("TLS", "wrong", f"{settings.tls_cert}: {problem}", "give a certificate in PEM format")
-    left = (certificate.not_valid_after_utc - datetime.datetime.now(datetime.UTC)).days
-    if left < 0:
-        return Finding("TLS", "wrong", f"{settings.tls_cert} expired {-left} days ago", "renew the certificate")
-    soon = left < CERTIFICATE_DAYS_MIN
-    detail = f"{settings.tls_cert} is valid for {left} days"
-    return Finding("TLS", "warning" if soon else "ok", detail, "renew the certificate" if soon else "")
+    if trouble := problem_of(Path(settings.tls_cert)):
+        return Finding("TLS", "wrong" if until.timestamp() < time.time() else "warning", f"{settings.tls_cert} {trouble}")
+    return Finding("TLS", "ok", f"{settings.tls_cert} is valid until {until:%Y-%m-%d}")

@@ -20,7 +20,6 @@ from fauna.catalog import inet6
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
-from fauna.module_memory import end_compacting
 from fauna.router.audit_table import ClusterAuditTable
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
@@ -199,7 +198,6 @@ async def _serve(
     works = [presence.run(), watch.run(), catalog.run(), mover.run(), services.chain.watch()]
     going_on = [background.start_task(work, getattr(work, "__qualname__", "of the query node")) for work in works]
     where = describe_ports(settings.host, server, web)
-    end_compacting()
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
     await stopping.wait()
     background.begin_shutdown()

@@ -31,7 +31,6 @@ from fauna.catalog.outdated_policies import policy_advice
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
-from fauna.module_memory import compact_imported, end_compacting
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
@@ -236,7 +235,6 @@ def prepare_process(settings: Settings) -> None:
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
     for warning in environment_warnings(os.environ):
         log.warning(warning)
-    compact_imported()
     gc.freeze()  # scanning the imported modules would stop all clients for a tenth of a second in each full collection
     background.supervise()
     if statement_timing.observe not in OBSERVERS:
@@ -304,7 +302,6 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
 
     if instance.follower is not None:
         instance.follower.stop_serving = stop_from_anywhere
-    end_compacting()
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, data in {settings.data}", flush=True)
     await stopping.wait()
     background.begin_shutdown()
