@@ -41,15 +41,12 @@ def warm_up():
     from fauna.parser import parse
     from fauna.parser.lexer import AS_SENT
     from fauna.parser.normalize import normalize
-    from fauna.server import standalone
     from fauna.sql.functions import sqlite
 
     for flags in (0, AS_SENT):
         parse("SELECT 1", flags)
         normalize("SELECT 1e0", flags)
     sqlite._scalars()
-    standalone.compact_imported()
-    standalone.compact_imported = lambda: None
 
 
 def serve(channel):

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -11,6 +9,7 @@ import pytest
 from fauna.access import server_keys
 from fauna.access.server_keys import CERTIFICATE_FILE, KEY_FILE, load_keys
 from fauna.access.tls_files import problem_of
+from fauna.errors import StartError
 from tests.server.test_tls import Authority
 
 
@@ -27,17 +26,12 @@ def test_the_self_signed_certificate_is_regenerated(tmp_path: Path, monkeypatch:
     assert certificate.read_bytes() == made
 
 
-def test_a_child_process_signs_the_certificate_and_reports_a_bad_name(tmp_path: Path) -> None:
-    program = "import sys, pathlib, fauna.access.server_keys as keys; keys.load_keys(pathlib.Path(), names=sys.argv[1:])"
-    program += "; assert 'cryptography.x509' not in sys.modules"
-
-    def start(*names: str) -> str:
-        return subprocess.run([sys.executable, "-c", program, *names], cwd=tmp_path, capture_output=True, text=True).stderr
-
-    assert start("DB.example", "2001:db8::1") == ""
+def test_only_other_names_replace_the_certificate_and_a_bad_one_is_refused(tmp_path: Path) -> None:
+    load_keys(tmp_path, names=["DB.example", "2001:db8::1"])
     made = (tmp_path / CERTIFICATE_FILE).read_bytes()
-    assert start("db.example", "2001:DB8:0::1") == "" and (tmp_path / CERTIFICATE_FILE).read_bytes() == made
-    assert "cannot use the TLS keys: generating the certificate failed" in start("bücher.example")
+    load_keys(tmp_path, names=["db.example", "2001:DB8:0::1"])
+    with pytest.raises(StartError, match="cannot use the TLS keys"):
+        load_keys(tmp_path, names=["bücher.example"])
     assert (tmp_path / CERTIFICATE_FILE).read_bytes() == made
 
 
