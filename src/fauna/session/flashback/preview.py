@@ -19,6 +19,7 @@ from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import BIGINT_TYPE, DEFAULT_COLLATION, Kind, ResultColumn, Row, SqlType, Stored, varchar
 
 LISTED: Final = 1000
+_OPS: Final = ("INSERT", "UPDATE", "DELETE")
 LISTED_CHARACTERS_MAX: Final = 32 << 20
 _JSON: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION)
 COLUMNS: Final = (
@@ -29,7 +30,7 @@ COLUMNS: Final = (
     *(ResultColumn(name, _JSON) for name in ("key", "current", "restored", "expected")),
     ResultColumn("rows", BIGINT_TYPE),
     ResultColumn("digest", varchar(32)),
-    ResultColumn("conflicts", BIGINT_TYPE),
+    *(ResultColumn(name, BIGINT_TYPE) for name in ("conflicts", "inserts", "updates", "deletes")),
 )
 
 
@@ -46,26 +47,34 @@ class Difference(NamedTuple):
     restored: bytes
     expected: bytes
 
+    @property
+    def op(self) -> str:
+        """The statement that the undo performs on the row."""
+        return "INSERT" if not self.expected else "UPDATE" if self.restored else "DELETE"
+
 
 class Preview:
-    """A diff of any size, of which at most `listed` rows are kept: conflicts first."""
+    """A diff of any size, of which at most `listed` rows are kept. Conflicts are preferred, and then deletions."""
 
     def __init__(self, differences: Iterable[Difference], listed: int = 0) -> None:
         self._rows: Counter[tuple[str, str]] = Counter()
         self._conflicts: Counter[tuple[str, str]] = Counter()
+        self._ops: dict[str, Counter[tuple[str, str]]] = {op: Counter() for op in _OPS}
         self._listed = listed
-        self._kept: dict[str, list[Row]] = {"conflict": [], "change": []}
+        self._kept: dict[str, list[tuple[int, Row]]] = {"conflict": [], "deletion": [], "change": []}  # with their positions
         self._shapes: dict[int, RowShape] = {}
         room = dict.fromkeys(self._kept, LISTED_CHARACTERS_MAX)
         hashed = hashlib.sha256()
-        for each in _by_primary_key(differences):
+        for position, each in enumerate(_by_primary_key(differences)):
             hashed.update(encode_row((each.table.schema, each.table.name, each.key, each.current, each.restored)))
             name, kind = (each.table.schema, each.table.name), "change" if each.current == each.expected else "conflict"
             self._rows[name] += 1
             self._conflicts[name] += kind == "conflict"
-            if len(self._kept[kind]) < listed and room[kind] > 0:
-                self._kept[kind].append(self._row(kind, each))
-                room[kind] -= len(each.current) + len(each.restored) + len(each.expected)
+            self._ops[each.op][name] += 1
+            group = "deletion" if kind == "change" and each.op == "DELETE" else kind
+            if len(self._kept[group]) < listed and room[group] > 0:
+                self._kept[group].append((position, self._row(kind, each)))
+                room[group] -= len(each.current) + len(each.restored) + len(each.expected)
         self.digest = hashed.hexdigest()[:32]
 
     @property
@@ -74,10 +83,15 @@ class Preview:
 
     def rows(self) -> list[Row]:
         blank, digest = (None,) * 5, None if self.has_conflicts else self.digest
+        counts = [self._conflicts, *self._ops.values()]
+        listed = [each for group in self._kept.values() for each in group][: self._listed]
         return [
-            ("total", None, None, *blank, self._rows.total(), digest, self._conflicts.total()),
-            *(("table", *name, *blank, count, None, self._conflicts[name]) for name, count in sorted(self._rows.items())),
-            *[*self._kept["conflict"], *self._kept["change"]][: self._listed],
+            ("total", None, None, *blank, self._rows.total(), digest, *(each.total() for each in counts)),
+            *(
+                ("table", *name, *blank, rows, None, *(each[name] for each in counts))
+                for name, rows in sorted(self._rows.items())
+            ),
+            *(row for _, row in sorted(listed, key=lambda each: (each[1][0] != "conflict", each[0]))),
         ]
 
     def _row(self, kind: str, each: Difference) -> Row:
@@ -85,10 +99,9 @@ class Preview:
             self._shapes[each.table.id] = RowShape(each.table, each.columns)
         shape = self._shapes[each.table.id]
         current, restored, expected = (shape.values(row) if row else None for row in (each.current, each.restored, each.expected))
-        op = "INSERT" if expected is None else "DELETE" if restored is None else "UPDATE"
         documents = (shape.key(restored or expected, each.key), current, restored, expected if kind == "conflict" else None)
         texts = [None if one is None else json.dumps(one, ensure_ascii=False, separators=(",", ":")) for one in documents]
-        return (kind, each.table.schema, each.table.name, op, *texts, None, None, None)
+        return (kind, each.table.schema, each.table.name, each.op, *texts, *(None,) * 6)
 
 
 def _by_primary_key(differences: Iterable[Difference]) -> Iterator[Difference]:

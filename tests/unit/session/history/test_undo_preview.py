@@ -97,7 +97,8 @@ def test_a_dry_run_shows_the_diff_and_changes_nothing(db: Database, by_time: boo
     ]
     assert errno(db, f"{undo} DRY RUN LIMIT 100001") == 1235
     short = db.query(f"{undo} DRY RUN LIMIT 1")
-    assert (len(short), short[0]) == (3, rows[0])
+    assert (len(short), short[0], short[2]["op"]) == (3, rows[0], "DELETE")
+    assert [(row["inserts"], row["updates"], row["deletes"]) for row in rows[:2]] == [(1, 1, 1)] * 2
     assert db.query("SELECT COUNT(*) FROM fauna.blocks").scalar() == blocks
     assert errno(db, f"{undo} EXPECT 'another'") == 1020
     db.execute(f"{undo} EXPECT '{rows[0]['digest']}'")
