@@ -252,3 +252,11 @@ def test_counts_and_warnings_last_until_the_next_request(api: Client, db: str) -
     api.query("DO 1 / 0", session=session)
     assert api.rows("SHOW WARNINGS", session=session)[0][1] == "1365"
     api.ok("DELETE", f"/api/sessions/{session}")
+
+
+def test_a_repeated_request_does_not_run_twice(api: Client, db: str) -> None:
+    session = api.session(database=db)
+    body = {"sql": "UPDATE t SET v = v + 1", "session": session, "sequence": 7}
+    assert [api.ask("POST", "/api/query", body).status for _ in range(2)] == [200, 409]
+    assert api.rows("SELECT SUM(v) FROM t", session=session, sequence=8) == [["32"]]
+    api.ok("DELETE", f"/api/sessions/{session}")

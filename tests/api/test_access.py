@@ -96,7 +96,7 @@ def test_every_operation_has_the_privileges_of_the_account(root: Client, user: C
         shown.next("metrics")
         user.ok("POST", "/api/logout")
         hidden.next("end")
-    assert hidden.seen == ["hello", "end"]
+    assert [each for each in hidden.seen if each != "health"] == ["hello", "end"]
 
 
 def test_a_token_is_shown_once_and_managed_by_its_account(root: Client, user: Client, name: str, server: Server) -> None:

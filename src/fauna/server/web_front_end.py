@@ -51,7 +51,7 @@ async def start_web(
             opener = cluster.open_text_session
             topology = ClusterNodes(cluster.coordinator, cluster.name, cluster.tls, pauses).topology
         mysql = (settings.host, server.port)
-        deployment = LocalDeployment(instance, logins, opener, server.new_connection_id, series, mysql, topology)
+        deployment = LocalDeployment(instance, logins, opener, server.new_connection_id, series, mysql, topology, monitor)
         return Api(deployment, settings, port.number)
 
     queries = Queries(open_session, server.new_connection_id, server.workers)

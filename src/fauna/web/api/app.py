@@ -16,7 +16,7 @@ from fauna.web.api.calls import Call, Operation, Services, encoded, status_of
 from fauna.web.api.deployment import Deployment, Identity
 from fauna.web.api.documents import Page
 from fauna.web.api.logins import Login, OneTimeToken, RateLimit, is_same
-from fauna.web.api.operations import OPERATIONS, authenticated, must_be_valid, unauthorized
+from fauna.web.api.operations import OPERATIONS, authenticated, unauthorized
 from fauna.web.api.sessions import Sessions
 from fauna.web.change_stream import Channel
 from fauna.web.login import read_credentials
@@ -58,13 +58,19 @@ class Api:
             document = await operation.handler(call)
         except SqlError as problem:
             if login is not None:
-                must_be_valid(self._services.deployment, login)
+                self._must_be_valid(login)
             raise HttpError(status_of(problem.errno), problem) from None
         if document is None:
             return None
         is_long = isinstance(document, Page) and sum(len(each.rows) for each in document.results) > 1000
         body = await asyncio.to_thread(encoded, document) if is_long else encoded(document)
         return Response(call.status, body, headers=tuple(call.headers))
+
+    def _must_be_valid(self, login: Login) -> None:
+        try:
+            self._services.deployment.check(login.identity)
+        except SqlError as problem:
+            raise unauthorized(problem) from None
 
     async def admit(self, request: Request) -> bool:
         """Return whether a long body may follow; raise HttpError as `answer` does."""

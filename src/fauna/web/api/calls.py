@@ -83,6 +83,11 @@ class Call:
     def ending(self) -> asyncio.Event:
         return self.channel.ending
 
+    async def confirm_login(self) -> None:
+        """Raise SqlError if the login is no longer valid. This is due before using a session of an earlier request."""
+        await self.services.deployment.confirm(self.login.identity)
+        self.services.deployment.check(self.login.identity)
+
     async def rows(self, sql: str, *params: Value) -> Sequence[Cells]:
         """Run a statement as the account, in a session of its own."""
         async with self.services.sessions.temporary(self.login, self.request) as session:

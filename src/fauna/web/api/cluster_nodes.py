@@ -20,6 +20,7 @@ from fauna.web.api.documents import ClusterEvent, Health, Node, Shard, Topology
 from fauna.web.write_pauses import WritePauses
 
 FRESH_S: Final = 0.75  # all clients share one answer for this long
+_ANSWER_S_MAX: Final = 5.0
 _GONE_MAX: Final = 32
 
 
@@ -32,15 +33,16 @@ class ClusterNodes:
         self._tls = tls or ssl.create_default_context()
         self._pauses = pauses
         self._known = Topology("cluster", Health(), [])
-        self._asking: asyncio.Future[None] | None = None
+        self._asking: asyncio.Future[Topology] | None = None
         self._asked_s = 0.0
 
     async def topology(self) -> Topology:
         if self._asking is None or (self._asking.done() and time.monotonic() > self._asked_s + FRESH_S):
             self._asked_s = time.monotonic()
             self._asking = asyncio.ensure_future(asyncio.to_thread(self._ask))
-        await asyncio.shield(self._asking)
-        known, health = self._known, Health(*self._pauses.monitor.health())
+        await asyncio.wait([self._asking], timeout=max(0.0, self._asked_s + _ANSWER_S_MAX - time.monotonic()))
+        known = self._asking.result() if self._asking.done() else self._last_known()
+        health = Health(*self._pauses.monitor.health())
         pauses = [
             ClusterEvent(
                 datetime.fromtimestamp(each.ended_s, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z"), self._name,
@@ -51,24 +53,27 @@ class ClusterNodes:
         events = sorted([*known.events, *pauses], key=lambda each: each.time)
         return replace(known, health=known.health if health == Health() else health, events=events)
 
-    def _ask(self) -> None:
+    def _last_known(self) -> Topology:
+        return replace(self._known, health=Health("degraded", "the coordinator does not answer"), current=False)
+
+    def _ask(self) -> Topology:
         peers = Peers(self._name, self._tls)
         try:
             groups, statuses = groups_of(self._coordinator), node_statuses(self._coordinator, peers)
             changes = read_role_changes(self._coordinator)
         except FaunaError:
-            self._known = replace(self._known, health=Health("degraded", "the coordinator does not answer"))
-            return
+            return self._last_known()
         finally:
             peers.close()
         nodes = [Node(n.name, n.kind, n.role, n.shard, n.state, n.lag_ms, n.host, n.port, n.problem) for n in statuses]
         failed = [node.name for node in nodes if node.state != "up"]
         names = {node.name for node in nodes}
         gone = [replace(node, state="down") for node in self._known.nodes if node.kind == "query" and node.name not in names]
+        primaries = {node.name for node in nodes if node.role == "primary"}  # only a node that answers has a role
         shards = [
             Shard(
                 shard,
-                group.leader is not None and not group.alone,
+                group.leader is not None and not group.alone and group.primary in primaries,
                 primary=group.primary if group.leader else None,
                 epoch=group.epoch,
             )
@@ -81,3 +86,4 @@ class ClusterNodes:
             sorted([*nodes, *gone[:_GONE_MAX]], key=lambda node: node.name),
             [ClusterEvent(each.time, each.node, each.kind, each.epoch, each.message) for each in changes],
         )
+        return self._known

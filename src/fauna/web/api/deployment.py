@@ -10,7 +10,7 @@ from typing import Final, Literal, NamedTuple, Protocol
 from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.state import STATUS_NO_BACKSLASH_ESCAPES
-from fauna.web.api.documents import Column, Condition, MysqlAddress, Scope, Topology
+from fauna.web.api.documents import Column, Condition, Health, MysqlAddress, Scope, Topology
 from fauna.web.messages import Request
 from fauna.web.series import Series
 from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
@@ -142,6 +142,10 @@ class Deployment(Protocol):
 
         The server's own commits are left out: they include audit records, which asking about a commit would add to.
         """
+        ...
+
+    def health(self) -> Health:
+        """Return whether the database can serve statements now."""
         ...
 
     async def cluster(self) -> Topology | None:

@@ -22,6 +22,7 @@ Parameters = Annotated[
     list[Any], Meta(description="The values of the statement's ? placeholders.", extra_json_schema={"items": _PARAMETER})
 ]
 PageRows = Annotated[int, Meta(ge=1, le=PAGE_ROWS_MAX, description="The maximum number of rows in the response.")]
+SequenceNumber = Annotated[int, Meta(ge=1, description="A session refuses a number that is not above the last one.")]
 InlineErrors = Annotated[bool, Meta(description="Answer a failed statement with status 200; `error` is set in any case.")]
 Name = Annotated[str, Meta(max_length=256)]
 Number = Annotated[int, Meta(ge=0, le=2**53)]
@@ -96,6 +97,7 @@ class Query(Statement):
     session: Name | None = None
     rows: PageRows = PAGE_ROWS
     inline_errors: InlineErrors = False
+    sequence: SequenceNumber | None = None
 
 
 class Batch(Given):
@@ -316,6 +318,7 @@ class Topology(Struct):
     shards: list[Shard]
     nodes: list[Node] = []
     events: list[ClusterEvent] = []
+    current: Annotated[bool, Meta(description="False if the shards and nodes are only the last known ones.")] = True
 
 
 class ImportOptions(Given):
@@ -324,6 +327,8 @@ class ImportOptions(Given):
     database: Annotated[str, Meta(min_length=1, max_length=64)]
     table: Annotated[str, Meta(min_length=1, max_length=64)]
     name: Annotated[str, Meta(max_length=256, description="The file's name, for messages.")] = "the file"
+    session: Name | None = None
+    sequence: SequenceNumber | None = None
     add: bool = False
     skip_bad: bool = False
     header: bool | None = None

@@ -18,10 +18,11 @@ from fauna.web.api.calls import Call, encoded, status_of
 from fauna.web.api.deployment import Cells
 from fauna.web.api.documents import Failure, Problem, Sample, Topology
 from fauna.web.api.topology import topology
-from fauna.web.change_stream import HEARTBEAT_S, RETRY_MS, event_of
+from fauna.web.change_stream import RETRY_MS, event_of
 from fauna.web.messages import HttpError, Response
 
 TICK_S: Final = 0.5
+HEALTH_S: Final = 2.0
 LOGIN_STREAMS_MAX: Final = 16
 _BLOCK: Final = "SELECT time, transaction, user FROM fauna.blocks WHERE shard = ? AND height = ? LIMIT 1"
 _CHANGES: Final = "SELECT SUM(changes) FROM fauna.blocks WHERE time = ? AND transaction = ?"
@@ -30,8 +31,9 @@ _CHANGES: Final = "SELECT SUM(changes) FROM fauna.blocks WHERE time = ? AND tran
 async def stream(call: Call) -> None:
     """Stream server-sent events.
 
-    `hello` comes first, with the stream's id. `metrics` has a new sample, `commit` the latest commit and `topology` a changed
-    cluster. `end` reports that the login is no longer valid. Events that the account may not see are left out.
+    `hello` comes first, with the stream's id. `health` comes every two seconds, so silence means that the server has stopped.
+    `metrics` has a new sample, `commit` the latest commit and `topology` a changed cluster. `end` reports that the login is no
+    longer valid. Events that the account may not see are left out.
     """
     services, login, stream_id = call.services, call.login, secrets.token_urlsafe(16)
     if sum(each.owner == login.owner for each in services.streams.values()) >= LOGIN_STREAMS_MAX:
@@ -52,7 +54,7 @@ async def stream(call: Call) -> None:
 
 
 async def _send(call: Call, watcher: _Watcher) -> None:
-    login, sent_s = call.login, time.monotonic()
+    login, due_s = call.login, 0.0
     while not call.ending.is_set():
         try:
             call.services.deployment.check(login.identity)
@@ -62,9 +64,10 @@ async def _send(call: Call, watcher: _Watcher) -> None:
             await call.channel.send(_event("end", Failure(Problem.of(problem))))
             return
         unsent, watcher.unsent = watcher.unsent, {}
-        if unsent or time.monotonic() - sent_s > HEARTBEAT_S:
-            await call.channel.send(b"".join(_event(*each) for each in unsent.items()) or b":\n\n")
-            sent_s = time.monotonic()
+        if time.monotonic() > due_s:
+            unsent["health"], due_s = call.services.deployment.health(), time.monotonic() + HEALTH_S
+        if unsent:
+            await call.channel.send(b"".join(_event(*each) for each in unsent.items()))
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(call.ending.wait(), TICK_S / 2)
 

@@ -18,6 +18,7 @@ from fauna.catalog.literals import quote_name
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, error, unsupported
 from fauna.link.stored_values import bind_all
+from fauna.metrics.endpoints import Monitor
 from fauna.result import LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
@@ -28,7 +29,7 @@ from fauna.shard.chained import ChainedShard
 from fauna.sqltypes import BYTES, OWN_FORMS, Kind, ResultColumn
 from fauna.web import query
 from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value
-from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
+from fauna.web.api.documents import Column, Condition, Health, MysqlAddress, Topology
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.login import Logins
 from fauna.web.messages import HttpError, Request
@@ -63,12 +64,14 @@ class LocalDeployment:
     def __init__(
         self, instance: Instance, logins: Logins, open_session: Callable[[ClientInfo], Session], connection_id: Callable[[], int],
         series: Series, mysql: tuple[str, int] | None, cluster: Callable[[], Awaitable[Topology]] | None = None,
+        monitor: Monitor | None = None,
     ) -> None:  # fmt: skip
         self._instance = instance
         self._logins = logins
         self._open_session = open_session
         self._connection_id = connection_id
         self._cluster = cluster
+        self._monitor = monitor
         self._tokens = api_tokens.Index()
         self._heads: Mapping[int, int] = {}
         self._heights: Mapping[int, int] = {}
@@ -184,6 +187,9 @@ class LocalDeployment:
                     found[number] = height
                     break
         return found
+
+    def health(self) -> Health:
+        return Health(*self._monitor.health()) if self._monitor is not None else Health()
 
     async def cluster(self) -> Topology | None:
         return await self._cluster() if self._cluster is not None else None

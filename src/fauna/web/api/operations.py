@@ -15,7 +15,7 @@ from fauna.settings import VERSION
 from fauna.web.api import documents as d
 from fauna.web.api import events, openapi, sample_shop, topology, uploads
 from fauna.web.api.calls import Call, Operation, status_of
-from fauna.web.api.deployment import Cells, Deployment, Identity
+from fauna.web.api.deployment import Cells, Identity
 from fauna.web.api.logins import Login
 from fauna.web.api.pages import Runner
 from fauna.web.api.sessions import SqlSession, gone
@@ -40,14 +40,6 @@ async def authenticated(attempt: Awaitable[Identity]) -> Identity:
         raise unauthorized(problem.problem) from None
     except SqlError as problem:
         raise HttpError(503, problem) if status_of(problem.errno) == 503 else unauthorized(problem) from None
-
-
-def must_be_valid(deployment: Deployment, login: Login) -> None:
-    """Raise HttpError 401 if the login is no longer valid."""
-    try:
-        deployment.check(login.identity)
-    except SqlError as problem:
-        raise unauthorized(problem) from None
 
 
 async def me(call: Call) -> d.Me:
@@ -105,8 +97,9 @@ def _set_cookie(call: Call, value: str) -> None:
 
 async def query(call: Call) -> d.Page:
     """Run one statement and return its first page."""
-    given = call.given
-    return await _page(call, await _session(call), lambda runner: runner.query(given, given.database, given.rows))
+    given, session = call.given, await _session(call)
+    session.must_be_new(given.sequence)
+    return await _page(call, session, lambda runner: runner.query(given, given.database, given.rows))
 
 
 async def batch(call: Call) -> d.Page:
@@ -128,9 +121,8 @@ async def _session(call: Call) -> SqlSession:
 
 async def _page(call: Call, session: SqlSession, work: Callable[[Runner], d.Page], cursor: str | None = None) -> d.Page:
     try:
-        if session.kept or cursor is not None:  # its connection was opened by an earlier request
-            await call.services.deployment.confirm(call.login.identity)
-            must_be_valid(call.services.deployment, call.login)
+        if session.kept or cursor is not None:
+            await call.confirm_login()
         page = await session.call(work, call.ending)
     except BaseException:
         if not session.kept and not session.is_busy:

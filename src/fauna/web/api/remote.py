@@ -22,9 +22,10 @@ from fauna.link.exceptions import Error
 from fauna.link.interface import Answer
 from fauna.link.server_link import ServerLink
 from fauna.link.stored_values import bind
+from fauna.metrics.endpoints import UNAVAILABLE
 from fauna.sqltypes import Kind
 from fauna.web.api.deployment import LOOKBACK_MAX, Cells, Identity, Outcome, SessionState, Value
-from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
+from fauna.web.api.documents import Column, Condition, Health, MysqlAddress, Topology
 from fauna.web.api.logins import LOGINS_MAX
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.messages import Request
@@ -44,6 +45,9 @@ _DENIED: Final = (1044, 1045, 1142, 1227)
 _MONITOR_S: Final = 10.0  # how long a check of the PROCESS privilege holds; each takes a connection
 _MONITORS_MAX: Final = 100
 _REVOKED: Final = (1045, 1130, 1698, 1820, 1862, 4151)  # the errors of a login that is no longer valid
+_UNREACHABLE: Final = (1053, 2002, 2003, 2006, 2013)
+_SILENT: Final = Health(UNAVAILABLE, "the server does not answer")
+_SILENT_S: Final = 3 * INTERVAL_S
 _VALID_S: Final = 5.0  # how long the check of an idle login holds; each takes a connection
 _OF_ACCOUNT: Final = "SELECT height FROM fauna.blocks WHERE shard = ? AND height > ? AND user <> '' ORDER BY height DESC LIMIT 1"
 _ACCOUNT: Final = "SELECT CURRENT_USER() LIMIT 1"
@@ -58,6 +62,13 @@ def _sql_errors() -> Iterator[None]:
         raise SqlError(problem.errno or 1105, problem.sqlstate, problem.message) from None
 
 
+def _health_after(problem: Error) -> Health:
+    """Return what an error of the console's own polling says about the server."""
+    if problem.errno in _REVOKED:
+        return Health()
+    return _SILENT if problem.errno in _UNREACHABLE else Health("degraded", problem.message)
+
+
 class RemoteDeployment:
     """A server, with the account of `address` as the owner. The constructor connects, and raises the link's errors."""
 
@@ -69,6 +80,7 @@ class RemoteDeployment:
         self._monitors: BoundedCache[Identity, tuple[float, SqlError | None]] = BoundedCache(_MONITORS_MAX)
         self._logins: BoundedCache[Identity, tuple[float, SqlError | None]] = BoundedCache(LOGINS_MAX)  # until when, and refusal
         self._confirming: set[asyncio.Task[None]] = set()
+        self._health, self._polled_s = Health(), time.monotonic()
         self._is_denied = False
         self._polling: asyncio.Task[None] | None = None
         self.kind: Literal["embedded", "server", "cluster", "remote"] = "remote"
@@ -89,9 +101,16 @@ class RemoteDeployment:
 
     async def _poll(self) -> None:
         while True:
-            with contextlib.suppress(Error):  # the series has a gap while the server is down
+            try:
                 self.series.add(await asyncio.to_thread(self._read))
+                self._health = Health()
+            except Error as problem:  # the series has a gap while the server is down
+                self._health = _health_after(problem)
+            self._polled_s = time.monotonic()
             await asyncio.sleep(INTERVAL_S)
+
+    def health(self) -> Health:
+        return self._health if time.monotonic() < self._polled_s + _SILENT_S else _SILENT
 
     def _read(self) -> Reading:
         if not self._link.open:

@@ -44,6 +44,7 @@ class SqlSession:
         self.cursor: str | None = None
         self.used_s = time.monotonic()
         self.ended = False
+        self._sequence = 0
         self._threads = threads
         self._using = asyncio.Lock()
         self._cancelled = asyncio.Event()
@@ -51,6 +52,16 @@ class SqlSession:
     @property
     def is_busy(self) -> bool:
         return self._using.locked()
+
+    def must_be_new(self, sequence: int | None) -> None:
+        """Refuse a request that has arrived before. A browser repeats one by itself if the connection breaks before the reply."""
+        if sequence is None:
+            return
+        if sequence <= self._sequence:
+            raise HttpError(
+                409, SqlError(2013, "HY000", "the session has already received this request, and did not run it again")
+            )
+        self._sequence = sequence
 
     async def call[Found](self, work: Callable[[Runner], Found], ending: asyncio.Event, *, interrupts: bool = True) -> Found:
         """Run `work` in a thread. If `ending` is set or the session is cancelled meanwhile, stop it and wait for its end.

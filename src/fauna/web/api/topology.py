@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fauna.web.api.calls import Call
-from fauna.web.api.documents import Health, Shard, Topology
+from fauna.web.api.documents import Shard, Topology
 
 # The explicit LIMIT overrides sql_select_limit.
 _SHARDS = "SELECT shard, slots, slot_ranges, `rows`, bytes, @@read_only FROM fauna.shards ORDER BY shard LIMIT 65536"
@@ -20,7 +20,7 @@ async def topology(call: Call) -> Topology:
         Shard(int(shard or 0), read_only in ("0", "OFF"), _number(slots), ranges, _number(rows), _number(size))
         for shard, slots, ranges, rows, size, read_only in await call.rows(_SHARDS)
     ]
-    return Topology("embedded", Health(), shards)
+    return Topology("embedded", deployment.health(), shards)
 
 
 def _number(cell: str | None) -> int | None:

@@ -27,8 +27,14 @@ async def import_file(call: Call) -> Imported:
     if call.request.headers.get("content-type", "").lower().startswith("multipart/"):
         raise bad_request("the body must be the file itself, not a multipart form")
     size_max = EXPANSION_MAX * call.services.settings.max_allowed_packet
-    async with call.services.sessions.temporary(call.login, call.request) as session:
-        return await session.call(partial(_import, call.request.body, call.given, size_max), call.ending, interrupts=False)
+    work = partial(_import, call.request.body, call.given, size_max)
+    if call.given.session is None:
+        async with call.services.sessions.temporary(call.login, call.request) as session:
+            return await session.call(work, call.ending, interrupts=False)
+    await call.confirm_login()
+    session = call.services.sessions.find(call.login, call.given.session)
+    session.must_be_new(call.given.sequence)
+    return await session.call(work, call.ending, interrupts=False)
 
 
 def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner) -> Imported:
@@ -53,6 +59,8 @@ def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner)
         if runner.stopping:
             raise error("QUERY_INTERRUPTED")
 
+    if runner.connection.state().in_transaction:
+        raise SqlError(1179, "25000", "an import cannot run in a transaction; commit or roll back first")
     with tempfile.NamedTemporaryFile(prefix="faunadb-import-") as file:
         file.write(content)
         file.flush()
@@ -102,6 +110,8 @@ class _ImportLink:
         self._runner = runner
 
     def run(self, sql: str, params: Any = None) -> Answer:
+        if self._runner.stopping and sql.startswith(("COMMIT", "RENAME")):  # the last moment at which nothing is imported
+            raise error("QUERY_INTERRUPTED")
         try:
             rows = [tuple(row) for row in self._runner.rows(sql, params or ())]
         except SqlError as problem:
