@@ -31,6 +31,24 @@ class Tab:
         page.on("request", lambda request: request.url.removeprefix("blob:").startswith(base) or problems.append(request.url))
         page.on("dialog", lambda dialog: dialog.accept() if dialog.type != "alert" else problems.append("markup ran"))
 
+    def tolerate(self, *texts: str) -> None:
+        """Leave the page, and forget the browser's reports of requests that the test has made fail."""
+        self.page.goto("about:blank")
+        self.problems[:] = [each for each in self.problems if not any(text in each for text in texts)]
+
+    def lose_reply(self, sql: str, *, repeated: bool = False) -> None:
+        """Let the server run the next request with this text, but drop its reply. A browser may then send it again."""
+
+        def cut(route: Any) -> None:
+            if sql not in (route.request.post_data or "") or not pending:
+                return route.fallback()
+            pending.clear()
+            route.fetch()
+            return route.fulfill(response=route.fetch()) if repeated else route.abort("connectionreset")
+
+        pending = [sql]
+        self.page.route("**/api/query", cut)
+
     def another(self) -> Tab:
         """Open a second tab with the same login."""
         return Tab(self.page.context.new_page(), self.base, self.problems)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import re
+import signal
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -73,3 +75,20 @@ def test_a_primary_dies_and_another_takes_over(tab: Tab, cluster: LocalCluster, 
     tab.sees("Writes paused for")
     assert tab.page.evaluate(places) == before
     tab.inspect("failover", axe)
+
+
+def test_nothing_stays_green_while_the_data_nodes_or_the_query_node_are_paused(tab: Tab, cluster: LocalCluster) -> None:
+    green = tab.open("cluster").page.locator("main .good, .node.primary")
+    for kind, text in (("data", "writes paused"), ("query", "The cluster's state is unknown.")):
+        expect(tab.page.get_by_text("writable", exact=True)).to_be_visible()
+        paused = [node["pid"] for node in cluster.nodes().values() if node["kind"] == kind and node["pid"]]
+        try:
+            for pid in paused:
+                os.kill(pid, signal.SIGSTOP)
+            tab.sees(text)
+            expect(green).to_have_count(0)
+            tab.photograph(f"paused-{kind}")
+        finally:
+            for pid in paused:
+                os.kill(pid, signal.SIGCONT)
+    tab.tolerate("ERR_", "503")

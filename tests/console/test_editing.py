@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -9,6 +10,7 @@ import pytest
 
 from tests.console.browser import Tab, expect
 from tests.harness import faunadb
+from tests.harness.local_cluster import until
 from tests.harness.server import Server
 
 pytestmark = pytest.mark.long
@@ -122,6 +124,7 @@ def test_masked_and_hashed_columns_survive(visit: Callable[..., Tab], base: str,
     sql(
         "CREATE TABLE t (id INT PRIMARY KEY, note TEXT, pw VARCHAR(50) HASHED, card TEXT ENCRYPTED, sum INT ENCRYPTED)",
         "INSERT INTO t VALUES (1, 'old', 'horse', '4111', 7)",
+        "CREATE VIEW cards AS SELECT note, card FROM t",
         "CREATE TABLE twins (note TEXT, card TEXT ENCRYPTED)",
         "INSERT INTO twins VALUES ('same', 'one'), ('same', 'other')",
         f"GRANT SELECT, INSERT, UPDATE, DELETE ON {db}.* TO clerk IDENTIFIED BY 'a long password'",
@@ -144,6 +147,7 @@ def test_masked_and_hashed_columns_survive(visit: Callable[..., Tab], base: str,
     assert "staple" not in tab.page.content()
     assert sql("SELECT pw = 'staple' FROM t") == ((1,),)
 
+    expect(tab.open("data", db=db, table="cards").page.get_by_role("gridcell")).to_have_text(["old", "<secret>"])
     tab.open("data", db=db, table="twins").edit(0, 0, "changed")
     tab.click("Commit")
     tab.sees("Several rows look the same")
@@ -238,3 +242,70 @@ def test_views_and_triggers_run_in_the_servers_zone(visit: Callable[..., Tab], m
         tab.commit()
         assert server.query("SELECT n, hour, other = at FROM d.t") == ((9, 5, 1), (9, 5, 1))
         tab.page.goto("about:blank")
+
+
+def is_running(server: Server, words: str) -> bool:
+    return bool(
+        server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID <> CONNECTION_ID() AND INFO LIKE %s", (f"%{words}%",))
+    )
+
+
+def test_leaving_a_dialog_stops_its_waiting_write(tab: Tab, db: str, sql: Sql, server: Server) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, note TEXT)", "INSERT INTO t VALUES (1, 'a')")
+
+    def drop_column() -> None:
+        tab.open("data", db=db, table="t", tab="structure").page.get_by_role("button", name=re.compile("Drop.*note")).click()
+
+    def undo() -> None:
+        tab.open("history", db=db, table="t").click("Undo")
+
+    def edit() -> None:
+        tab.open("data", db=db, table="t").edit(0, 1, "b")
+        tab.click("Review")
+
+    for begin, statement, leave in (
+        (drop_column, "ALTER TABLE", lambda: tab.click("Cancel", tab.dialog)),
+        (undo, "FLASHBACK", lambda: [tab.page.keyboard.press("Escape") for _ in range(3)]),
+        (edit, "FOR UPDATE", lambda: tab.click("Close", tab.dialog)),
+    ):
+        begin()
+        submit = tab.dialog.locator("[type=submit]")
+        expect(submit).to_be_enabled()
+        with server.connect(database=db, autocommit=False) as holder:
+            holder.cursor().execute("UPDATE t SET note = 'held'")
+            submit.click()
+            until(lambda words=statement: is_running(server, words), "the statement has not begun")
+            leave()
+            tab.sees("Cancelled. Nothing was changed.")
+            expect(tab.dialog).to_have_count(0)
+        assert not is_running(server, statement)
+        assert sql("SELECT * FROM t") == ((1, "a"),)
+
+
+def test_an_import_stops_at_esc_and_leaves_no_database(tab: Tab, db: str, sql: Sql, server: Server) -> None:
+    def begin(database: str, content: str) -> None:
+        tab.open("data", db=db).click("Import")
+        tab.dialog.locator("input[type=file]").set_input_files(
+            {"name": "t.csv", "mimeType": "text/csv", "buffer": content.encode()}
+        )
+        tab.dialog.get_by_label("Database").fill(database)
+
+    sql("CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+    begin(db, "id,n\n1,1\n2,2\n")
+    tab.dialog.get_by_label("Add the rows to it").check()
+    with server.connect(database=db, autocommit=False) as holder:
+        holder.cursor().execute("INSERT INTO t VALUES (2, 0)")
+        tab.click("Import", tab.dialog)
+        until(lambda: is_running(server, "INSERT INTO"), "the import has not begun")
+        with tab.page.expect_response("**/cancel"):
+            tab.page.keyboard.press("Escape")
+        tab.sees("Cancelling…")
+        tab.photograph("cancelling")
+    tab.sees("Cancelled. Nothing was changed.")
+    assert sql("SELECT * FROM t") == ()
+
+    begin(f"{db}_new", "a,b\n1,2\n3,4,5\n")
+    tab.click("Import", tab.dialog)
+    expect(tab.dialog.locator(".notice.wrong")).to_be_visible()
+    assert sql(f"SHOW DATABASES LIKE '{db}_new'") == ()
+    tab.tolerate("400")

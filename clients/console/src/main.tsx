@@ -19,5 +19,15 @@ async function logIn() {
   }
 }
 
+// The first click of a double click may put another control under the pointer, which the second must not operate.
+let clicked: Element | null = null;
+function ignoreStrayClick(event: MouseEvent) {
+  const target = event.target as Element;
+  const control = target.closest("label") ?? target.closest("button, a, input, summary");
+  if (event.detail < 2) clicked = control;
+  else if (control && control !== clicked) (event.preventDefault(), event.stopPropagation());
+}
+addEventListener("click", ignoreStrayClick, { capture: true });
+
 addEventListener("hashchange", () => location.hash.startsWith("#token=") && logIn());
 void Promise.all([logIn(), setLanguage(preferredLanguage(), false)]).then(() => render(<App />, document.getElementById("app")!));

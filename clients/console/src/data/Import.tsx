@@ -1,16 +1,16 @@
 // Importing a file, and loading the sample shop.
 import { Store } from "lucide-preact";
-import { useState } from "preact/hooks";
-import { request } from "../lib/api";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { request, written } from "../lib/api";
 import { size } from "../lib/bytes";
-import { database, databases } from "../lib/catalog";
-import { useAction } from "../lib/hooks";
+import { database } from "../lib/catalog";
+import { outcomeText, useAction } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { changed } from "../lib/live";
 import { go, href } from "../lib/route";
 import { writing } from "../lib/session";
-import { name, shellWord } from "../lib/sql";
-import { bind, Button, Checkbox, Code, Dialog, Field, Listing, Notice, Problem, Progress } from "../ui/kit";
+import { shellWord } from "../lib/sql";
+import { bind, Button, Checkbox, Code, Dialog, Field, Listing, Notice, Problem, Progress, toast } from "../ui/kit";
 import { type Chosen, commandLine, ImportOptions, parameters } from "./ImportOptions";
 
 interface Report {
@@ -23,7 +23,7 @@ interface Report {
 export function SampleButton() {
   const action = useAction();
   const load = async () => {
-    const loaded = await request<{ database: string }>("POST", "sample", {});
+    const loaded = await written(request<{ database: string }>("POST", "sample", {}));
     changed(true);
     go(href("data", { db: loaded.database }));
   };
@@ -42,6 +42,8 @@ const tableName = (file?: File) =>
     .replace(/\.[^.]*$/, "")
     .replace(/[^\p{L}\p{N}]+/gu, "_")
     .slice(0, 64) ?? "";
+const imported = ({ name, rows }: Report["tables"][0]) =>
+  tn(rows, "Imported {n} row into {table}.", "Imported {n} rows into {table}.", { table: name });
 const noteText = (note: unknown) => (typeof note === "string" ? note : Object.values(note as object).join(": "));
 
 export function ImportDialog({ dropped, tables, close }: { dropped?: File; tables: string[]; close(): void }) {
@@ -52,14 +54,19 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
   const [add, setAdd] = useState(false);
   const [report, setReport] = useState<Report>();
   const action = useAction();
+  const isShown = useRef(true);
+  useEffect(() => () => void (isShown.current = false), []);
   const exists = db === database.value && tables.includes(table);
   const allOptions = { ...options, add: exists && add ? "true" : "" };
 
-  async function upload() {
-    if (!databases.value?.includes(db)) await writing((session) => session.run(`CREATE DATABASE IF NOT EXISTS ${name(db)}`));
+  async function upload(cancelled: AbortSignal) {
     const given = parameters({ database: db, table: table || tableName(file), name: file!.name, ...allOptions });
-    setReport(await request<Report>("POST", `import?${new URLSearchParams(given)}`, file));
-    changed(true);
+    const found = await writing(cancelled, (session) => session.upload<Report>(`import?${new URLSearchParams(given)}`, file!), {
+      schema: true,
+    });
+    setReport(found);
+    if (cancelled.aborted || !isShown.current)
+      toast(outcomeText(found.tables.map(imported).join(" "), cancelled), undefined, true);
   }
 
   if (report) {
@@ -73,9 +80,7 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
       <Dialog key="report" title={t("Import a file")} close={open} submit={open} actions={actions}>
         {report.tables.map((each) => (
           <>
-            <Notice kind="good">
-              {tn(each.rows, "Imported {n} row into {table}.", "Imported {n} rows into {table}.", { table: each.name })}
-            </Notice>
+            <Notice kind="good">{imported(each)}</Notice>
             <Listing
               label={each.name}
               head={[t("Column"), t("Type")]}
@@ -110,7 +115,7 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
     </Button>
   );
   return (
-    <Dialog title={t("Import a file")} close={close} submit={() => action.run(upload)} actions={actions}>
+    <Dialog title={t("Import a file")} close={close} submit={() => action.run(upload)} action={action} actions={actions}>
       <Field label={file ? `${file.name} · ${size(file.size)}` : t("A CSV, JSON or Excel file")}>
         <input type="file" onChange={choose} />
       </Field>

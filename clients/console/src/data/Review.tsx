@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { offerUndo } from "../history/undo";
 import { shownInZone } from "../lib/api";
-import { useAction, useKey } from "../lib/hooks";
+import { outcomeText, useAction, useKey } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { Diff, keyText, type RowChange } from "../ui/Diff";
 import { Button, Code, Dialog, Listing, Notice, Problem } from "../ui/kit";
@@ -95,14 +95,17 @@ export function StagedBar({ table }: { table: Table }) {
   const deletes = edits.filter((edit) => edit.deleted).length;
 
   const submit = () =>
-    action.run(async () => {
+    action.run(async (cancelled) => {
       // Ctrl-S in a cell stages its value after this component was rendered.
       const edits = editsOf(table);
-      const outcome = await commit(edits).catch((error) => (setReviewing(true), Promise.reject(error)));
+      const outcome = await commit(edits, cancelled).catch((error) => (setReviewing(true), Promise.reject(error)));
       setConflicts(outcome.conflicts);
       setReviewing(outcome.conflicts.length > 0);
       if (!outcome.conflicts.length)
-        offerUndo(tn(edits.length, "Committed {n} change.", "Committed {n} changes."), outcome.transaction);
+        offerUndo(
+          outcomeText(tn(edits.length, "Committed {n} change.", "Committed {n} changes."), cancelled),
+          outcome.transaction,
+        );
     });
   // Deletions are always reviewed before they are committed.
   const start = () => (deletes ? setReviewing(true) : submit());
@@ -117,12 +120,9 @@ export function StagedBar({ table }: { table: Table }) {
   const automatic = table.columns.filter((column) => /on update/i.test(column.extra)).map((column) => column.name);
   const close = () => (setReviewing(false), setConflicts([]));
   const actions = (
-    <>
-      <Button onClick={close}>{t("Back")}</Button>
-      <Button type="submit" kind="primary" disabled={action.busy || conflicts.length > 0}>
-        {t("Commit")}
-      </Button>
-    </>
+    <Button type="submit" kind="primary" disabled={action.busy || conflicts.length > 0}>
+      {t("Commit")}
+    </Button>
   );
   return (
     <div class="staged row" role="group" aria-label={t("Staged changes")}>
@@ -140,6 +140,8 @@ export function StagedBar({ table }: { table: Table }) {
           title={conflicts.length ? t("Conflict") : t("Review changes")}
           close={close}
           submit={submit}
+          action={action}
+          leave={t("Back")}
           actions={actions}
           wide
         >

@@ -5,7 +5,7 @@ import { findChange, keyFromChange } from "../history/changes";
 import { offerUndo, previewUndo, prove } from "../history/undo";
 import { type Cell, errno, queryInZone, type ResultColumn, shownInZone } from "../lib/api";
 import { lacks } from "../lib/catalog";
-import { useAction, useLoad } from "../lib/hooks";
+import { outcomeText, useAction, useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { listParam, params, timeParam } from "../lib/route";
@@ -164,8 +164,8 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
   }, []);
   const action = useAction();
 
-  const apply = () =>
-    writing(async (session) => {
+  const apply = (cancelled: AbortSignal) =>
+    writing(cancelled, async (session) => {
       const { sql, write, current, converted, after } = plan.value!;
       await session.run("BEGIN");
       const lock = async () =>
@@ -180,7 +180,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
       const values = stored && valuesOf(table, toRow(table, stored));
       const wrong = converted.find((each) => unpadded(each, values?.get(each.name)) !== unpadded(each, after.get(each.name)));
       if (wrong) throw changedSince(wrong);
-      offerUndo(t("Restored the row."), (await session.run("COMMIT")).last_commit);
+      offerUndo(outcomeText(t("Restored the row."), cancelled), (await session.run("COMMIT")).last_commit);
       close();
     });
   const actions = (
@@ -193,6 +193,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
       title={t("Restore the version of {time}", { time: shortTime(version.us) })}
       close={close}
       submit={() => action.run(apply)}
+      action={action}
       actions={actions}
       wide
     >

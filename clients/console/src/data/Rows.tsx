@@ -295,7 +295,7 @@ function RowGrid({
           </Button>
         )}
         {at !== undefined && now && !now.isView && (
-          <Button icon={Undo2} onClick={() => previewUndo({ table: now.sql, at })}>
+          <Button icon={Undo2} onClick={() => previewUndo({ table: now.sql, at, isFiltered: filters.length > 0 })}>
             {t("Restore the table to this time")}
           </Button>
         )}
@@ -429,7 +429,7 @@ export function Rows({ db, name, now }: { db: string; name: string; now?: Table 
           <Progress>{t("Reading the history. The first look at a long history takes a while…")}</Progress>
         </div>
       ) : isDiff ? (
-        <TimeDiff db={db} name={name} now={now} from={at} to={to} />
+        <TimeDiff db={db} name={name} now={now} from={at} to={to} filters={filters} shown={shown.table} />
       ) : (
         <RowGrid table={shown.table} now={now} at={shown.at} filters={filters} conditions={conditions} />
       )}

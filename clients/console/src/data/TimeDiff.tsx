@@ -1,24 +1,24 @@
 // The rows of a table that differ between two times.
-import { Equal } from "lucide-preact";
+import { ChevronLeft, ChevronRight, Equal } from "lucide-preact";
+import { useState } from "preact/hooks";
 import { queryInZone, shownInZone } from "../lib/api";
 import { toHex } from "../lib/bytes";
 import { useLoad } from "../lib/hooks";
-import { t } from "../lib/i18n";
+import { t, tn } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { hrefWith } from "../lib/route";
 import { asOf, name as quoted, qualified } from "../lib/sql";
 import { exactTime, parseTime, shortTime } from "../lib/time";
 import { Diff, keyText, type RowChange } from "../ui/Diff";
-import { Await, Code, Empty, Notice } from "../ui/kit";
+import { Await, Button, Code, Empty, Notice } from "../ui/kit";
+import { Filters } from "./Filters";
 import {
   binaryColumns,
   byKey,
-  keyOf,
-  orderBy,
+  type Filter,
+  filterCondition,
   readByKeys,
-  readRows,
   type Row,
-  sameRow,
   selectList,
   type Table,
   tableAt,
@@ -26,8 +26,18 @@ import {
   toRow,
   valuesOf,
 } from "./table";
+import { readExpression, shortestFloat } from "./values";
 
-const ROWS_MAX = 200;
+const PAGE = 200;
+
+interface Props {
+  db: string;
+  name: string;
+  now?: Table;
+  from: number;
+  to?: number;
+  filters: Filter[];
+}
 
 /** Return whether the rows that nobody wrote differ too, as they do when another table has taken the name. */
 async function differsUnwritten(older: Table, newer: Table, from: number, to: number, signal: AbortSignal) {
@@ -44,26 +54,16 @@ async function differsUnwritten(older: Table, newer: Table, from: number, to: nu
   return String(before.rows) !== String(after.rows);
 }
 
-async function compare(
-  db: string,
-  name: string,
-  now: Table | undefined,
-  from: number,
-  until: number | undefined,
-  signal: AbortSignal,
-) {
+/** Return a page of the rows that differ, and their number. A row passes the filters if it does so at either time. */
+async function compare({ db, name, now, from, to: until, filters }: Props, page: number, signal: AbortSignal) {
   const to = until ?? parseTime((await queryInZone("SELECT NOW(6)", { signal, logged: null })).rows[0][0]!);
   const [older, newer] = await Promise.all([from, to].map((time) => tableAt(db, name, now, time, signal)));
   if ([...older.columns, ...newer.columns].some((each) => /^row_(start|end)$/i.test(each.name)))
     throw new Error(t("A table with its own row_start or row_end column cannot be compared."));
   const [ended, begun] = [` WHERE row_end <= '${exactTime(to)}'`, ` WHERE row_start > '${exactTime(from)}'`];
-  const read = (table: Table, at: number, condition: string) =>
-    readRows(table, at, `${condition}${orderBy(table, undefined)} LIMIT ${ROWS_MAX + 1}`, signal);
-  const [before, after] = await Promise.all([read(older, from, ended), read(newer, to, begun)]);
   const sql = [asOf(from) + ended, asOf(to) + begun]
     .map((rest) => shownInZone(`SELECT * FROM ${qualified(db, name)}${rest};`))
     .join("\n");
-  const cut = before.length > ROWS_MAX || after.length > ROWS_MAX;
   const shape = (table: Table) => JSON.stringify(table.columns.map((each) => [each.name, each.type]));
   const altered = shape(older) !== shape(newer);
   const replaced = await differsUnwritten(older, newer, from, to, signal);
@@ -95,54 +95,105 @@ async function compare(
   }
   // Equal masks can stand for different secrets.
   const hasSecrets = newer.columns.some((each) => each.hashed || each.encrypted);
-  const unchanged = (old?: Row, recent?: Row) => !hasSecrets && !altered && old && recent && sameRow(old, recent);
+  const comparesValues = !hasSecrets && !altered;
+  const sides = [
+    { table: older, rows: `${older.sql}${asOf(from)}${ended}`, sign: -1 },
+    { table: newer, rows: `${newer.sql}${asOf(to)}${begun}`, sign: 1 },
+  ];
+  const passes = (table: Table) =>
+    filters
+      .map((filter) => (table.columns.some((each) => each.name === filter[0]) ? filterCondition(table, filter) : "FALSE"))
+      .join(" AND ") || "TRUE";
+  const rowsOf = async (statement: string) => (await queryInZone(statement, { signal })).rows;
+  const countOf = async (statement: string) => Number((await rowsOf(`SELECT COUNT(*) FROM (${statement}) AS counted`))[0][0]);
+  const aliases = (prefix: string, terms: string[]) => terms.map((_, at) => prefix + at);
+  const aliased = (prefix: string, terms: string[]) => terms.map((term, at) => `${term} AS ${prefix}${at}`);
+  const exact = (table: Table) => table.columns.filter((each) => !each.hashed && !each.encrypted).map(tieBreaker);
 
   /** List the rows as removed and added, except for pairs of equal ones. */
   async function withoutKey() {
-    const list = [selectList(newer), ...newer.columns.map(tieBreaker)].join(", ");
-    const [left, right] = [asOf(from) + ended, asOf(to) + begun].map((rest) => `SELECT ${list} FROM ${newer.sql}${rest}`);
-    const except = async (one: string, other: string) =>
-      (await queryInZone(`${one} EXCEPT ALL ${other} LIMIT ${ROWS_MAX + 1}`, { signal })).rows.map((row) => toRow(newer, row));
-    const [removed, added] =
-      hasSecrets || altered ? [before, after] : await Promise.all([except(left, right), except(right, left)]);
-    const changes = [...removed.map((row) => change(row, undefined)), ...added.map((row) => change(undefined, row))];
-    return { sql, cut: Math.max(removed.length, added.length) > ROWS_MAX, altered, replaced, changes };
+    const select = ({ table, rows }: (typeof sides)[0], list: string) =>
+      `SELECT ${[list, ...aliased("fauna_v", exact(table))].join(", ")} FROM ${rows} AND ${passes(table)}`;
+    const changes: RowChange[] = [];
+    let total = 0;
+    for (const [side, other] of [sides, sides.toReversed()]) {
+      const only = (list: string) => select(side, list) + (comparesValues ? ` EXCEPT ALL ${select(other, list)}` : "");
+      const order = aliases("fauna_v", exact(side.table)).join(", ") || "NULL";
+      const limit = `LIMIT ${PAGE - changes.length} OFFSET ${Math.max(0, page * PAGE - total)}`;
+      for (const values of await rowsOf(`${only(selectList(side.table))} ORDER BY ${order} ${limit}`)) {
+        const row = toRow(side.table, values);
+        changes.push(side.sign < 0 ? change(row, undefined) : change(undefined, row));
+      }
+      total += await countOf(only("1"));
+    }
+    return { total, changes };
   }
-  const lacksKey = (table: Table, rows: Row[]) =>
-    !table.key.length || rows.some((row) => table.key.some((index) => row.cells[index] === null));
-  if (lacksKey(older, before) || lacksKey(newer, after)) return withoutKey();
 
-  // Both lists may be cut, so each row's counterpart is read by its key.
-  const keys = new Map(
-    [...before.map((row) => keyOf(older, row)), ...after.map((row) => keyOf(newer, row))].map((key) => [
-      JSON.stringify(key),
-      key,
-    ]),
-  );
-  const [oldRows, recentRows] = await Promise.all([
-    readByKeys(older, from, [...keys.values()], signal),
-    readByKeys(newer, to, [...keys.values()], signal),
-  ]);
-  const [olds, recents] = [byKey(older, oldRows), byKey(newer, recentRows)];
-  if (olds.size < oldRows.length || recents.size < recentRows.length) return withoutKey();
-  const changes = [...keys]
-    .filter(([id]) => !unchanged(olds.get(id), recents.get(id)))
-    .map(([id, key]) => change(olds.get(id), recents.get(id), key));
-  return { sql, cut, altered, replaced, changes };
+  /** List the rows by key, or return undefined if the key does not identify them at both times. */
+  async function withKey() {
+    const keyColumns = (table: Table) => table.key.map((index) => table.columns[index]);
+    const kinds = (table: Table) => String(keyColumns(table).map((each) => each.kind));
+    if (!older.key.length || kinds(older) !== kinds(newer)) return undefined;
+    const keyTerms = (table: Table) => [...keyColumns(table).map(readExpression), ...keyColumns(table).map(tieBreaker)];
+    const valueTerms = (table: Table) => (comparesValues ? exact(table) : []);
+    const versions = sides.map(({ table, rows, sign }) => {
+      const list = [...aliased("k", keyTerms(table)), ...aliased("v", valueTerms(table))].join(", ");
+      return `SELECT ${list}, ${sign} AS side, (${passes(table)}) IS TRUE AS passes FROM ${rows}`;
+    });
+    const key = aliases("k", keyTerms(newer)).join(", ");
+    const differing = `SELECT ${key} FROM (${versions.join(" UNION ALL ")}) AS versions
+GROUP BY ${[key, ...aliases("v", valueTerms(newer))].join(", ")} HAVING MAX(passes)${comparesValues ? " AND SUM(side) <> 0" : ""}`;
+    const all = `SELECT DISTINCT ${key} FROM (${differing}) AS differing`;
+    const found = await rowsOf(`${all} ORDER BY ${key} LIMIT ${PAGE} OFFSET ${page * PAGE}`);
+    if (found.some((row) => row.includes(null))) return undefined;
+    const keys = found.map((row) =>
+      keyColumns(newer).map(({ kind }, at) => (kind === "float" ? shortestFloat(row[at]!) : row[at]!)),
+    );
+    const [oldRows, recentRows] = await Promise.all([readByKeys(older, from, keys, signal), readByKeys(newer, to, keys, signal)]);
+    const [olds, recents] = [byKey(older, oldRows), byKey(newer, recentRows)];
+    const pairs = keys.map((each) => [olds.get(JSON.stringify(each)), recents.get(JSON.stringify(each)), each] as const);
+    if (olds.size < oldRows.length || recents.size < recentRows.length || pairs.some(([old, recent]) => !old && !recent))
+      return undefined;
+    return {
+      total: !page && keys.length < PAGE ? keys.length : await countOf(all),
+      changes: pairs.map((pair) => change(...pair)),
+    };
+  }
+  return { sql, altered, replaced, ...((await withKey()) ?? (await withoutKey())) };
 }
 
-export function TimeDiff({ db, name, now, from, to }: { db: string; name: string; now?: Table; from: number; to?: number }) {
-  const loaded = useLoad((signal) => compare(db, name, now, from, to, signal), [now, from, to], {
-    refresh: to ?? revision.value,
-  });
+/** `shown` is the definition whose columns the filters offer. */
+export function TimeDiff({ shown, ...props }: Props & { shown: Table }) {
+  const { now, from, to, filters } = props;
+  const view = JSON.stringify([from, to, filters]);
+  const [chosen, setChosen] = useState({ view, page: 0 });
+  const page = chosen.view === view ? chosen.page : 0;
+  const loaded = useLoad((signal) => compare(props, page, signal), [now, view, page], { refresh: to ?? revision.value });
+  const turn = (by: number) => () => setChosen({ view, page: page + by });
   return (
     <div class="page" tabIndex={0} role="group" aria-label={t("Compare")}>
       <div class="page-body">
         <h2>{t("Changes from {from} to {to}", { from: shortTime(from), to: to === undefined ? t("now") : shortTime(to) })}</h2>
-        <Await from={loaded}>
-          {({ sql, cut, altered, replaced, changes }) => (
+        <div class="row">
+          <Filters table={shown} filters={filters} suggested={[shown.columns[0].name, "=", ""]} />
+          <span class="grow" />
+          {loaded.value && <strong>{tn(loaded.value.total, "{n} row differs", "{n} rows differ")}</strong>}
+          {loaded.value && (page > 0 || loaded.value.total > PAGE) && (
             <>
-              {cut && <Notice>{t("Only some of the rows are shown. The statements below return all of them.")}</Notice>}
+              <Button icon={ChevronLeft} label={t("Previous page")} disabled={!page} onClick={turn(-1)} />
+              {t("Page {n} of {pages}", { n: page + 1, pages: Math.max(page + 1, Math.ceil(loaded.value.total / PAGE)) })}
+              <Button
+                icon={ChevronRight}
+                label={t("Next page")}
+                disabled={(page + 1) * PAGE >= loaded.value.total}
+                onClick={turn(1)}
+              />
+            </>
+          )}
+        </div>
+        <Await from={loaded}>
+          {({ sql, total, altered, replaced, changes }) => (
+            <>
               {altered && (
                 <Notice kind="warning">
                   {t("The table's columns changed between these times. Only rows that were written are listed.")}
@@ -153,10 +204,13 @@ export function TimeDiff({ db, name, now, from, to }: { db: string; name: string
                   {t("The table was replaced or altered between these times, so more rows differ than are listed.")}
                 </Notice>
               )}
-              {changes.length || cut || altered || replaced ? (
+              {total || altered || replaced ? (
                 <Diff changes={changes} />
               ) : (
-                <Empty icon={Equal} text={t("No row differs between these times.")} />
+                <Empty
+                  icon={Equal}
+                  text={filters.length ? t("No row matches the filters.") : t("No row differs between these times.")}
+                />
               )}
               <Code sql={sql} />
             </>

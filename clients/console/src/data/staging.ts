@@ -3,7 +3,7 @@
 // A statement names only the cells that the user changed. Before it runs, its row is locked and compared with the row that
 // the user saw, in the same transaction; any difference is a conflict, and then nothing is written.
 import { signal } from "@preact/signals";
-import { ApiError, type Cell, errno, shownInZone } from "../lib/api";
+import { ApiError, type Cell, shownInZone } from "../lib/api";
 import { t } from "../lib/i18n";
 import { type Convert, inServerZone, type Session, writing } from "../lib/session";
 import { name } from "../lib/sql";
@@ -157,17 +157,17 @@ async function lock(session: Session, { table, seen }: Edit): Promise<Row | null
 }
 
 /** Commit the edits of a table as one transaction. Returns its id, or the conflicts that prevented it. */
-export async function commit(edits: Edit[]) {
+export async function commit(edits: Edit[], cancelled: AbortSignal) {
   for (const edit of edits) sent.add(edit.id);
   try {
-    return await write(edits);
+    return await write(edits, cancelled);
   } finally {
     for (const edit of edits) if (edit.seen || staged.value.has(edit.id)) sent.delete(edit.id);
   }
 }
 
-function write(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: string | null }> {
-  return writing(async (session) => {
+function write(edits: Edit[], cancelled: AbortSignal): Promise<{ conflicts: Conflict[]; transaction?: string | null }> {
+  return writing(cancelled, async (session) => {
     if (await isOutdated(edits.map((edit) => edit.table)))
       throw new Error(t("The table's definition has changed. Discard this edit and make it again."));
     await session.run("BEGIN");
@@ -195,11 +195,7 @@ function write(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: st
       if (!results[0].matched_rows) throw new Error(t("A row policy forbids one of the changes, so nothing was written."));
       if (results[0].affected_rows > 1) throw new Error(t("The statement matched more than one row, so nothing was written."));
     }
-    const { last_commit } = await session.run("COMMIT").catch((error) => {
-      throw errno(error) === 0
-        ? new Error(t("The reply to COMMIT was lost. Check whether the changes were written before you commit again."))
-        : error;
-    });
+    const { last_commit } = await session.run("COMMIT");
     unstage(edits.filter((edit) => staged.value.get(edit.id) === edit));
     return { conflicts, transaction: last_commit };
   });

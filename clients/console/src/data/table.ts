@@ -1,5 +1,5 @@
 // A table's definition, and the queries that read its rows.
-import { byName, type Cell, errno, type Options, query, queryInZone, records, type ResultColumn } from "../lib/api";
+import { byName, type Cell, errno, type Options, query, queryInZone, records, type ResultColumn, send } from "../lib/api";
 import { START_LENGTH } from "../lib/bytes";
 import { isSystem } from "../lib/catalog";
 import { t } from "../lib/i18n";
@@ -62,6 +62,15 @@ WHERE TABLE_SCHEMA = ${text(database)}${only} AND REFERENCED_TABLE_NAME IS NOT N
   return [...keys.values()].filter((key) => table === undefined || key.table === table);
 }
 
+/** Mark the columns of which the account sees only a mask. */
+async function markMasked(from: string, columns: Column[], signal?: AbortSignal) {
+  if (!columns.length) return;
+  const sql = `SELECT ${columns.map((each) => `LENGTH(${name(each.name)})`).join(", ")} FROM ${from} LIMIT 0`;
+  if ((await send(sql, { signal, logged: null })).error?.errno !== 1143) return;
+  if (columns.length === 1) columns[0].masked = true;
+  else for (const column of columns) await markMasked(from, [column], signal);
+}
+
 export async function loadTable(database: string, table: string, signal?: AbortSignal): Promise<Table> {
   const sql = qualified(database, table);
   const about = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
@@ -80,7 +89,7 @@ export async function loadTable(database: string, table: string, signal?: AbortS
   const defaultAt = described.columns!.findIndex((each) => each.name === "Default");
   for (const row of described.rows) if (row[defaultAt] === "") row[defaultAt] = "''";
   const inServerZone = !isSystem(database) && (types[0]?.TABLE_TYPE.includes("VIEW") ?? false);
-  const columns = byName(described)
+  const columns: Column[] = byName(described)
     .filter((each) => !denied || each.Privileges.includes("select"))
     .map((each) => ({
       name: each.Field,
@@ -96,6 +105,13 @@ export async function loadTable(database: string, table: string, signal?: AbortS
       inServerZone,
     }));
   if (!columns.length) throw denied;
+  // A view does not tell which of its columns are secret.
+  const mayBeSecret = columns.filter((each) => each.hashed || each.encrypted || inServerZone);
+  await markMasked(
+    sql,
+    mayBeSecret.filter((each) => isLong(each) || readExpression(each) !== name(each.name)),
+    signal,
+  );
 
   const indexes = [...new Set(parts.map((each) => each.INDEX_NAME))].map((index) => {
     const mine = parts.filter((each) => each.INDEX_NAME === index);
@@ -196,7 +212,8 @@ export async function tableAt(
   return { ...dropped, ...now, columns, key: key.includes(-1) ? [] : key };
 }
 
-const isCut = (table: Table, index: number) => isLong(table.columns[index]) && !table.key.includes(index);
+const isCut = (table: Table, index: number) =>
+  isLong(table.columns[index]) && !table.columns[index].masked && !table.key.includes(index);
 export const digestExpression = (column: Column) => `CONCAT(LENGTH(${name(column.name)}), ':', SHA2(${name(column.name)}, 256))`;
 
 export function selectList(table: Table): string {
@@ -328,7 +345,7 @@ export function tieBreaker(column: Column): string {
 export function orderBy(table: Table, sort: Sort): string {
   const key = table.key.map((index) => table.columns[index].name);
   const names = sort ? [sort.column, ...key.filter((each) => each !== sort.column)] : key;
-  const ties = sort && !key.length ? table.columns.filter((each) => !each.hashed && !each.encrypted) : [];
+  const ties = sort && !key.length ? table.columns.filter((each) => !each.hashed && !each.encrypted && !each.masked) : [];
   const terms = [...new Set([...names.map((each) => name(each)), ...ties.map(tieBreaker)])];
   return terms.length ? ` ORDER BY ${terms.map((each) => each + (sort?.descending ? " DESC" : "")).join(", ")}` : "";
 }

@@ -17,6 +17,8 @@ export interface Column {
   generated: boolean;
   hashed: boolean;
   encrypted: boolean;
+  /** Whether the account sees only a mask, which no expression may use. */
+  masked?: boolean;
   comment: string;
   /** See `Table.inServerZone`. */
   inServerZone?: boolean;
@@ -43,6 +45,7 @@ export function members(type: string): string[] {
 
 /** Return the expression that reads a column without loss: MySQL prints only six digits of a FLOAT. */
 export function readExpression(column: Column): string {
+  if (column.masked) return name(column.name);
   if (column.kind === "float") return `CAST(${name(column.name)} AS DOUBLE)`;
   return column.kind === "bit" ? `CAST(${name(column.name)} AS UNSIGNED)` : name(column.name);
 }

@@ -5,7 +5,7 @@ import { t } from "../lib/i18n";
 import { toast } from "../ui/kit";
 
 /** A transaction to revert, or a quoted table name and the time to restore it to. */
-export type UndoTarget = { transaction: string } | { table: string; at: number };
+export type UndoTarget = { transaction: string } | { table: string; at: number; isFiltered: boolean };
 export type ProofTarget = { position: string } | { shard: number; block: number; change?: number };
 
 export const undoing = signal<UndoTarget | null>(null);

@@ -56,6 +56,21 @@ export class ApiError extends Error {
 }
 
 export const errno = (error: unknown) => (error instanceof ApiError ? error.errno : undefined);
+/** Tell whether the connection broke, to the console's server or from there to the database. */
+export const isLost = (error: unknown) => errno(error) === 0 || errno(error) === 2013;
+export const INTERRUPTED = 1317;
+
+/** The failure of a request that may have taken effect. */
+export class OutcomeUnknown extends Error {
+  constructor() {
+    super(t("The reply was lost, so the outcome is unknown. Check whether the changes were written before you try again."));
+  }
+}
+
+/** Await a request that writes. */
+export const written = <T>(sent: Promise<T>) =>
+  sent.catch((error) => Promise.reject(isLost(error) ? new OutcomeUnknown() : error));
+
 export const me = signal<Me | null>(null);
 
 export async function request<T>(method: string, path: string, body?: object, signal?: AbortSignal): Promise<T> {
@@ -98,6 +113,7 @@ export interface Options {
   signal?: AbortSignal;
   database?: string;
   session?: string;
+  sequence?: number;
   rows?: number;
   /** The text for the statement log; null leaves a periodic statement out. */
   logged?: string | null;

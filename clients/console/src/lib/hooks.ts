@@ -1,5 +1,8 @@
 // Hooks for loading data and running actions.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { toast } from "../ui/kit";
+import { errno, INTERRUPTED } from "./api";
+import { t } from "./i18n";
 
 export interface Loaded<T> {
   value?: T;
@@ -54,23 +57,40 @@ export function useLoad<T>(
   return own ? { ...state, reload } : { loading: true, reload };
 }
 
-/** Track one action at a time: whether it is running, and its error. */
+/** Return the report of an action that has succeeded, perhaps although the user has cancelled it. */
+export const outcomeText = (text: string, cancelled: AbortSignal) =>
+  cancelled.aborted ? `${t("It was too late to cancel.")} ${text}` : text;
+
+export type Action = ReturnType<typeof useAction>;
+
+/**
+ * Track one action at a time: whether it is running, and its error. `cancel` only asks the action to stop, so it may still
+ * succeed. The error of an action that has outlived its component becomes a toast.
+ */
 export function useAction() {
-  const [state, setState] = useState<{ busy: boolean; error?: Error }>({ busy: false });
-  const running = useRef(false);
-  async function run(action: () => Promise<unknown>) {
-    if (running.current) return;
-    running.current = true;
+  const [state, setState] = useState<{ busy: boolean; cancelled?: boolean; error?: Error }>({ busy: false });
+  const own = useRef<{ running?: AbortController; isGone?: boolean }>({}).current;
+  useEffect(() => () => void (own.isGone = true), []);
+  async function run(action: (cancelled: AbortSignal) => Promise<unknown>) {
+    if (own.running) return;
+    const { signal } = (own.running = new AbortController());
     setState({ busy: true });
     try {
-      await action();
+      await action(signal);
       setState({ busy: false });
     } catch (error) {
-      setState({ busy: false, error: error as Error });
+      const cancelled = signal.aborted && errno(error) === INTERRUPTED;
+      setState(cancelled ? { busy: false, cancelled } : { busy: false, error: error as Error });
+      if (cancelled) toast(t("Cancelled. Nothing was changed."));
+      else if (own.isGone) toast((error as Error).message, undefined, true);
     }
-    running.current = false;
+    own.running = undefined;
   }
-  return { ...state, run };
+  function cancel() {
+    own.running?.abort();
+    setState((old) => ({ ...old, cancelled: old.busy }));
+  }
+  return { ...state, run, cancel };
 }
 
 /** Return a ref and the current size of its element. */

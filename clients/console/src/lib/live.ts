@@ -1,6 +1,6 @@
 // The tab's one event stream, and the state that it keeps current.
 import { signal } from "@preact/signals";
-import { ApiError, refreshLogin, request, send } from "./api";
+import { ApiError, me, refreshLogin, request, send } from "./api";
 import { t } from "./i18n";
 
 export interface Sample {
@@ -25,17 +25,27 @@ export interface ClusterNode {
   port: number;
   problem: string;
 }
+export interface Health {
+  status: "ok" | "degraded" | "unavailable";
+  reason: string;
+}
 export interface Topology {
   kind: "embedded" | "cluster";
-  health: { status: "ok" | "degraded" | "unavailable"; reason: string };
+  health: Health;
+  /** False if the shards and nodes are only the last known ones. */
+  current: boolean;
   shards: { shard: number; primary: string | null; epoch: number | null; writable: boolean }[];
   nodes: ClusterNode[];
   events: { time: string; node: string; kind: string; epoch: number; message: string; paused_ms: number | null }[];
 }
 
 const SAMPLES_MAX = 1800;
+/** The server reports its health every two seconds. */
+const SILENT_MS = 6000;
 export const samples = signal<Sample[]>([]);
 export const topology = signal<Topology | null>(null);
+/** The server's latest report; null if there is no recent one, and then no status may be shown as current. */
+export const health = signal<Health | null>(null);
 export const offline = signal(false);
 /** Increases when data may have changed: screens reload what they show. */
 export const revision = signal(0);
@@ -49,6 +59,8 @@ export function changed(schema = false) {
 
 let source: EventSource | undefined;
 let stream: Promise<string> | undefined;
+const openId = signal<string | undefined>(undefined);
+let silence: number | undefined;
 let holders = 0;
 let wanted = false;
 let throttle: number | undefined;
@@ -59,10 +71,14 @@ function connect(): Promise<string> {
     const opened = (source = new EventSource("api/events"));
     const on = <T>(name: string, handle: (data: T) => void) =>
       opened.addEventListener(name, (event) => handle(JSON.parse(event.data)));
-    on<{ stream: string }>("hello", (hello) => {
+    expectReport();
+    on<{ stream: string }>("hello", (hello) => resolve((openId.value = hello.stream)));
+    on<Health>("health", (report) => {
+      expectReport();
+      if (me.peek()?.deployment === "remote" && report.status === "unavailable") return lose();
       if (offline.peek()) changed(true);
+      if (JSON.stringify(report) !== JSON.stringify(health.peek())) health.value = report;
       offline.value = false;
-      resolve(hello.stream);
     });
     on<Sample>("metrics", (sample) => addSamples([sample]));
     on<Topology>("topology", (found) => (topology.value = found));
@@ -76,15 +92,26 @@ function connect(): Promise<string> {
     };
     on("end", retry);
     opened.onerror = () => {
-      offline.value = true;
+      lose();
       retry();
     };
   }));
 }
 
+function lose() {
+  [health.value, offline.value] = [null, true];
+}
+
+function expectReport() {
+  clearTimeout(silence);
+  silence = window.setTimeout(lose, SILENT_MS);
+}
+
 function disconnect() {
   source?.close();
-  source = stream = undefined;
+  clearTimeout(silence);
+  source = stream = openId.value = undefined;
+  health.value = null;
 }
 
 // A browser allows six connections to a host, so a hidden tab gives up its stream unless a session depends on it.
@@ -110,6 +137,7 @@ export function holdStream(): () => void {
 }
 
 export const streamId = connect;
+export const isOpen = (id: string) => id === openId.value;
 
 function addSamples(added: Sample[]) {
   const byTime = new Map([...samples.peek(), ...added].map((each) => [each.time, each]));

@@ -53,6 +53,19 @@ function Proved({ proved: { header, change, names } }: { proved: NonNullable<Ver
 
 export function Result({ documents: { proof, checkpoint, key } }: { documents: Documents }) {
   const verdict = useMemo(() => check(proof, checkpoint, key), [proof, checkpoint, key, language.value]);
+  if (verdict.mismatch)
+    return (
+      <div class="notice warning" role="status">
+        <div>
+          <strong>{t("The proof was made for another checkpoint, so this one cannot check it.")}</strong>{" "}
+          {verdict.mismatch.covers
+            ? t("In the console, choose Prove again and open this checkpoint there.")
+            : t(
+                "This checkpoint is older than the change. Check a consistency document against it, and the proof against the later checkpoint in that document.",
+              )}
+        </div>
+      </div>
+    );
   return (
     <>
       <div class={`notice ${verdict.valid ? "good" : "wrong"}`} role="status">
@@ -110,12 +123,12 @@ export function DocumentFields({ documents, set }: { documents: Documents; set(c
   );
 }
 
-export function Checker() {
+export function Checker({ result: Shown = Result }: { result?: typeof Result }) {
   const [documents, set] = useState<Documents>({ proof: "", checkpoint: "", key: "" });
   return (
     <>
       <DocumentFields documents={documents} set={set} />
-      {documents.proof.trim() && documents.checkpoint.trim() && <Result documents={documents} />}
+      {documents.proof.trim() && documents.checkpoint.trim() && <Shown documents={documents} />}
     </>
   );
 }

@@ -3,11 +3,11 @@ import { Download } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { type ProofTarget, proving } from "../history/undo";
 import { request } from "../lib/api";
-import { download } from "../lib/bytes";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
-import { Await, Button, Checkbox, Code, Dialog } from "../ui/kit";
-import { DocumentFields, type Documents, Result } from "./Checker";
+import { Await, Checkbox, Code, Dialog, Field } from "../ui/kit";
+import { DocumentFields, type Documents } from "./Checker";
+import { evidenceFor, OlderCheckpoint, Save, ServerResult } from "./ServerResult";
 
 /** Return the proof of a change, and that of its old values if a second change records them. */
 async function fetchProofs(target: ProofTarget, signal: AbortSignal): Promise<Documents[]> {
@@ -26,7 +26,7 @@ function Checked({ fetched }: { fetched: Documents }) {
   const { height, shard, change } = JSON.parse(fetched.proof);
   return (
     <>
-      <Result documents={documents} />
+      <ServerResult documents={documents} />
       <details>
         <summary>{t("Change the documents, and see the checks fail")}</summary>
         <DocumentFields documents={documents} set={set} />
@@ -44,20 +44,22 @@ function Checked({ fetched }: { fetched: Documents }) {
 export default function ProofDialog({ find }: { find(signal: AbortSignal): Promise<ProofTarget> }) {
   const loaded = useLoad(async (signal) => fetchProofs(await find(signal), signal), [find]);
   const [old, setOld] = useState(false);
-  const shown = loaded.value?.at(old ? -1 : 0);
-  const save = (name: string, text: string) => (
-    <Button icon={Download} onClick={() => download(name, [text])}>
-      {name}
-    </Button>
+  const [kept, setKept] = useState<string>();
+  const fetched = loaded.value?.at(old ? -1 : 0);
+  const evidence = useLoad(
+    async (signal) => fetched && evidenceFor({ ...fetched, checkpoint: kept ?? fetched.checkpoint }, signal),
+    [fetched, kept],
   );
+  const shown = evidence.value;
   const actions = shown && (
     <>
       <a class="button" href="verify.html" download>
         <Download aria-hidden />
         verify.html
       </a>
-      {save("checkpoint.json", shown.checkpoint)}
-      {save("proof.json", shown.proof)}
+      {shown.consistency && <Save name="consistency.json" content={shown.consistency} />}
+      <Save name="checkpoint.json" content={shown.checkpoint} />
+      <Save name="proof.json" content={shown.proof} />
     </>
   );
   return (
@@ -67,7 +69,13 @@ export default function ProofDialog({ find }: { find(signal: AbortSignal): Promi
           {t("Two changes record this update. Show the proof of the old values")}
         </Checkbox>
       )}
-      <Await from={loaded}>{() => <Checked key={shown!.proof} fetched={shown!} />}</Await>
+      {fetched && (
+        <Field label={t("Prove it against a checkpoint that you have kept")}>
+          <input type="file" onChange={(event) => event.currentTarget.files?.[0]?.text().then(setKept)} />
+        </Field>
+      )}
+      {shown?.consistency && <OlderCheckpoint />}
+      <Await from={loaded}>{() => <Await from={evidence}>{() => <Checked key={shown} fetched={shown!} />}</Await>}</Await>
     </Dialog>
   );
 }

@@ -168,6 +168,8 @@ export interface Step {
 export interface Verdict {
   valid: boolean;
   steps: Step[];
+  /** Present if the proof is for another checkpoint of this database, so that nothing was disproved: whether this one has the block. */
+  mismatch?: { covers: boolean };
   /** What is proved; present only if the verdict is valid. */
   proved?: { header: Header; change?: Change; names?: Names };
 }
@@ -219,6 +221,10 @@ function checkProof(document: Json, checkpoint: Checkpoint, trusted: Uint8Array 
     step(t("The checkpoint's signature is valid"), () => checkSignature(checkpoint, trusted)),
   ];
   const valid = steps.every((each) => each.passed);
+  const head = checkpoint.shards.find((each) => each.shard === proof.number("shard"));
+  const isOther = proof.database() === checkpoint.database && head?.height !== proof.number("tree_size");
+  if (isOther && steps.at(-1)!.passed && (!inclusion.change || step("", () => checkChange(inclusion)).passed))
+    return { valid: false, steps: steps.slice(-1), mismatch: { covers: inclusion.height <= (head?.height ?? 0n) } };
   return { valid, steps, proved: valid ? { header: decodeHeader(inclusion.header), change, names: named } : undefined };
 }
 

@@ -1,15 +1,31 @@
 // The Access screen: accounts and roles with their privileges, row policies, API tokens and the audit trail.
 import { Check, Lock, Minus, Plus, Trash2, User, Users } from "lucide-preact";
 import { useState } from "preact/hooks";
-import { errno, me, type Named, query, records, request } from "../lib/api";
+import { errno, me, type Named, query, records, request, written } from "../lib/api";
 import { database, listTables } from "../lib/catalog";
-import { useAction, useLoad } from "../lib/hooks";
+import { outcomeText, useAction, useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { href, hrefWith, params, setParams } from "../lib/route";
 import { name, pattern, qualified, quoted } from "../lib/sql";
 import { parseUtc, shortTime } from "../lib/time";
-import { Await, Badge, bind, Button, Card, Checkbox, Code, Dialog, Field, Listing, Notice, Page, Problem, Tabs } from "../ui/kit";
+import {
+  Await,
+  Badge,
+  bind,
+  Button,
+  Card,
+  Checkbox,
+  Code,
+  Dialog,
+  Field,
+  Listing,
+  Notice,
+  Page,
+  Problem,
+  Tabs,
+  toast,
+} from "../ui/kit";
 import { RunDialog } from "../ui/RunDialog";
 import { databaseGrants, type Grant, grantsBehind, parseGrant, withoutPassword } from "./grants";
 
@@ -338,7 +354,7 @@ function NewToken({ close }: Closing) {
   const action = useAction();
   const seconds = Number(days) * 86_400;
   const create = async () =>
-    setSecret((await request<{ token: string }>("POST", "tokens", { name: label, scope, expires_in_s: seconds })).token);
+    setSecret((await written(request<{ token: string }>("POST", "tokens", { name: label, scope, expires_in_s: seconds }))).token);
   if (secret) {
     return (
       <Dialog key="made" title={label} close={close}>
@@ -355,6 +371,7 @@ function NewToken({ close }: Closing) {
       title={t("New token")}
       close={close}
       submit={() => action.run(create)}
+      action={action}
       actions={
         <Button type="submit" kind="primary" disabled={action.busy}>
           {t("Create")}
@@ -386,6 +403,11 @@ function Tokens() {
   const [dialog, setDialog] = useState<Token | "new">();
   const action = useAction();
   const close = () => (setDialog(undefined), loaded.reload());
+  async function revoke(cancelled: AbortSignal) {
+    await written(request("DELETE", `tokens/${encodeURIComponent((dialog as Token).id)}`));
+    toast(outcomeText(t("Done."), cancelled));
+    close();
+  }
   const time = (iso: string) => shortTime(Date.parse(iso) * 1000);
   return (
     <Card
@@ -420,7 +442,8 @@ function Tokens() {
         <Dialog
           title={dialog.name}
           close={close}
-          submit={() => action.run(() => request("DELETE", `tokens/${encodeURIComponent(dialog.id)}`).then(close))}
+          submit={() => action.run(revoke)}
+          action={action}
           actions={
             <Button type="submit" kind="danger">
               {t("Revoke")}

@@ -2,8 +2,8 @@
 import { Archive } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { loadCommits } from "../history/commits";
-import { errno, me, records } from "../lib/api";
-import { restoreCommand, spansOf } from "../lib/backups";
+import { errno, me, type Named, records } from "../lib/api";
+import { periodOf, restoreCommand } from "../lib/backups";
 import { size } from "../lib/bytes";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
@@ -14,44 +14,83 @@ import { parseTime, parseUtc, shortTime, zoneName } from "../lib/time";
 import { Await, Badge, bind, Button, Card, Checkbox, Code, Field, Listing, Notice, Page, Problem, Progress } from "../ui/kit";
 import { RunDialog } from "../ui/RunDialog";
 
+const PERIODS_SHOWN = 5;
+
+function Runs({ runs, directory, sql }: { runs: Named[]; directory: string; sql: string }) {
+  return (
+    <Card title={t("Runs")}>
+      <Listing
+        label={t("Runs")}
+        head={[t("Time"), t("Kind"), `>${t("Size")}`, t("Files")]}
+        rows={runs
+          .filter((run, at) => run.problem || at >= runs.length - 15)
+          .slice(-50)
+          .reverse()
+          .map((run) => [
+            shortTime(parseUtc(run.until)),
+            run.kind === "full" ? t("full copy") : t("new commits"),
+            size(Number(run.bytes)),
+            run.problem ? <span class="wrong-text">{run.problem}</span> : <Badge kind="good">{t("present")}</Badge>,
+          ])}
+      />
+      <p class="muted">{t("This page checks that the files are present. To check their contents, run:")}</p>
+      <Code text={`faunadb backup verify ${shellWord(directory)}`} />
+      <Code sql={sql} />
+    </Card>
+  );
+}
+
 function Restorable({ directory, status }: { directory: string; status: string }) {
-  const sql = `CALL fauna.backup_runs(${text(directory)})`;
+  const [periodsSql, runsSql] = ["periods", "runs"].map((each) => `CALL fauna.backup_${each}(${text(directory)})`);
   const loaded = useLoad(
     async (signal) => {
-      const runs = await records(sql, { signal, logged: null });
-      const last = parseUtc(runs.at(-1)!.until);
+      const periods = (await records(periodsSql, { signal, logged: null })).map(periodOf);
+      const runs = await records(runsSql, { signal, logged: null });
+      const last = periods.at(-1)?.until ?? 0;
       const later = await loadCommits({ limit: 1, since: last + 1 }, signal).catch((problem) => {
         if (errno(problem) !== 1235) throw problem;
         return { commits: [], next: undefined, until: last }; // a cluster without history cannot list its commits
       });
-      return { runs, unsaved: later.commits.length > 0 || later.next !== undefined, now: later.until };
+      return { periods, runs, unsaved: later.commits.length > 0 || later.next !== undefined, now: later.until };
     },
     [directory],
-    { refresh: `${status} ${revision.value}` },
+    { refresh: `${status} ${revision.value}`, everyMs: 30_000 },
   );
   return (
     <Await from={loaded}>
-      {({ runs, unsaved, now }) => {
-        const saved = spansOf(runs);
-        const [first, last] = [saved[0].since, saved.at(-1)!.until];
-        const spans = unsaved ? [...saved, { since: last, until: now, state: "unsaved" as const }] : saved;
-        const end = spans.at(-1)!.until;
+      {({ periods, runs, unsaved, now }) => {
+        const listing = <Runs runs={runs} directory={directory} sql={`${periodsSql};\n${runsSql};`} />;
+        if (!periods.length) return [<Notice kind="wrong">{t("No moment can be restored from this backup.")}</Notice>, listing];
+        const [first, last] = [periods[0].since, periods.at(-1)!.until];
+        const end = unsaved ? now : last;
+        const gaps = periods.map(({ until }, at) => ({ since: until, until: periods[at + 1]?.since ?? end }));
         const chosen = timeParam(params.value.time) ?? last;
-        const possible = spans.some((span) => span.state === "saved" && span.since <= chosen && chosen <= span.until);
+        const possible = periods.some(({ since, until }) => since <= chosen && chosen <= until);
         const choose = (us: number) => us > 0 && setParams({ time: String(us) }, true);
         const share = (us: number) => `${(100 * us) / (end - first || 1)}%`;
         return (
           <>
             <Card title={t("Restorable span")}>
-              <p>{t("From {from} to {to}.", { from: shortTime(first), to: shortTime(last) })}</p>
+              {periods.slice(-PERIODS_SHOWN).map(({ since, until }) => (
+                <div class="row">
+                  {t("From {from} to {to}.", { from: shortTime(since), to: shortTime(until) })}
+                  {periods.length > 1 && (
+                    <Button kind="quiet" onClick={() => choose(until)}>
+                      {t("Choose its end")}
+                    </Button>
+                  )}
+                </div>
+              ))}
               <div class="track backup-track">
                 <div class="span" aria-hidden>
-                  {spans.map((span) => (
-                    <i
-                      class={span.state === "saved" ? "saved" : "gap"}
-                      style={{ left: share(span.since - first), width: share(span.until - span.since) }}
-                    />
-                  ))}
+                  {[...gaps, ...periods]
+                    .filter((span) => span.since < span.until || periods.includes(span))
+                    .map((span) => (
+                      <i
+                        class={periods.includes(span) ? "saved" : "gap"}
+                        style={{ left: share(span.since - first), width: share(span.until - span.since) }}
+                      />
+                    ))}
                 </div>
                 <input
                   type="range"
@@ -63,18 +102,12 @@ function Restorable({ directory, status }: { directory: string; status: string }
                   onInput={(event) => choose(first + Math.round((event.currentTarget.valueAsNumber / 1000) * (end - first)))}
                 />
               </div>
-              {spans
-                .filter((span) => span.state === "unsaved" || span.state === "damaged")
-                .map((span) => (
-                  <Notice kind="wrong">
-                    {span.state === "unsaved"
-                      ? t("The commits since {from} are in no backup yet.", { from: shortTime(last) })
-                      : t("Files are missing or damaged from {from} to {to}.", {
-                          from: shortTime(span.since),
-                          to: shortTime(span.until),
-                        })}
-                  </Notice>
-                ))}
+              {unsaved && (
+                <Notice kind="wrong">{t("The commits since {from} are in no backup yet.", { from: shortTime(last) })}</Notice>
+              )}
+              {runs.some((run) => run.problem) && (
+                <Notice kind="wrong">{t("Some runs have problems; see the list below.")}</Notice>
+              )}
               <div class="fields">
                 <Field label={`${t("Moment to restore")} (${zoneName()})`}>
                   <input
@@ -85,29 +118,12 @@ function Restorable({ directory, status }: { directory: string; status: string }
                 </Field>
               </div>
               {possible ? (
-                <Code text={restoreCommand(directory, chosen, spans, me.value!.deployment === "cluster")} />
+                <Code text={restoreCommand(directory, chosen, periods, me.value!.deployment === "cluster")} />
               ) : (
                 <Notice kind="warning">{t("This moment cannot be restored from the backup.")}</Notice>
               )}
             </Card>
-            <Card title={t("Runs")}>
-              <Listing
-                label={t("Runs")}
-                head={[t("Time"), t("Kind"), `>${t("Size")}`, t("Files")]}
-                rows={runs
-                  .slice(-15)
-                  .reverse()
-                  .map((run) => [
-                    shortTime(parseUtc(run.until)),
-                    run.kind === "full" ? t("full copy") : t("new commits"),
-                    size(Number(run.bytes)),
-                    run.problem ? <span class="wrong-text">{run.problem}</span> : <Badge kind="good">{t("present")}</Badge>,
-                  ])}
-              />
-              <p class="muted">{t("This page checks that the files are present. To check their contents, run:")}</p>
-              <Code text={`faunadb backup verify ${shellWord(directory)}`} />
-              <Code sql={sql} />
-            </Card>
+            {listing}
           </>
         );
       }}

@@ -5,15 +5,18 @@ import { size } from "../lib/bytes";
 import { lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { count, sentence, t, tn } from "../lib/i18n";
-import { type ClusterNode, loadTopology, type Topology, topology } from "../lib/live";
+import { type ClusterNode, health, loadTopology, offline, type Topology, topology } from "../lib/live";
 import { duration, shortTime } from "../lib/time";
 import { Await, Badge, Card, classes, Code, Listing, Notice, Page } from "../ui/kit";
 
 const SLOTS = 16_384;
 const SHARDS = "SELECT * FROM fauna.shards";
 
+/** Return whether the states of the nodes are those of now. */
+const isCurrent = () => !!health.value && topology.value!.current;
+
 function NodeBox({ node, source }: { node: ClusterNode; source?: string | null }) {
-  const isUp = node.state === "up";
+  const isUp = isCurrent() && node.state === "up";
   const isPrimary = isUp && node.role === "primary";
   const Icon = !isUp ? CircleOff : isPrimary ? Crown : node.kind === "data" ? Database : Server;
   const role = isPrimary ? t("primary") : node.role === "replica" ? t("replica") : t("up");
@@ -24,8 +27,8 @@ function NodeBox({ node, source }: { node: ClusterNode; source?: string | null }
           <Icon aria-hidden />
           {node.name}
         </strong>
-        <Badge kind={!isUp ? "wrong" : isPrimary ? "good" : undefined}>
-          {isUp ? role : node.state === "down" ? t("down") : t("not responding")}
+        <Badge kind={isCurrent() && !isUp ? "wrong" : isPrimary ? "good" : undefined}>
+          {!isCurrent() ? t("unknown") : isUp ? role : node.state === "down" ? t("down") : t("not responding")}
         </Badge>
       </div>
       <code class="muted">{node.host && `${node.host}:${node.port}`}</code>
@@ -53,10 +56,16 @@ function Nodes({ found }: { found: Topology }) {
   const of = (kind: string) => found.nodes.filter((node) => node.kind === kind);
   return (
     <>
-      {found.health.status === "ok" ? (
+      {!health.value ? (
+        <Notice kind={offline.value ? "warning" : "info"}>
+          {offline.value ? t("The cluster's state is unknown.") : t("Loading…")}
+        </Notice>
+      ) : found.health.status !== "ok" ? (
+        <Notice kind="wrong">{sentence(found.health.reason)}</Notice>
+      ) : found.shards.every((shard) => shard.writable) ? (
         <Notice kind="good">{t("The cluster accepts writes.")}</Notice>
       ) : (
-        <Notice kind="wrong">{sentence(found.health.reason)}</Notice>
+        <Notice kind="wrong">{t("Writes are paused on at least one shard.")}</Notice>
       )}
       <Card title={t("Query nodes")}>
         <div class="nodes">
@@ -73,7 +82,11 @@ function Nodes({ found }: { found: Topology }) {
           actions={
             <>
               {shard.epoch !== null && <span class="muted">{t("epoch {n}", { n: shard.epoch })}</span>}
-              <Badge kind={shard.writable ? "good" : "wrong"}>{shard.writable ? t("writable") : t("writes paused")}</Badge>
+              {isCurrent() ? (
+                <Badge kind={shard.writable ? "good" : "wrong"}>{shard.writable ? t("writable") : t("writes paused")}</Badge>
+              ) : (
+                <Badge>{t("unknown")}</Badge>
+              )}
             </>
           }
         >
@@ -180,7 +193,7 @@ function Shards() {
 
 export default function Cluster() {
   const missing = lacks("topology");
-  const loaded = useLoad(async () => missing ?? loadTopology(), []);
+  const loaded = useLoad(async () => missing ?? loadTopology(), [], { refresh: offline.value });
   const found = topology.value;
   if (missing)
     return (

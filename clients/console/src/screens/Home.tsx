@@ -6,19 +6,21 @@ import { errno, me } from "../lib/api";
 import { database, lacks, listTables } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { sentence, t, tn } from "../lib/i18n";
-import { loadTopology, revision, topology } from "../lib/live";
+import { health, loadTopology, offline, revision, topology } from "../lib/live";
 import { href, hrefWith, params } from "../lib/route";
 import { shellWord } from "../lib/sql";
 import { findings } from "../lib/verification";
 import { Charts } from "../ui/Chart";
-import { Await, Card, Code, Notice, Page, Tabs, When } from "../ui/kit";
+import { Await, Card, classes, Code, Notice, Page, Tabs, When } from "../ui/kit";
 
 function Health() {
-  const loaded = useLoad(async () => lacks("topology") ?? loadTopology(), []);
+  const loaded = useLoad(async () => lacks("topology") ?? loadTopology(), [], { refresh: offline.value });
   const found = topology.value;
   const down = found?.nodes.filter((node) => node.state !== "up").map((node) => node.name) ?? [];
   let problem: [text: string, screen: string, button: string] | undefined;
-  if (found && found.health.status !== "ok") problem = [sentence(found.health.reason), "cluster", t("Open Cluster")];
+  const trouble = [health.value, found?.kind === "cluster" ? found.health : null].find((each) => each && each.status !== "ok");
+  if (offline.value) problem = [t("The server is not answering."), "cluster", t("Open Cluster")];
+  else if (trouble) problem = [sentence(trouble.reason), "cluster", t("Open Cluster")];
   else if (down.length) problem = [t("Not responding: {nodes}.", { nodes: down.join(", ") }), "cluster", t("Open Cluster")];
   else if (findings().length) problem = [t("The stored data does not match what was committed."), "trust", t("See the findings")];
   else if (loaded.error && errno(loaded.error) !== 1227) problem = [loaded.error.message, "cluster", t("Open Cluster")];
@@ -28,11 +30,12 @@ function Health() {
     : found
       ? tn(found.shards.length, "The database is healthy, on {n} shard.", "The database is healthy, on {n} shards.")
       : t("The server is answering.");
+  const isKnown = health.value && !loaded.loading;
   return (
-    <div class={`health row ${problem ? "wrong" : "good"}`} role="status">
-      {problem ? <TriangleAlert aria-hidden /> : <CircleCheck aria-hidden />}
-      <span class="grow">{problem?.[0] ?? (loaded.loading && !found ? t("Loading…") : well)}</span>
-      {problem && (
+    <div class={classes("health row", problem ? "wrong" : isKnown && "good")} role="status">
+      {problem ? <TriangleAlert aria-hidden /> : isKnown && <CircleCheck aria-hidden />}
+      <span class="grow">{problem?.[0] ?? (isKnown ? well : t("Loading…"))}</span>
+      {problem && !offline.value && (
         <a class="button" href={href(problem[1])}>
           {problem[2]}
         </a>

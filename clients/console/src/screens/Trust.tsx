@@ -1,6 +1,6 @@
 // The Trust screen: verification, checkpoints, and the proof checker.
 import { Download, Plus, ShieldCheck } from "lucide-preact";
-import { query, records } from "../lib/api";
+import { query, records, written } from "../lib/api";
 import { download } from "../lib/bytes";
 import { lacks } from "../lib/catalog";
 import { useAction, useLoad } from "../lib/hooks";
@@ -9,6 +9,7 @@ import { href } from "../lib/route";
 import { ago, parseUtc, shortTime } from "../lib/time";
 import { findings, verification, verify, VERIFY } from "../lib/verification";
 import { Checker } from "../proof/Checker";
+import { ServerResult } from "../proof/ServerResult";
 import { Await, Badge, Button, Card, Code, Empty, Listing, Notice, Page, Problem, Progress } from "../ui/kit";
 
 const CHECKPOINTS = "SELECT * FROM fauna.checkpoints ORDER BY made_at DESC LIMIT 10";
@@ -82,7 +83,7 @@ function Verification() {
 function Checkpoints() {
   const loaded = useLoad((signal) => records(CHECKPOINTS, { signal }), []);
   const action = useAction();
-  const sign = () => action.run(() => query("CALL fauna.checkpoint()").then(loaded.reload));
+  const sign = () => action.run(() => written(query("CALL fauna.checkpoint()")).then(loaded.reload));
   const saveKey = () => action.run(async () => download("key.pem", [(await records("CALL fauna.checkpoint_key()"))[0].pem]));
   const actions = (
     <>
@@ -153,7 +154,7 @@ export default function Trust() {
             "To get a proof, choose Prove in a row's history. A page from this server proves nothing against this server: for that, keep verify.html and open it from your disk.",
           )}
         </p>
-        <Checker />
+        <Checker result={ServerResult} />
       </Card>
     </Page>
   );

@@ -58,7 +58,8 @@ function ExportDialog({ name, sql, source, notes, close }: Props & { close(): vo
   const action = useAction();
   useEffect(() => () => abort.abort(), []);
 
-  async function write() {
+  const write = () => collect().catch((error) => abort.signal.aborted || Promise.reject(error));
+  async function collect() {
     const parts: Blob[] = [];
     let [rows, bytes] = [0, 0];
     for await (const batch of source(abort.signal)) {
@@ -67,6 +68,7 @@ function ExportDialog({ name, sql, source, notes, close }: Props & { close(): vo
       if ((bytes += parts.at(-1)!.size) > BYTES_MAX)
         throw new Error(t("The result is too large for a browser. Use the faunadb export command."));
     }
+    if (abort.signal.aborted) return;
     download(`${name}.${format}`, parts);
     close();
   }

@@ -9,7 +9,7 @@ import { database, lacks, listColumns } from "../lib/catalog";
 import { useKey, useLoad } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { schemaRevision } from "../lib/live";
-import { hrefWith, params, setParams } from "../lib/route";
+import { href, hrefWith, params, setParams } from "../lib/route";
 import { duration } from "../lib/time";
 import { Grid, type Position } from "../ui/Grid";
 import { Badge, Button, Checkbox, Code, Empty, Notice, Problem, Progress } from "../ui/kit";
@@ -136,6 +136,7 @@ function Results({ tab }: { tab: Tab }) {
               {t("Undo")}
             </Button>
           )}
+          {outcome.hasCommits && !lacks("history") && <a href={href("history")}>{t("Undo its commits in History")}</a>}
           {columns && (
             <ExportButton
               name="result"
@@ -191,17 +192,28 @@ function Workspace({ tab }: { tab: Tab }) {
           icon={busy ? Square : Play}
           kind={busy ? "danger" : "primary"}
           title={busy ? "Esc" : "Ctrl-Enter"}
-          onClick={() => (busy ? tab.cancel() : run(selected()))}
+          onClick={(event) => event.detail < 2 && (busy ? tab.cancel() : run(selected()))}
         >
           {busy ? t("Cancel") : t("Run")}
         </Button>
         <Button icon={ListTree} disabled={busy} onClick={() => run(explained)}>
           {t("Explain")}
         </Button>
+        {!tab.inTransaction.value && (
+          <Checkbox checked={tab.manual.value} set={(on) => (tab.manual.value = on)}>
+            {t("Manual commit")}
+          </Checkbox>
+        )}
         <span class="grow" />
-        {tab.inTransaction.value ? (
+        {(tab.inTransaction.value || tab.inDoubt.value) && (
           <>
-            <Badge kind="action">{t("Transaction open")}</Badge>
+            {tab.inDoubt.value ? (
+              <Badge kind="wrong">{t("In doubt")}</Badge>
+            ) : tab.hasEnded ? (
+              <Badge kind="wrong">{t("Session ended")}</Badge>
+            ) : (
+              <Badge kind="action">{t("Transaction open")}</Badge>
+            )}
             <Button disabled={busy} onClick={end("ROLLBACK")}>
               {t("Roll back")}
             </Button>
@@ -209,10 +221,6 @@ function Workspace({ tab }: { tab: Tab }) {
               {t("Commit")}
             </Button>
           </>
-        ) : (
-          <Checkbox checked={tab.manual.value} set={(on) => (tab.manual.value = on)}>
-            {t("Manual commit")}
-          </Checkbox>
         )}
       </div>
       <Editor tab={tab} catalog={catalog.value} view={view} run={() => run(selected())} />
@@ -238,8 +246,14 @@ export default function SqlScreen() {
     else if (q === undefined) ((tab.selected = db), saveTabs());
     previous.current = tab;
   }, [tab, db, q]);
-  const close = (each: Tab) =>
-    (!each.inTransaction.value || confirm(t("Close this tab and roll back its transaction?"))) && closeTab(each);
+  function close(each: Tab) {
+    const losses = [
+      each.text.value.trim() && t("Its text will be discarded."),
+      each.running.value && t("Its statement will be interrupted."),
+      each.inTransaction.value && t("Its transaction will be rolled back."),
+    ].filter(Boolean);
+    if (!losses.length || confirm([t("Close this tab?"), ...losses].join(" "))) closeTab(each);
+  }
   return (
     <div class="pane">
       <h1 class="unseen">SQL</h1>

@@ -6,15 +6,17 @@ import {
   checked,
   errno,
   fetchMore,
+  isLost,
   me,
+  OutcomeUnknown,
   type Reply,
   request,
   type ResultColumn,
   warningsOf,
 } from "../lib/api";
 import { t } from "../lib/i18n";
-import { changed, holdStream, streamId } from "../lib/live";
-import { Session } from "../lib/session";
+import { changed, holdStream, isOpen, streamId } from "../lib/live";
+import { isOfRows, keyword, Session } from "../lib/session";
 import { name } from "../lib/sql";
 import { store, stored } from "../lib/storage";
 
@@ -42,7 +44,10 @@ export interface Outcome {
   /** Whether the server has, or had, more rows than these. */
   partial: boolean;
   error?: Error;
+  /** The statement's commit, if it can have made only that one. */
   transaction?: string;
+  /** Whether it has committed, perhaps several times. */
+  hasCommits?: boolean;
 }
 
 /** Finds the statements to run, given whether a backslash is an escape before each of those that have been reached. */
@@ -84,6 +89,8 @@ export class Tab {
   readonly shown = signal(0);
   readonly running = signal(false);
   readonly inTransaction = signal(false);
+  /** Whether the reply to a statement that may have ended a transaction was lost, and nothing else has run since. */
+  readonly inDoubt = signal(false);
   readonly manual = signal(false);
   readonly underlined = signal<[number, number] | null>(null);
   /** The open cursor, which belongs to the last outcome. */
@@ -107,6 +114,11 @@ export class Tab {
     this.manual.value = manual;
   }
 
+  /** Whether the session has ended with its event stream, which the next run reports. */
+  get hasEnded() {
+    return !!this.session && !isOpen(this.session.stream);
+  }
+
   /** Forget a session that has ended. If it had a transaction, the user must know before anything else runs. */
   private lost(): ApiError {
     const hadTransaction = this.inTransaction.value;
@@ -114,9 +126,19 @@ export class Tab {
     return new ApiError(
       2006,
       hadTransaction
-        ? t("The session has ended and its transaction was rolled back. Nothing was run.")
+        ? t("The session has ended and its transaction was rolled back. This statement was not run.")
         : t("The session has ended, with its variables and temporary tables. Run the statement again."),
     );
+  }
+
+  /** Return the error to show. After a lost reply the session's state is unknown, so the session is ended. */
+  private failure(error: Error): Error {
+    if (errno(error) === 2006 && this.session) return this.lost();
+    if (!this.session || !(error instanceof OutcomeUnknown || isLost(error))) return error;
+    const wasHeld = this.inTransaction.value || this.sessionIsManual;
+    this.close();
+    if (error instanceof OutcomeUnknown) return ((this.inDoubt.value = wasHeld), error);
+    return wasHeld ? new Error(t("The connection broke, so the session has ended and its transaction is rolled back.")) : error;
   }
 
   private async connect(database: string | undefined): Promise<Session> {
@@ -183,17 +205,20 @@ export class Tab {
   }
 
   private async runOne(session: Session, { sql }: Statement, isLast: boolean) {
-    const before = this.lastCommit;
+    const [before, wasOpen] = [this.lastCommit, this.inTransaction.value];
     let reply = await session.send(sql, { rows: PAGE, logged: SECRET.test(sql) ? null : sql });
     this.take(sql, reply);
     // A statement goes on only as its rows are read. Only a final query may wait for the user to scroll.
     while (reply.cursor && !(isLast && QUERY.test(sql) && !EFFECTS.test(sql))) {
       if (this.cancelled) throw new ApiError(1317, t("Cancelled before all rows were read."));
-      this.take(sql, (reply = await fetchMore(reply.cursor, 10_000)));
+      this.take(sql, (reply = await session.more(sql, reply.cursor)));
     }
     const last = this.outcomes.value.at(-1)!;
-    if (reply.last_commit && reply.last_commit !== before && !/^\s*(CREATE|ALTER|DROP|RENAME|GRANT|REVOKE)\b/i.test(sql))
-      last.transaction = reply.last_commit;
+    if (reply.last_commit && reply.last_commit !== before) {
+      if (isOfRows(sql) || keyword(sql) === "COMMIT" || (keyword(sql) === "FLASHBACK" && !wasOpen))
+        last.transaction = reply.last_commit;
+      else last.hasCommits = !/^(CREATE|ALTER|DROP|RENAME|GRANT|REVOKE)$/.test(keyword(sql));
+    }
     this.outcomes.value = [...this.outcomes.value];
     return reply.database;
   }
@@ -206,6 +231,10 @@ export class Tab {
     let current: Statement | undefined;
     let wrote = false;
     try {
+      // A new session has nothing to end, so its success would say nothing about the lost one.
+      const [first] = this.inDoubt.value ? await find([this.escapes]) : [];
+      if (first && ["COMMIT", "ROLLBACK"].includes(keyword(first.sql))) throw new OutcomeUnknown();
+      this.inDoubt.value = false;
       const session = await this.connect(database);
       const escapes = [this.escapes];
       let statements = await find(escapes);
@@ -218,9 +247,10 @@ export class Tab {
         if (this.escapes !== escapes[index]) statements = await find(escapes);
       }
     } catch (caught) {
-      const error = errno(caught) === 2006 && this.session ? this.lost() : (caught as Error);
+      const error = this.failure(caught as Error);
       this.add({ sql: current?.sql ?? "", error });
-      if (current && current.from >= 0 && errno(error) !== 1317) this.underlined.value = errorRange(current, error.message);
+      if (current && current.from >= 0 && errno(error) && errno(error) !== 1317)
+        this.underlined.value = errorRange(current, error.message);
     }
     this.running.value = false;
     if (wrote) changed(true);
@@ -254,17 +284,34 @@ export class Tab {
   }
 }
 
-const storageName = () => `sql.${me.peek()!.account}`;
-export const tabs = signal(
-  stored<[string, string, (string | null)?, boolean?][]>(storageName(), [["1", ""]]).map((saved) => new Tab(...saved)),
-);
+type Saved = [id: string, text: string, database?: string | null, manual?: boolean];
 
-/** Save the texts, except those that set a password. */
-export const saveTabs = () =>
-  store(
-    storageName(),
-    tabs.value.map((tab) => [tab.id, SECRET.test(tab.text.value) ? "" : tab.text.value, tab.selected, tab.manual.value]),
-  );
+// A page's own tabs are in its session storage. The local storage has those of all pages, and a new page begins with them.
+const storageName = () => `sql.${me.peek()!.account}`;
+let saved = stored<Saved[]>(storageName(), [], "session");
+const first = saved.length
+  ? saved
+  : stored<Saved[]>(storageName(), [["1", ""]]).map((each, at) => each.with(0, String(at + 1)) as Saved);
+export const tabs = signal(first.map((each) => new Tab(...each)));
+
+/** Save the texts, except those that set a password. Other pages' texts stay. */
+export function saveTabs() {
+  const own = tabs.value.map((tab): Saved => [
+    tab.id,
+    SECRET.test(tab.text.value) ? "" : tab.text.value,
+    tab.selected,
+    tab.manual.value,
+  ]);
+  const replaced = new Set(["", ...[...saved, ...own].map(([, text]) => text)]);
+  store(storageName(), (saved = own), "session");
+  store(storageName(), [...stored<Saved[]>(storageName(), []).filter(([, text]) => !replaced.has(text)), ...own]);
+}
+
+// Another page that began with one of this page's texts may have replaced it.
+addEventListener("storage", () => {
+  const texts = stored<Saved[]>(storageName(), []).map(([, text]) => text);
+  if (saved.some(([, text]) => text && !texts.includes(text))) saveTabs();
+});
 
 export function openTab(text = ""): Tab {
   const reusable = text ? tabs.value.find((tab) => tab.text.value === text || !tab.text.value) : undefined;

@@ -4,7 +4,7 @@ import { size } from "../lib/bytes";
 import { lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { count, t } from "../lib/i18n";
-import { loadSamples, type Sample, samples } from "../lib/live";
+import { loadSamples, offline, type Sample, samples } from "../lib/live";
 import { duration, shortTime } from "../lib/time";
 import { classes, Notice, Problem } from "./kit";
 
@@ -40,7 +40,7 @@ export function Charts({ names, seconds, tall }: { names: Metric[]; seconds: num
     const line = points
       .map((each) => `${x(each.time).toFixed(2)},${(98 - (each[name]! / (peak || 1)) * 88).toFixed(2)}`)
       .join(" ");
-    const value = (pointed ?? points.at(-1))?.[name];
+    const value = (pointed ?? (offline.value ? undefined : points.at(-1)))?.[name];
     const track = (event: PointerEvent) => {
       const box = (event.currentTarget as Element).getBoundingClientRect();
       setCursor(((event.clientX - box.left) / box.width) * 100);

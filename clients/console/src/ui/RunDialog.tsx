@@ -1,7 +1,7 @@
 // A dialog that shows statements and runs them when the user confirms.
 import type { ComponentChildren } from "preact";
 import { warningsOf } from "../lib/api";
-import { useAction } from "../lib/hooks";
+import { outcomeText, useAction } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { writing } from "../lib/session";
 import { Button, Code, Dialog, Problem, toast } from "./kit";
@@ -23,22 +23,19 @@ interface Props {
 export function RunDialog({ title, sql, shown = sql, verb, danger, wide, close, done, children }: Props) {
   const action = useAction();
   const submit = () =>
-    action.run(async () => {
-      const reply = await writing((session) => session.run(sql!, { logged: shown }), { schema: true });
-      toast([t("Done."), ...warningsOf(reply).slice(0, 1)].join(" "));
+    action.run(async (cancelled) => {
+      const reply = await writing(cancelled, (session) => session.run(sql!, { logged: shown }), { schema: true });
+      toast([outcomeText(t("Done."), cancelled), ...warningsOf(reply).slice(0, 1)].join(" "), undefined, cancelled.aborted);
       close();
       done?.();
     });
   const actions = (
-    <>
-      <Button onClick={close}>{t("Cancel")}</Button>
-      <Button type="submit" kind={danger ? "danger" : "primary"} disabled={!sql || action.busy}>
-        {verb}
-      </Button>
-    </>
+    <Button type="submit" kind={danger ? "danger" : "primary"} disabled={!sql || action.busy}>
+      {verb}
+    </Button>
   );
   return (
-    <Dialog title={title} close={close} submit={submit} actions={actions} wide={wide}>
+    <Dialog title={title} close={close} submit={submit} action={action} leave={t("Cancel")} actions={actions} wide={wide}>
       {children}
       {sql && <Code sql={shown} />}
       <Problem error={action.error} />

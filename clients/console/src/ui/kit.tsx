@@ -4,7 +4,7 @@ import { Check, CircleAlert, Copy, Info, type LucideIcon, SquareTerminal, Triang
 import type { ComponentChildren, ComponentProps } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { errno } from "../lib/api";
-import type { Loaded } from "../lib/hooks";
+import type { Action, Loaded } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { href } from "../lib/route";
 import { ago, exactTime, zoneName } from "../lib/time";
@@ -183,10 +183,26 @@ export function Listing({
   );
 }
 
-type DialogProps = Parent & { title: string; close(): void; submit?(): void; actions?: ComponentChildren; wide?: boolean };
+interface DialogProps extends Parent {
+  title: string;
+  close(): void;
+  submit?(): void;
+  /** The write that `submit` starts. While it runs, leaving the dialog cancels it, and the dialog stays to show the outcome. */
+  action?: Action;
+  /** The text of a button that leaves the dialog. */
+  leave?: string;
+  actions?: ComponentChildren;
+  wide?: boolean;
+}
 
 /** A modal dialog. The browser traps the focus, and gives it back when the dialog closes. */
-export function Dialog({ title, close, submit, actions, wide, children }: DialogProps) {
+export function Dialog({ title, close, submit, action, leave, actions, wide, children }: DialogProps) {
+  const dismiss = action?.busy ? action.cancel : close;
+  const wasBusy = useRef(false);
+  useLayoutEffect(() => {
+    if (wasBusy.current && action?.cancelled) close();
+    wasBusy.current = !!action?.busy;
+  }, [action?.busy]);
   const ref = useRef<HTMLDialogElement>(null);
   const id = useId();
   useLayoutEffect(() => {
@@ -200,18 +216,30 @@ export function Dialog({ title, close, submit, actions, wide, children }: Dialog
       ref={ref}
       class={classes(wide && "wide")}
       aria-labelledby={id}
-      onCancel={(event) => event.target === ref.current && (event.preventDefault(), close())}
+      onCancel={(event) => event.target === ref.current && (event.preventDefault(), dismiss())}
+      // The browser closes a dialog at the second Esc, whatever the page wants.
+      onClose={() => ref.current?.isConnected && ref.current.showModal()}
       onKeyDown={(event) => event.stopPropagation()}
     >
       <form onSubmit={(event) => (event.preventDefault(), submit?.())}>
         <div class="row spread dialog-head">
           <h2 id={id}>{title}</h2>
-          <Button icon={X} kind="quiet" label={t("Close")} onClick={close} />
+          <Button icon={X} kind="quiet" label={t("Close")} onClick={dismiss} />
         </div>
         <div class="dialog-body stack" tabIndex={0}>
           {children}
         </div>
-        {actions && <div class="row dialog-actions">{actions}</div>}
+        {actions && (
+          <div class="row dialog-actions">
+            {action?.busy && action.cancelled && (
+              <span class="muted" role="status">
+                {t("Cancelling…")}
+              </span>
+            )}
+            {(leave || action?.busy) && <Button onClick={dismiss}>{action?.busy ? t("Cancel") : leave}</Button>}
+            {actions}
+          </div>
+        )}
       </form>
     </dialog>
   );
@@ -244,10 +272,10 @@ interface Toast {
 const shown = signal<Toast | null>(null);
 let toastTimer: number | undefined;
 
-export function toast(text: string, action?: Toast["action"]) {
+export function toast(text: string, action?: Toast["action"], lasting = !!action) {
   shown.value = { text, action };
   clearTimeout(toastTimer);
-  toastTimer = window.setTimeout(() => (shown.value = null), action ? 30_000 : 4000);
+  toastTimer = window.setTimeout(() => (shown.value = null), lasting ? 30_000 : 4000);
 }
 
 export function Toasts() {

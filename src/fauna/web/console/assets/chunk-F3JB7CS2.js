@@ -1,1 +1,0 @@
-import{Ab as e,Sb as i,k as r,wa as t}from"./chunk-LZXLUC5J.js";var l=r(null),a=r(null),g=o=>{l.value=o},m=o=>{a.value={find:o}};function f(o,n){i(o,n&&!e("history")?{label:t("Undo"),run:()=>g({transaction:n})}:void 0)}export{l as a,a as b,g as c,m as d,f as e};
