@@ -38,6 +38,12 @@ OTHERS = """
     ujis_japanese_ci
 """.split()
 OTHER_CASES = 60
+# Languages, tested with the letters that they pair or move.
+LANGUAGES = {
+    "croatian": "dDžŽzlLnNjJčǆ", "croatian_mysql561": "dDžŽzlLnNjJčǆ", "czech": "cChHiIčřs", "danish": "aAåÅæøzüy",
+    "hungarian": "csSzöőüűo", "lithuanian": "cChHiIyYčj", "sinhala": "අආඃංකග්ා", "slovak": "cChHiäôao", "spanish2": "cChHlLmñnd",
+    "vietnamese": "aăâđdêeơư\u0300",
+}  # fmt: skip
 WORDS = ["", "a", "straße", "STRASSE", "resume", "Résumé", "a ", "a\t", "Zürich", "zurich"]
 CASES = 200
 
@@ -98,6 +104,15 @@ def main() -> None:
         pairs = [(short(), short()) for _ in range(OTHER_CASES)] + [(char, char.swapcase()[:1]) for char in letters[-8:]]
         pairs = [(a, b) for a, b in pairs if not set(b) - set(letters)]
         likes = [(short(), short("%%__")) for _ in range(OTHER_CASES)]
+        recorded[collation] = [ask(cursor, collation, "STRCMP({}, {})", pairs), ask(cursor, collation, "{} LIKE {}", likes)]
+    for language, own in LANGUAGES.items():
+        collation = f"utf8mb4_{language}_ci"
+
+        def word(extra: str = " ", letters: str = own) -> str:
+            return "".join(chance.choices(letters + extra, k=chance.randrange(4)))
+
+        pairs = [(stem + word(), stem + word()) for stem in [word() for _ in range(CASES)]]
+        likes = [(word(), word("%%__")) for _ in range(OTHER_CASES)]
         recorded[collation] = [ask(cursor, collation, "STRCMP({}, {})", pairs), ask(cursor, collation, "{} LIKE {}", likes)]
     lines = [
         json.dumps(name) + ":" + json.dumps(cases, ensure_ascii=False, separators=(",", ":")) for name, cases in recorded.items()

@@ -10,23 +10,25 @@ Writes src/fauna/sql/collation_weights/<table>.bin, read by fauna.sql.runtime.co
         2 bytes    page number, big-endian
         256 bytes  the number of weights of each code point; 255 means the default rule
         2 bytes each, big-endian: the weights, in code point order
+
+language_contractions.bin is zlib of JSON: language -> pair of letters that sorts as one -> its weights.
 """
 
 from __future__ import annotations
 
 import argparse
+import json
 import zlib
 from pathlib import Path
 from typing import Any
 
 import pymysql
 
-from fauna.sql.runtime.collation import _RULES
+from fauna.sql.runtime.collation import _LANGUAGES, _RULES
 
 OUT = Path(__file__).parent.parent / "src/fauna/sql/collation_weights"
 BY_RULE = 255
-# Languages without contractions ('ch' as one letter), which per-character weights cannot express.
-LANGUAGES = "swedish german2 polish romanian slovenian latvian estonian icelandic spanish turkish esperanto roman persian".split()
+PAIRED = [*range(0x20, 0x250), *range(0x300, 0x370), *range(0xD80, 0xE00)]  # the letters and marks that languages pair
 
 # Collations of non-Unicode character sets.  Those that `fauna.sql.runtime.collation` orders by character code need no table.
 OWN_TABLES = """
@@ -47,6 +49,17 @@ def unicode_weights(cursor: Any, collation: str) -> list[tuple[int, ...]]:
         + ") FROM mysql.seq_0_to_1114111 ORDER BY seq"
     )
     return [tuple(int.from_bytes(w[i : i + 2], "big") for i in range(0, len(w), 2)) for (w,) in cursor]
+
+
+def letter_pairs(cursor: Any, collation: str, weights: dict[int, tuple[int, ...]]) -> dict[str, tuple[int, ...]]:
+    """Return the pairs of characters that do not weigh what their parts do."""
+    letters = f"(SELECT seq FROM mysql.seq_0_to_{PAIRED[-1]} WHERE seq IN ({', '.join(map(str, PAIRED))}) LIMIT {len(PAIRED)})"
+    cursor.execute(
+        f"SELECT a.seq, b.seq, WEIGHT_STRING(CONVERT(CHAR(a.seq, b.seq USING utf32) USING utf8mb4) COLLATE {collation}) "
+        f"FROM {letters} a, {letters} b"
+    )
+    found = ((a, b, tuple(int.from_bytes(w[i : i + 2], "big") for i in range(0, len(w), 2))) for a, b, w in cursor)
+    return {chr(a) + chr(b): together for a, b, together in found if together != weights[a] + weights[b]}
 
 
 def uca1400_tables(cursor: Any) -> dict[str, dict[int, tuple[int, ...]]]:
@@ -132,9 +145,13 @@ def main() -> None:
         weights = dict(enumerate(unicode_weights(cursor, f"utf8mb4_{collation}")))
         (OUT / f"{table}.bin").write_bytes(pack(table, weights))
         if table == "unicode":
-            for language in LANGUAGES:
+            pairs = {}
+            for language in sorted(_LANGUAGES):
                 tailored = dict(enumerate(unicode_weights(cursor, f"utf8mb4_{language}_ci")))
                 (OUT / f"{language}.bin").write_bytes(pack(language, tailored, weights))
+                pairs[language] = letter_pairs(cursor, f"utf8mb4_{language}_ci", tailored)
+            found = json.dumps({language: each for language, each in pairs.items() if each}, sort_keys=True)
+            (OUT / "language_contractions.bin").write_bytes(zlib.compress(found.encode(), 9))
     for collation in OWN_TABLES:
         charset = collation.partition("_")[0]
         weights = byte_weights(cursor, charset, collation, "seq_0_to_255")

@@ -165,7 +165,7 @@ def test_a_statement_that_has_run_is_not_reported_as_left_out(run: Command) -> N
 def test_a_directory_whose_table_cannot_be_created(run: Command) -> None:
     run("export", "-D", "src", "-o", "out/")
     schema = Path("out/schema.sql")
-    schema.write_text(schema.read_text().replace("COLLATE=utf8mb4_general_ci", "COLLATE=utf8mb4_czech_ci"))
+    schema.write_text(schema.read_text().replace("COLLATE=utf8mb4_general_ci", "COLLATE=utf8mb4_myanmar_ci"))
     assert run("import", "out/", "--into", "dst")[0] == 1
 
 

@@ -501,7 +501,7 @@ def test_a_negative_fraction_of_a_second_bounds_a_time_key(client: pymysql.Conne
 
 def test_an_unsupported_collation_is_refused(client: pymysql.Connection) -> None:
     rows(client, "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9) CHARSET utf8mb4)", "SET plan_all_statements = ON")
-    assert errno(client, "SELECT id FROM t WHERE s COLLATE utf8mb4_czech_ci > 'd'") == 1235
+    assert errno(client, "SELECT id FROM t WHERE s COLLATE utf8mb4_myanmar_ci > 'd'") == 1235
 
 
 def test_a_read_only_transaction_reads_a_temporary_table_whose_creation_was_rolled_back(client: pymysql.Connection) -> None:

@@ -357,9 +357,9 @@ def test_migrated_functions_keep_their_meaning() -> None:
     definitions = [
         *[f"CREATE FUNCTION {name}(x TEXT) RETURNS TEXT RETURN 'mine'" for name in names],
         f"CREATE VIEW calling AS SELECT {calls}", f"CREATE PROCEDURE calling() SELECT {calls}",
-        "CREATE FUNCTION czech(a TEXT, b TEXT) RETURNS INT RETURN a COLLATE utf8mb4_czech_ci < b",
+        "CREATE FUNCTION before_d(a TEXT, b TEXT) RETURNS INT RETURN a COLLATE utf8mb4_myanmar_ci < b",
         "CREATE TABLE bytes (e ENUM('a', 0xFF) CHARSET binary)", "INSERT INTO bytes VALUES (2)",
-        "ALTER DATABASE d COLLATE utf8mb4_czech_ci", "CREATE FUNCTION after_h(a TEXT) RETURNS INT RETURN a > 'h'",
+        "ALTER DATABASE d COLLATE utf8mb4_myanmar_ci", "CREATE FUNCTION after_h(a TEXT) RETURNS INT RETURN a > 'h'",
         "CREATE PROCEDURE sorting(a TEXT) SELECT a > 'h' FROM t", "ALTER DATABASE d COLLATE utf8mb4_general_ci",
         "CREATE TABLE constants (misprinted INT DEFAULT (LENGTH(_binary'é')), literal TEXT DEFAULT 'é')",
         "CREATE PROCEDURE ranked() SELECT RANK() OVER (ORDER BY id), MEDIAN(id) OVER () FROM t",
@@ -374,14 +374,14 @@ def test_migrated_functions_keep_their_meaning() -> None:
             run(root, "CREATE OR REPLACE FUNCTION is_uuid(x TEXT) RETURNS TEXT RETURN 'mine'")
             for query in (f"SELECT {calls}", "SELECT * FROM calling", "CALL calling"):
                 assert run(root, query) == (("mine",) * len(names),)
-            assert run(root, "SELECT czech('ch', 'd'), after_h('ch'), HEX(e) FROM bytes") == ((0, 1, "FF"),)
+            assert run(root, "SELECT before_d('ch', 'd'), after_h('ch'), HEX(e) FROM bytes") == ((1, 0, "FF"),)
             assert errno(root, "SELECT HEX(e), @planned FROM bytes") == 1235
             assert r"a\b" in run(root, "SHOW PROCEDURE STATUS LIKE 'noted'")[0]
             run(root, "DROP FUNCTION is_uuid", "CREATE FUNCTION is_uuid(x TEXT) RETURNS TEXT RETURN 'new'")
             assert run(root, "SELECT is_uuid('a')") == ((0,),)
             run(root, "DROP FUNCTION unloadable")
         log = "".join(found.node.output)
-        assert "`czech`" in log and "`sorting`" in log and "`unloadable`" in log and "`ranked`" not in log
+        assert "`before_d`" in log and "`sorting`" in log and "`unloadable`" in log and "`ranked`" not in log
         assert "`misprinted`" in log and "`literal`" not in log
 
 

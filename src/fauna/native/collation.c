@@ -80,7 +80,7 @@ static const Contraction *read_contraction(Reader *reader, uint32_t head) {
   const Contraction *longest = NULL;
   Contraction wanted = {{head}, {0}};
   Reader ahead = *reader;
-  for (int i = 1; i < CONTRACTION_POINTS && ahead.at < ahead.end && *ahead.at >= ASCII_POINTS; i++) {
+  for (int i = 1; i < CONTRACTION_POINTS && ahead.at < ahead.end && may_be_tail(self, *ahead.at); i++) {
     wanted.points[i] = next_point(&ahead);
     const Contraction *found = bsearch(&wanted, self->contractions, self->contraction_count, sizeof wanted, compare_contractions);
     if (found == NULL) continue;
@@ -126,7 +126,7 @@ static size_t same_bytes(const unsigned char *a, const unsigned char *b, size_t 
 
 int collation_compare(const Collation *self, const unsigned char *a, size_t a_size, const unsigned char *b, size_t b_size) {
   size_t size = a_size < b_size ? a_size : b_size, at = same_bytes(a, b, size);
-  while (at < size && (a[at] | b[at]) < ASCII_POINTS) {
+  while (!self->has_ascii_tails && at < size && (a[at] | b[at]) < ASCII_POINTS) {
     uint32_t one = self->ascii[a[at]], other = self->ascii[b[at]];
     if (one != other) {
       if (one == 0 || other == 0) break;
@@ -135,8 +135,8 @@ int collation_compare(const Collation *self, const unsigned char *a, size_t a_si
     at++;
   }
   if (at == a_size && at == b_size) return 0;
-  if (self->contractions != NULL) { /* resume at the last ASCII character, which cannot be inside a contraction */
-    while (at && a[--at] >= ASCII_POINTS) {}
+  if (self->contractions != NULL) { /* resume at the last character that cannot be inside a contraction */
+    while (at && may_be_tail(self, a[--at])) {}
   }
   a += at, a_size -= at, b += at, b_size -= at;
   Reader left = {self, a, a + a_size, NULL}, right = {self, b, b + b_size, NULL};
@@ -226,6 +226,9 @@ static int set_contractions(Collation *self, PyObject *pairs) {
     if (!copy_points(sequence, each->points, CONTRACTION_POINTS, 0)) return 0;
     if (!copy_points(weights, each->weights, CONTRACTION_WEIGHTS, 1)) return 0;
     self->may_be_head[each->points[0] % HEAD_FILTER] = 1;
+    for (int at = 1; at < CONTRACTION_POINTS && each->points[at]; at++) {
+      if (each->points[at] < ASCII_POINTS) self->has_ascii_tails = self->is_tail[each->points[at]] = 1;
+    }
   }
   return 1;
 }

@@ -34,6 +34,8 @@ typedef struct {
   Contraction *contractions; /* in ascending order; NULL: none */
   size_t contraction_count;
   unsigned char may_be_head[HEAD_FILTER]; /* by the remainder of a contraction's first code point */
+  unsigned char is_tail[ASCII_POINTS];    /* the ASCII characters that continue a contraction */
+  int has_ascii_tails;
 } Collation;
 
 extern PyTypeObject *CollationType;
@@ -55,9 +57,14 @@ typedef struct {
 uint32_t next_point(Reader *reader);
 uint32_t next_beyond_ascii(Reader *reader);
 
-/* Return whether a contraction may begin at the next byte, which is ASCII. Its later characters are never ASCII. */
+/* Return whether the character that begins with this byte may continue a contraction. */
+static inline int may_be_tail(const Collation *collation, unsigned char byte) {
+  return byte >= ASCII_POINTS || collation->is_tail[byte];
+}
+
+/* Return whether a contraction may begin at the next byte, which is ASCII. */
 static inline int may_contract(const Reader *reader) {
-  return reader->collation->contractions != NULL && reader->end - reader->at > 1 && reader->at[1] >= ASCII_POINTS;
+  return reader->collation->contractions != NULL && reader->end - reader->at > 1 && may_be_tail(reader->collation, reader->at[1]);
 }
 
 /* Return the next weight, or 0 at the end. */

@@ -457,7 +457,7 @@ def test_a_table_that_only_mariadb_has_altered(cluster, client):
     assert [each["op"] for each in events(client, start, "shop.t")] == ["ddl", "c", "ddl", "t", "c", "c"]
     [(position, _)] = run(client, "CALL fauna.changes('now', 1, 0, 'shop.t')")
     with cluster.connect(database="shop") as other:
-        run(other, "ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_czech_ci")
+        run(other, "ALTER TABLE t MODIFY s VARCHAR(9) COLLATE utf8mb4_myanmar_ci")
     for _ in range(2):  # the stream that is open, and a new one
         assert errno(client, f"CALL fauna.changes('{position}', 9, 0, 'shop.t')") == 1235
     (altered,) = events(client, f"'{position}'")

@@ -82,7 +82,7 @@ def test_a_transaction_with_a_table_without_history_is_not_undone_in_part(cluste
         pytest.skip("only one shard accepts a collation that FaunaDB lacks")
     run(
         client,
-        "CREATE TABLE l (id INT PRIMARY KEY, s TEXT COLLATE utf8mb4_czech_ci, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)",
+        "CREATE TABLE l (id INT PRIMARY KEY, s TEXT COLLATE utf8mb4_myanmar_ci, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)",
     )
     for script in ("BEGIN; UPDATE t SET n = 1; INSERT INTO l VALUES (1, ''); COMMIT", "DELETE FROM t WHERE id = 1"):
         run(client, *script.split("; "))

@@ -374,8 +374,8 @@ def test_replace_checks_the_policies_of_a_row_that_it_waited_for(shards, client,
 
 
 def test_a_collation_that_only_mariadb_has_is_refused(accounts, client):
-    assert errno(client, "ALTER TABLE t ADD c VARCHAR(5) COLLATE utf8mb4_czech_ci") == 1235
-    assert errno(client, "CREATE TABLE u (id INT PRIMARY KEY, c VARCHAR(5) COLLATE utf8mb4_czech_ci)") == 1235
+    assert errno(client, "ALTER TABLE t ADD c VARCHAR(5) COLLATE utf8mb4_myanmar_ci") == 1235
+    assert errno(client, "CREATE TABLE u (id INT PRIMARY KEY, c VARCHAR(5) COLLATE utf8mb4_myanmar_ci)") == 1235
 
 
 def test_a_cascade_changes_two_keys_of_one_row(client):

@@ -89,12 +89,12 @@ def test_like_takes_linear_time() -> None:
 
 
 def test_unknown_and_unsupported() -> None:
-    assert is_supported("utf8mb4_general_ci") and not is_supported("utf8mb4_danish_ci")
+    assert is_supported("utf8mb4_general_ci") and not is_supported("utf8mb4_myanmar_ci")
     with pytest.raises(SqlError) as unknown:
         compare("utf8mb4_klingon_ci")
     assert unknown.value.errno == 1273
     with pytest.raises(SqlError) as unsupported:
-        compare("utf8mb4_danish_ci")
+        compare("utf8mb4_myanmar_ci")
     assert unsupported.value.errno == 1235
 
 

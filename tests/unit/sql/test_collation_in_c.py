@@ -26,7 +26,7 @@ DIFFERENT = list({(_must_table(name), levels_of(name), _pads(name)): name for na
 PAGES = [page for page in range(0x1100) if not 0xD8 <= page < 0xE0]
 # Spaces and what stands before them; letters with and without accents; ignored by some; of several weights in some.
 CHARACTERS = (
-    " \t\n\0\x1f~aAbBzZ09_\x7f\x80\xa0\xadéÉßøÆœŁŸĳŉ你、가ⅷ㏒ﬃﷺ\u0300\u0345\u200b\u2002\u3000\ufeff\ufffd\uffff😀\U0010ffff"
+    " \t\n\0\x1f~aAbBcChHzZ09_\x7f\x80\xa0\xadéÉßøÆœŁŸĳŉ你、가ⅷ㏒ﬃﷺ\u0300\u0345\u200b\u2002\u3000\ufeff\ufffd\uffff😀\U0010ffff"
 )
 
 

@@ -16,7 +16,7 @@ from tests.unit.sql.bound import Bench
 UNICODE = [
     f"utf8mb4_{name}"
     for name in """general_ci bin nopad_bin general_nopad_ci unicode_ci unicode_nopad_ci uca1400_ai_ci uca1400_as_cs uca1400_ai_cs
-    uca1400_as_ci uca1400_nopad_as_cs 0900_as_cs swedish_ci turkish_ci german2_ci""".split()
+    uca1400_as_ci uca1400_nopad_as_cs 0900_as_cs swedish_ci turkish_ci german2_ci czech_ci danish_ci""".split()
 ]
 OTHERS = "latin1_swedish_ci latin1_german2_ci latin1_bin latin1_general_cs cp1251_general_ci utf8mb3_general_ci utf16_bin".split()
 DIFFERENT = list({(_must_table(n), levels_of(n), _pads(n)): n for n in COLLATIONS if is_supported(n) and n != "binary"}.values())
@@ -62,8 +62,9 @@ def test_an_index_changes_no_result(bench: Bench, collation: str) -> None:
 @pytest.mark.parametrize("collation", DIFFERENT)
 def test_the_bounds_hold_every_match(collation: str) -> None:
     texts, order = texts_of(collation, random.Random(collation), 40), compare(collation)
+    texts += ["ch", "cH", "ci", "aa", "ab", "lla", "nj"]  # pairs of letters that some languages sort as one
     texts += [bytes([byte]).decode(string_codec(collation), "ignore") * 4 for byte in range(256)]
-    for pattern in {"%", *(text[:size] + "%" for text in texts[:12] for size in (1, 2))}:
+    for pattern in {"%", *(text[:size] + "%" for text in (*texts[:12], "ch", "aa", "ll") for size in (1, 2))}:
         low, high = (like_bound(pattern, "\\", collation, 4, side) for side in (LOW, HIGH))
         assert isinstance(low, str)
         for text in filter(like(collation, pattern), texts):

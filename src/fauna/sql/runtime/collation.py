@@ -19,8 +19,8 @@ that the earlier ones call equal.  Python alone compares by these.
 
 Character sets before Unicode have a table for each collation, or go by the bytes of their characters (`_ByCode`).
 
-Known limits: languages that sort pairs of letters as one (Czech, Danish, Hungarian … in the Unicode sets, Czech and Thai in
-theirs) are known by name only: error 1235.  big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER BY goes by strokes.
+Known limits: the Myanmar and Thai collations, and the Czech ones of cp1250 and latin2, are known by name only: error 1235.
+big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER BY goes by strokes.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from typing import Any, Final
 from fauna.catalog.charsets import CHARSETS, charset_of, find_collation
 from fauna.errors import error, unsupported
 from fauna.parser.raw_text import raw
-from fauna.sql.runtime.contractions import Contractions, uca1400_contractions
+from fauna.sql.runtime.contractions import Contractions, language_contractions, uca1400_contractions
 from fauna.sql.runtime.like_patterns import like_parts, like_test, without_repeated_percents
 
 Compare = Callable[[str, str], int]
@@ -63,7 +63,7 @@ def translated(text: str, table: Mapping[int, str]) -> str:
 
 def _weighed(text: str, table: dict[int, str]) -> str:
     """Return the weights of a text, with the table's contractions."""
-    if isinstance(table, _ContractingTable) and not text.isascii():
+    if isinstance(table, _ContractingTable) and (table.contractions.has_ascii_tails or not text.isascii()):
         return table.contractions.weigh(text, lambda stretch: translated(stretch, table))
     return translated(text, table)
 
@@ -158,11 +158,11 @@ class WeightTable(dict[int, str]):
 
 
 class _ContractingTable(WeightTable):
-    """A uca1400 weight table for one level, with its contractions."""
+    """A weight table with contractions."""
 
-    def __init__(self, suffix: str) -> None:
-        super().__init__("uca1400" + suffix)
-        self.contractions = uca1400_contractions(("", "_accents", "_case").index(suffix))
+    def __init__(self, name: str, contractions: Contractions) -> None:
+        super().__init__(name)
+        self.contractions = contractions
 
 
 class _ByCode(dict[int, str]):
@@ -208,13 +208,17 @@ def _table(name: str) -> dict[int, str]:
     if "+" in name:
         return _AllLevels(name.split("+"))
     if name.startswith(_CONTRACTING):
-        return _ContractingTable(name.removeprefix(_CONTRACTING))
+        suffix = name.removeprefix(_CONTRACTING)
+        return _ContractingTable("uca1400" + suffix, uca1400_contractions(("", "_accents", "_case").index(suffix)))
+    if name in _LANGUAGES and (pairs := language_contractions(name)) is not None:
+        return _ContractingTable(name, pairs)
     kind, colon, charset = name.partition(":")
     return _ByCode(charset, is_ci=kind + colon == _BY_CODE_CI) if colon else WeightTable(name)
 
 
 _LANGUAGES: Final = frozenset(
-    "swedish german2 polish romanian slovenian latvian estonian icelandic spanish turkish esperanto roman persian".split()
+    """croatian croatian_mysql561 czech danish esperanto estonian german2 hungarian icelandic latvian lithuanian persian polish
+    roman romanian sinhala slovak slovenian spanish spanish2 swedish turkish vietnamese""".split()
 )
 # Tables in which ASCII characters simply weigh what their upper-case letter does, and every character has one weight.
 _UPPER_TABLES: Final = frozenset({"general", "latin1_swedish_ci"})
@@ -303,7 +307,8 @@ def levels_of(collation: str) -> tuple[str, ...]:
 
 def contractions_of(collation: str) -> Contractions | None:
     """Return the contractions of a collation's first level, or None if it has none."""
-    return uca1400_contractions(0) if _must_table(collation) == _CONTRACTING else None
+    table = _must_table(collation)
+    return uca1400_contractions(0) if table == _CONTRACTING else language_contractions(table) if table in _LANGUAGES else None
 
 
 def _levels_key(collation: str) -> Fold:
@@ -426,6 +431,7 @@ def _ascii_ranks(table: str) -> tuple[bytes, bytes]:
 def _compare_weights(table: str, pads: bool) -> Compare:
     ranks = ignorable = rank_space = b""
     weight_space = ""
+    has_ascii_pairs = table in _LANGUAGES and language_contractions(table) is not None
 
     def load() -> None:
         nonlocal ranks, ignorable, rank_space, weight_space
@@ -438,7 +444,7 @@ def _compare_weights(table: str, pads: bool) -> Compare:
             return 0
         if not ranks:
             load()
-        if a.isascii() and b.isascii():
+        if a.isascii() and b.isascii() and not has_ascii_pairs:
             left = a.encode().translate(ranks, ignorable)
             right = b.encode().translate(ranks, ignorable)
             if pads and len(left) != len(right):
@@ -652,7 +658,7 @@ def _representatives(table: str) -> _Representatives:
 def _is_ascii_ci(table: str) -> bool:
     """Return whether ASCII letters equal their upper-case forms, and no other two ASCII characters are equal."""
     if table in _LANGUAGES or table in ("unicode", "unicode_520", *_WITH_LEVELS):
-        return table != "turkish"  # 'i' and 'I' are two letters
+        return table not in ("turkish", "lithuanian")  # 'i' and 'I' are two letters; 'i' and 'y' are one
     weights = _table(table)
     uppers = {chr(point).upper() for point in range(128)}
     alike = all(weights[point] == weights[ord(chr(point).upper())] for point in range(128))

@@ -1,8 +1,8 @@
 """Contractions: sequences of two or three characters that a collation weighs as one.
 
-Examples are a Cyrillic 'и' followed by a combining breve, which equals 'й', and a Thai vowel that is written before its consonant
-but sorted after it.  The longest sequence wins.  Only the first character of a sequence may be ASCII, and then the sequence's
-primary weights are that character's own; the comparison in C relies on both.
+Examples are the Czech 'ch', a Cyrillic 'и' followed by a combining breve, which equals 'й', and a Thai vowel that is written
+before its consonant but sorted after it.  The longest sequence wins.  If no sequence continues with an ASCII character, one that
+begins with an ASCII character has that character's primary weights; the comparison in C relies on this.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ class Contractions:
         self.weights = weights
         self.heads = frozenset(sequence[0] for sequence in weights)
         self.tails = frozenset(char for sequence in weights for char in sequence[1:])
+        self.has_ascii_tails = any(map(str.isascii, self.tails))
         self._candidate = re.compile(f"[{''.join(sorted(self.heads))}](?=[{''.join(sorted(self.tails))}])")
 
     def weigh(self, text: str, weigh_characters: Callable[[str], str]) -> str:
@@ -44,3 +45,11 @@ def uca1400_contractions(level: int) -> Contractions:
     packed = Path(__file__).parents[1].joinpath("collation_weights/uca1400_contractions.bin").read_bytes()
     found = json.loads(zlib.decompress(packed))
     return Contractions({sequence: "".join(map(chr, levels[level])) for sequence, levels in found.items()})
+
+
+@cache
+def language_contractions(language: str) -> Contractions | None:
+    """Load the letter pairs of a language, which tools/collation_weights.py has generated; None if it has none."""
+    packed = Path(__file__).parents[1].joinpath("collation_weights/language_contractions.bin").read_bytes()
+    found = json.loads(zlib.decompress(packed)).get(language)
+    return found and Contractions({pair: "".join(map(chr, weights)) for pair, weights in found.items()})

@@ -152,7 +152,8 @@ def like_range(pattern: Stored, escape: Stored, collation: str) -> tuple[Stored,
 
 def _before_contractions(collation: str, prefix: str) -> str:
     """Cut a prefix where a matching text may have a contraction: LIKE compares single characters, the index does not."""
-    if prefix.isascii() or contractions_of(collation) is None:
+    found = contractions_of(collation)
+    if found is None or prefix.isascii() and not found.has_ascii_tails:
         return prefix
     heads, tails = _contracting_weights(collation)
     weights = [_weights(collation, char) for char in prefix]
