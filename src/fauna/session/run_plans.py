@@ -57,6 +57,7 @@ if TYPE_CHECKING:
 
 BATCH_ROWS: Final = 512
 INLINE_ROWS_MAX: Final = 16  # of an INSERT that the general path runs on the event loop
+_BULK_ROWS_MIN: Final = 100  # smaller writes are too slow to outrun the sampling of statistics
 _NO_CONTEXT: Final = nullcontext()
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]
@@ -64,6 +65,8 @@ Args = Sequence[Stored]
 
 def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None) -> Result:
     """Run `plan` once.  With `forms`, a query's result may be returned as packets."""
+    if session.instance.statistics.bulk_rows and (not isinstance(plan, InsertPlan) or plan.selected is not None):
+        update_statistics(session)
     if isinstance(plan, QueryPlan):
         result = query(session, plan, args, forms) if not plan.requirements.hashes else _with_known_hashes(session, plan, args)
         session.status_counters.count("Com_select")
@@ -75,6 +78,16 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
     except MustMove:
         session.transactions.moved = plan
         raise
+
+
+def update_statistics(session: State) -> None:
+    """Sample the tables that have just been loaded, before a statement has to choose among a table's indexes."""
+    current, statistics = session.transactions.current, session.instance.statistics
+    if not statistics.is_behind() or session.transactions.within or current is not None and current.written:
+        return
+    if session.statement.inline:
+        raise MustMove
+    statistics.catch_up()
 
 
 # ── queries ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -612,6 +625,8 @@ def finished(session: State, counts: Counts, info: str, returning: tuple[ResultC
     if session.hashes.used:
         session.hashes.forget()
     session.diagnostics.row_count = counts.affected if returning is None else -1
+    if counts.affected >= _BULK_ROWS_MIN:
+        session.instance.statistics.bulk_rows += counts.affected
     warnings = session.diagnostics.context.warnings_count
     if session.sequences.moved:
         session.sequences_moved()

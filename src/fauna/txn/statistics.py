@@ -83,12 +83,17 @@ class _ShardState:
 
 
 class StatisticsGatherer:
-    """A gatherer that keeps all shards' statistics current in bounded rounds. One thread at a time may call `refresh`."""
+    """A gatherer that keeps all shards' statistics current in bounded rounds.
+
+    bulk_rows  how many rows the statements that write many at once have written since the last `catch_up`
+    """
 
     def __init__(self, shards: Callable[[], Sequence[ChainedShard]], catalog: Callable[[], Catalog]) -> None:
         self._shards = shards
         self._catalog = catalog
         self.is_enabled: Callable[[], bool] = lambda: True  # the thread asks before each round
+        self.bulk_rows = 0
+        self._refreshing = threading.Lock()
         self._states: dict[int, _ShardState] = {}
         self._stopping = threading.Event()
         self._runner: threading.Thread | None = None
@@ -117,15 +122,25 @@ class StatisticsGatherer:
                 self._stopping.wait(60)
             rest_s = max(_INTERVAL_S, (time.thread_time() - started_s) * _REST_FACTOR)
 
-    def refresh(self) -> None:
-        """Do one round on each shard."""
-        for shard in list(self._shards()):
-            try:
-                self._refresh(shard, self._states.setdefault(shard.number, _ShardState()), self._catalog())
-            except FaunaError as problem:  # a busy write lock, a full disk: the next round tries again
-                _LOG.debug("Statistics of shard %d were not updated: %s", shard.number, problem)
+    def is_behind(self) -> bool:
+        """Tell whether a bulk write has outrun the background thread, so that a search could get a very poor plan."""
+        return self.bulk_rows >= LARGE_ROWS and self._runner is not None and not self._stopping.is_set() and self.is_enabled()
 
-    def _refresh(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:
+    def catch_up(self) -> None:
+        """Do a round now, without waiting for any writer."""
+        self.bulk_rows = 0
+        self.refresh(lock_wait_s=0.0)
+
+    def refresh(self, lock_wait_s: float = _LOCK_WAIT_S) -> None:
+        """Do one round on each shard."""
+        with self._refreshing:
+            for shard in list(self._shards()):
+                try:
+                    self._refresh(shard, self._states.setdefault(shard.number, _ShardState()), self._catalog(), lock_wait_s)
+                except FaunaError as problem:  # a busy write lock, a full disk: the next round tries again
+                    _LOG.debug("Statistics of shard %d were not updated: %s", shard.number, problem)
+
+    def _refresh(self, shard: ChainedShard, state: _ShardState, catalog: Catalog, lock_wait_s: float) -> None:
         position, now_s = shard.position, time.monotonic()
         changed = shard.statistics.changed_rows(state.position) if position != state.position else {}
         state.position = position
@@ -146,7 +161,7 @@ class StatisticsGatherer:
         while state.waiting and time.thread_time() < deadline_s and not self._stopping.is_set():
             self._examine(shard, state, state.waiting.popleft())
         if state.unsaved and not state.waiting:
-            self._publish(shard, state, catalog)
+            self._publish(shard, state, catalog, lock_wait_s)
 
     def _examine(self, shard: ChainedShard, state: _ShardState, table: Table) -> None:
         name, before = table.physical, state.measured.get(table.physical)
@@ -163,7 +178,7 @@ class StatisticsGatherer:
         state.measured[name] = _Measured(extent, indexes, statistics, due_s=time.monotonic() + _STEADY_S if is_steady else 0.0)
         state.unsaved[name] = table
 
-    def _publish(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:
+    def _publish(self, shard: ChainedShard, state: _ShardState, catalog: Catalog, lock_wait_s: float) -> None:
         known = shard.statistics.published()
         updated: dict[str, TableStatistics] = {}
         for schema in {table.schema for table in state.unsaved.values()}:
@@ -176,7 +191,7 @@ class StatisticsGatherer:
                     if each and (name not in known or name in state.unsaved and _differ(each, known[name]))
                 }
         if updated:
-            shard.statistics.publish(updated, _LOCK_WAIT_S)
+            shard.statistics.publish(updated, lock_wait_s)
         state.unsaved.clear()
 
 

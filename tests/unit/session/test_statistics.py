@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -134,6 +135,20 @@ def test_a_setting_turns_the_background_rounds_off(tmp_path: Path, monkeypatch: 
         assert rounds_after_one_wait() == is_on
         run_on(session, f"SET GLOBAL innodb_stats_auto_recalc = {int(not is_on)}")
         assert rounds_after_one_wait() != is_on
+
+
+def test_a_search_right_after_a_bulk_write_does_not_wait_for_the_thread(session: Session) -> None:
+    session.instance.statistics._runner = threading.current_thread()  # a thread that has not had its turn
+    try:
+        fill(session, 1, 1500, "seq DIV 4, 1, seq")
+        assert key_of(session, SELECTIVE) == "owner"
+        run_on(session, "BEGIN")
+        fill(session, 10_000, 1500)
+        assert len(rows(session, SELECTIVE)) == 12 and session.instance.statistics.is_behind()
+        run_on(session, "COMMIT")
+        assert len(rows(session, SELECTIVE)) == 12 and not session.instance.statistics.is_behind()
+    finally:
+        session.instance.statistics._runner = None
 
 
 def test_the_background_thread_gathers_them(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, start_statistics_thread) -> None:

@@ -35,6 +35,7 @@ from fauna.session.explain.partitions import COLUMN as PARTITIONS
 from fauna.session.explain.partitions import with_partitions
 from fauna.session.explain.ref_column import note_refs
 from fauna.session.privileges.check import may_explain
+from fauna.session.run_plans import update_statistics
 from fauna.session.state import State
 from fauna.session.status.information import info_context
 from fauna.sql.bind.context import SlotTypes
@@ -243,6 +244,7 @@ def explain(session: State, statement: ast.Explain) -> Result:
     """Run EXPLAIN, showing the engine's plan."""
     if statement.format not in ("", "TRADITIONAL", "JSON"):
         raise unsupported(f"{'ANALYZE' if statement.analyze else 'EXPLAIN'} FORMAT={statement.format}")
+    update_statistics(session)
     context = bind_context(session, SlotTypes())
     context.measured = statement.analyze and statement.format != ""
     compiler = context.compiler = context.compiler.recording()
