@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from fauna.errors import SqlError, error
 from fauna.execute.run import Args, Run
-from fauna.plan.writing import RowQuery, ViewCheck
+from fauna.plan.writing import InTurn, RowQuery, ViewCheck
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import LATEST, TableAccess
 from fauna.sqltypes import Row, Stored
@@ -27,6 +27,27 @@ def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored], l
     """Run `query` at the latest state.  The last of `values` is the rowid.  locked: tables that others must not change."""
     run.context.row_values = values
     return list(run.read(query.statement, query.distribution, args, locked, bool(locked) or LATEST))
+
+
+class Turns:
+    """The evaluation of `InTurn` for the found rows, in their order.  latest: subqueries read the latest rows."""
+
+    def __init__(self, run: Run, step: InTurn, args: Args, *, latest: bool = True) -> None:
+        self._run = run
+        self._step = step
+        self._args = args
+        self._latest = latest
+        self._passed = 0
+
+    def values(self, found: Row) -> Row | None:
+        """Return the values of the next row; None if it fails a condition or lies beyond LIMIT."""
+        run, step = self._run, self._step
+        if step.limit_at >= 0 and self._passed == found[step.limit_at]:
+            return None
+        run.context.row_values = found[step.first :]
+        rows = list(run.read(step.query.statement, step.query.distribution, self._args, (), self._latest and LATEST))
+        self._passed += len(rows)
+        return rows[0] if rows else None
 
 
 def must_be_in_view(run: Run, check: ViewCheck, rowid: Stored, found: Row = ()) -> None:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from hashlib import blake2b
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.execute.row_buffer import RowBuffer
+from fauna.execute.row_queries import Turns
 from fauna.execute.run import Args, Run
-from fauna.plan.writing import InsertPlan, RowQuery, SelectedRows
+from fauna.plan.writing import InsertPlan, SelectedRows
 from fauna.shard.shard import Rows, TableAccess
 from fauna.sqltypes import Row, Stored
 
@@ -35,8 +36,9 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
             snapshot.note_copied([access.table for access in reads])
         return rows
 
-    if selected.per_row is not None:
-        return _completed(run, selected.per_row, args, RowBuffer(read(False).fetch))
+    if selected.in_turn is not None:  # each row is computed only when it is requested, after the one before it is written
+        turns = Turns(run, selected.in_turn, args, latest=False)
+        return filter(None, map(turns.values, RowBuffer(read(False).fetch)))
     guards = guards_target(run, plan, reads)
     if guards and run.transaction.writer(SINGLE_SHARD).branch.snapshot.is_binding:
         if not selected.is_repeatable:
@@ -50,12 +52,6 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
         return RowBuffer(rows.fetch)
     opened.append(rows)
     return rows
-
-
-def _completed(run: Run, per_row: RowQuery, args: Args, found: Iterable[Row]) -> Iterator[Row]:
-    """Yield the rows to write.  Each is computed only when it is requested, after the one before it has been written."""
-    for run.context.row_values in found:
-        yield from list(run.read(per_row.statement, per_row.distribution, args, (), False))
 
 
 def _check_against_snapshot(run: Run, reads: Sequence[TableAccess], latest: RowBuffer, read_snapshot: Callable[[], Rows]) -> None:

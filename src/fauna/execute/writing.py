@@ -14,7 +14,7 @@ from fauna.execute.engine import COMPILER
 from fauna.execute.references import apply_on_delete, hold_parents, parents_changed
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
-from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
+from fauna.execute.row_queries import OutsideView, Turns, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, check, find_row, shard_after_move, update_counts, whole_row
 from fauna.execute.searches import note_search
 from fauna.execute.triggers import has_after, settle_nulls
@@ -174,17 +174,19 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     try:
         for target in plan.targets:
             seen: set[Stored] = set()
+            turns = None if target.in_turn is None else Turns(run, target.in_turn, args)
             for row in rows:
                 values = row[target.first : target.first + target.width]
                 if values[0] is None or values[0] in seen:
                     continue
-                seen.add(values[0])
-                if target.values is not None:
-                    computed = query_row(run, target.values, args, values)
-                    if not computed:  # a cascade from an earlier row has removed it
-                        continue
-                    values = (values[0], *computed[0])
                 shards = _shards_now(run, target, row, may_have_moved)
+                if turns is not None:
+                    run.context.row = matched + 1
+                    computed = None if _is_gone(run, target, shards[0], row) else turns.values(row)
+                    if computed is None:
+                        continue
+                    values = (values[0], *computed)
+                seen.add(values[0])
                 outcome = update_row(run, target, shards, values, ignore=plan.ignore, found=row)
                 if outcome == 0 and changed and target is not plan.targets[0]:
                     _must_still_exist(run, target, shards[0], values[0])
@@ -198,6 +200,13 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     finally:
         run.transaction.end_statement(keep=kept)
     return Counts(matched if run.found_rows else changed, matched, changed)
+
+
+def _is_gone(run: Run, target: TargetUpdate | TargetDelete, shard: int, row: Row) -> bool:
+    """Tell whether a cascade from an earlier row, or from what its triggers or functions wrote, has removed a found row."""
+    if not target.table.foreign_keys:
+        return False
+    return find_row(run.transaction.writer(shard), target.table, row[_rowid_at(target)]) is None
 
 
 def _must_still_exist(run: Run, target: TargetUpdate, shard: int, rowid: Stored) -> None:
@@ -464,18 +473,25 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
     try:
         for target in plan.targets:
             seen: set[Stored] = set()
+            turns = None if plan.in_turn is None else Turns(run, plan.in_turn, args)
             for row in rows:
                 if plan.limit_at >= 0 and counts.affected == row[plan.limit_at]:
                     break
                 rowid = row[target.position]
                 if rowid is None or rowid in seen:
                     continue
+                shards = _shards_now(run, target, row, may_have_moved)
+                returned: Row | None = row[plan.returned_from :]
+                if turns is not None:
+                    returned = None if _is_gone(run, target, shards[0], row) else turns.values(row)
+                if returned is None:
+                    continue
                 seen.add(rowid)
                 try:
-                    gone = delete_row(run, target, _shards_now(run, target, row, may_have_moved), rowid, ignore=plan.ignore)
+                    gone = delete_row(run, target, shards, rowid, ignore=plan.ignore)
                     counts.affected += gone
                     if gone and plan.returning is not None:
-                        counts.rows.append(row[plan.returned_from :])
+                        counts.rows.append(returned)
                 except EngineError as problem:
                     found = run.explain(problem, target.table, None, ())
                     if not plan.ignore or not is_ignorable(problem):

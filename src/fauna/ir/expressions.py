@@ -280,6 +280,7 @@ class DerivedSource:
     view          the statement's name for the view, if it is one
     unpacked      the number of columns of a lateral source, whose query may name earlier sources and returns all rows as one
                   value (see `sql.runtime.packed_rows`); otherwise 0
+    initializes   it runs exactly once, before the enclosing query reads any table, as `(SELECT @n := 0)` must
     """
 
     query: BoundQuery
@@ -287,6 +288,7 @@ class DerivedSource:
     materialized: bool = False
     view: str = ""
     unpacked: int = 0
+    initializes: bool = False
 
 
 UNPACKED_WIDTHS: Final = (16, 128, 999)

@@ -236,7 +236,7 @@ def _single_source(p: Stream) -> TableRef:
     if p.at_words("FOR", "PORTION"):
         raise unsupported("FOR PORTION OF")
     alias: str | None = None
-    if p.accept("AS") or at_identifier(p):
+    if p.accept("AS") or at_identifier(p) and p.peek().key == "WHERE":  # `DELETE FROM t wher` must not delete all rows
         alias = identifier(p)
     return NamedTable(table, alias, partitions)
 

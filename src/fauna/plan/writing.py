@@ -72,7 +72,7 @@ class SelectedRows:
     reads_target   the query reads the table that is written
     is_repeatable  it does, and running it twice gives the same rows and has no other effect
     has_effects    running it does more than give rows: it may set a variable, take a named lock or call a stored function
-    per_row        computes that row from one of `statement`, just before it is written, because a stored function reads tables
+    in_turn        computes that row from one of `statement`, just before it is written
     """
 
     statement: ShardStatement
@@ -81,7 +81,7 @@ class SelectedRows:
     distribution: Distribution | None
     is_repeatable: bool
     has_effects: bool
-    per_row: RowQuery | None = None
+    in_turn: InTurn | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +92,19 @@ class RowQuery:
 
     statement: ShardStatement
     distribution: Distribution | None
+
+
+@dataclass(frozen=True, slots=True)
+class InTurn:
+    """The values and conditions of a write that are computed just before each row is written: see `sql.bind.in_turn`.
+
+    query     takes the values of a found row from position `first` on; it returns no row if the row fails a condition
+    limit_at  the position of the LIMIT, which counts only the rows that pass; -1 if the search for the rows applies it
+    """
+
+    query: RowQuery
+    first: int
+    limit_at: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -304,7 +317,7 @@ class TargetUpdate:
     move        set if shard key columns are assigned
     spread_keys, parents, children   the keys whose columns are assigned
     triggered   each row runs triggers
-    values      computes a row's new values just before it is written; the select then returns only the rowid
+    in_turn     computes a row's new values just before it is written, instead of the select
     """
 
     table: Table
@@ -319,7 +332,7 @@ class TargetUpdate:
     children: tuple[ChildAction, ...] = ()
     triggered: bool = False
     view_check: ViewCheck | None = None
-    values: RowQuery | None = None
+    in_turn: InTurn | None = None
     policy_checks: tuple[RowQuery, ...] = ()  # fail for a written row that policies refuse
     carried: tuple[str, ...] = ()  # the `columns` that are written only because a trigger may assign them
     sql_if_assigned: str = ""  # replaces `sql` once a trigger has assigned an ON UPDATE column, which then counts as a change
@@ -395,6 +408,7 @@ class RowwiseDeletePlan:
     match, found_alone, reads_others, searched, is_pure   as in `RowwiseUpdatePlan`
     returning    RETURNING of a single-table DELETE; its values start at column `returned_from`
     limit_at     the column with the LIMIT, which counts only rows that IGNORE does not skip; -1 if `select` applies it
+    in_turn      tests a row, and computes the values of RETURNING, just before the row is deleted
     """
 
     select: ShardStatement
@@ -414,6 +428,7 @@ class RowwiseDeletePlan:
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
     searched: tuple[LockedRows, ...] = ()
+    in_turn: InTurn | None = None
 
 
 RowwisePlan = RowwiseUpdatePlan | RowwiseDeletePlan

@@ -275,3 +275,21 @@ def test_a_functional_index_does_not_change_the_collation_of_a_comparison(tmp_pa
         db.execute("CREATE TABLE d.a (s VARCHAR(9), h VARCHAR(9) CHARSET ascii COLLATE ascii_bin, KEY ((HEX(s))))")
         db.execute("INSERT INTO d.a VALUES ('é', 'c3a9'), ('è', 'C3A8')")
         assert [tuple(row) for row in db.query("SELECT s FROM d.a WHERE HEX(s) = h")] == [("è",)]
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "SELECT SQL_CALC_FOUND_ROWS id FROM parted WHERE counted(id) LIMIT 1",
+        "UPDATE parted PARTITION (low) SET id = counted(id)",
+        "WITH c AS (SELECT UUID() AS u) SELECT c.u = l.u FROM c, parted, LATERAL (SELECT u FROM c WHERE id > 0) l",
+    ],
+)
+def test_a_side_effect_that_would_happen_twice_is_refused(bench: Bench, statement: str) -> None:
+    bench.run(
+        "CREATE TABLE IF NOT EXISTS parted (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION low VALUES LESS THAN (9))"
+    )
+    bench.run("CREATE FUNCTION IF NOT EXISTS counted(n INT) RETURNS INT RETURN (@calls := @calls + 1)")
+    with pytest.raises(SqlError) as refusal:
+        bench.run(statement)
+    assert refusal.value.errno == 1235

@@ -33,7 +33,7 @@ from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.runtime.declared import BYTES_IN, TEXTUAL
-from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, UBIGINT_TYPE, Kind, SqlType, Stored, varbinary
+from fauna.sqltypes import BLOBS, BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, TEXTS, UBIGINT_TYPE, Kind, SqlType, Stored, varbinary
 
 _VARYING: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "RANDOM_BYTES", "SYSDATE"})
 _NOW: Final = re.compile(r"current_timestamp\((\d?)\)")
@@ -476,6 +476,8 @@ def _read_for(work: DdlWork, old: Table, previous: Column, target: SqlType) -> t
         return f"(SELECT {sql} FROM (SELECT {text} AS {previous.physical}))", result
 
     if has_own_text(source) and target.kind in CHARS | BYTES or source.kind is Kind.BIT and target.kind in TEXTS | BLOBS:
+        return computed("CONCAT")
+    if source.kind in FLOATS and target.kind in DATETIMES:  # 0.5 and 128 are then no dates
         return computed("CONCAT")
     if source.kind in FLOATS | {Kind.DECIMAL} and target.kind in (Kind.BIT, Kind.ENUM, Kind.SET):
         return computed("ROUND")

@@ -531,12 +531,14 @@ class QueryStatement(Statement):
 
     is_value  the query stands for one expression outside any query, as in SET or IF
     is_into   its row is assigned to variables
+    lenient   the places in that row, from 1, that go to user variables, to which strict mode does not apply
     in_utc    its TIMESTAMP columns are returned in UTC, as a routine's variables hold them
     """
 
     query: Query
     is_value: bool = False
     is_into: bool = False
+    lenient: tuple[int, ...] = ()
     in_utc: bool = False
 
 

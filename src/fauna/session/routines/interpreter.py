@@ -30,6 +30,7 @@ from fauna.sql.bind.coerce import without_hex
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines import code
 from fauna.sql.routines.allowed import must_fit_within
+from fauna.sql.runtime.assigned_values import must_be_assignable
 from fauna.sqltypes import MustMove, MustWait, SqlType, Ticket
 
 if TYPE_CHECKING:
@@ -450,6 +451,7 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
         session.diagnostics.context.warn("SP_FETCH_NO_DATA")
         session.diagnostics.row_count = 0
         return
+    must_be_assignable(session.diagnostics.context, row)
     session.diagnostics.context.row = 0
     note_hashes(session, result.columns, row)
     if isinstance(into, code.Row):

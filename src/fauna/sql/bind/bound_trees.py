@@ -13,7 +13,9 @@ from fauna.ir.expressions import (
     BoundSelect,
     BoundValues,
     ColumnRef,
+    CteSource,
     DerivedSource,
+    InfoSource,
     JoinSource,
     Op,
     OrderKey,
@@ -114,6 +116,12 @@ def contains(node: Typed | None, test: Callable[[Any], bool]) -> bool:
 def sources_read(tree: Any) -> set[str]:
     """Return the SQL aliases of the row sources whose columns are named anywhere in the tree."""
     return {part.source for part in everything(tree) if isinstance(part, ColumnRef)}
+
+
+def is_correlated(query: BoundQuery) -> bool:
+    """Tell whether the query names a column of a row source outside it."""
+    own = {part.alias for part in everything(query) if isinstance(part, (TableSource, DerivedSource, CteSource, InfoSource))}
+    return any(isinstance(part, ColumnRef) and part.outer and part.source not in own for part in everything(query))
 
 
 def derived_sources(source: Source) -> list[DerivedSource]:

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from fauna.ir.expressions import Op
+from collections.abc import Sequence
+
+from fauna.catalog.schema import Table
+from fauna.ir.expressions import Op, is_constant
 from fauna.ir.operations import CallbackFunction
 from fauna.sql.bind.context import BindContext
-from fauna.sql.routines.stored import has_effects, reads_tables
+from fauna.sql.routines.stored import has_effects, may_read, reads_tables
 
 
 def calls_have_effects(context: BindContext) -> bool:
@@ -29,3 +32,15 @@ def has_call_with_effects(context: BindContext, tree: Op) -> bool:
         if function is not None and not function.deterministic and has_effects(context.catalog, function):
             return True
     return any(isinstance(arg, Op) and has_call_with_effects(context, arg) for arg in tree.args)
+
+
+def depends_on_writes(context: BindContext, node: object, written: Sequence[Table]) -> bool:
+    """Tell whether the node itself calls a stored function that has effects, or may read what writing these tables changes.
+
+    A DETERMINISTIC function of constants is a constant."""
+    if not isinstance(node, Op) or not isinstance(node.operation, CallbackFunction) or node.operation.name != "routine_":
+        return False
+    function = context.catalog.routine("FUNCTION", str(node.operation.first[0]), str(node.operation.first[1]))
+    if function is None or function.deterministic and all(map(is_constant, node.args)):
+        return False
+    return has_effects(context.catalog, function) or any(may_read(context.catalog, function, table) for table in written)

@@ -32,9 +32,12 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import (
     SAME,
+    Arithmetic,
+    Average,
     CallbackFunction,
     Cast,
     Converted,
+    Count,
     Followed,
     FullTextRelevance,
     NotZero,
@@ -42,6 +45,7 @@ from fauna.ir.operations import (
     Real,
     Rescaled,
     RescaledUnsigned,
+    Sum,
 )
 from fauna.parser.raw_text import raw
 from fauna.plan.context import DateModes, SessionCalls, StatementContext, current, using
@@ -60,6 +64,7 @@ from fauna.sqltypes import (
     CHARS,
     DATE_TYPE,
     DATETIMES,
+    DECIMAL_DIGITS_MAX,
     DECIMAL_SCALE_MAX,
     DEFAULT_COLLATION,
     DOUBLE_TYPE,
@@ -155,6 +160,8 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
         node = mapped(node, BIGINT_TYPE, _year_as_date_number, "YEAR", Rescaled(0, 4, "FITTING"))
     elif is_temporal_text(node) and target.kind in NUMERIC:
         node = Op(node.type, node.nullable, "DIGITS", (node,), CallbackFunction("temporal_digits"))
+    elif target.kind in FLOATS and mode is not Mode.STORE and (mean := _real_average(node)) is not None:
+        node = mean
     elif target.kind in FLOATS:
         node = with_all_decimals(node)
     source = node.type
@@ -297,11 +304,29 @@ def _wide_rescale(at: int, scale: int, unsigned: bool) -> Convert:
 def to_real(node: Typed) -> Typed:
     if node.type.kind in FLOATS:
         return node
+    if (mean := _real_average(node)) is not None:
+        return mean
     if node.type.kind is Kind.DECIMAL and extra_scale(node) and not node.type.wide:
         return Op(DOUBLE_TYPE, node.nullable, "REAL", (node,), Real(runtime_scale(node), is_long=True))
     if is_temporal_text(node) and isinstance(node, Op) and node.name in DATE_SUMS:
         return converted(node, DOUBLE_TYPE.with_(scale=node.type.scale))
     return converted(node, DOUBLE_TYPE)
+
+
+def _real_average(node: Typed) -> Typed | None:
+    """Return an AVG of exact numbers as the quotient of two DOUBLEs, which has all digits.  None: another node."""
+    call = node.function if isinstance(node, WindowOp) else node
+    if not isinstance(call, AggregateOp) or not isinstance(average := call.operation, Average) or average.quotient is None:
+        return None
+    summed = decimal_type(DECIMAL_DIGITS_MAX, average.quotient.dividend, wide=average.numbers == "WIDE")
+    total = AggregateOp(summed, True, "SUM", call.args[:1], Sum(average.numbers, average.distinct), average.distinct)
+    counted = call.args[:1] if isinstance(node, WindowOp) else call.args[-1:]
+    count = AggregateOp(BIGINT_TYPE, False, "COUNT", counted, Count(average.distinct, ("",) * average.distinct), average.distinct)
+    parts = [
+        replace(node, type=each.type, function=each, extra_scale=0) if isinstance(node, WindowOp) else each
+        for each in (total, count)
+    ]
+    return Op(DOUBLE_TYPE, True, "/", tuple(map(to_real, parts)), Arithmetic("/", "REAL"))
 
 
 def to_integer(node: Typed) -> Typed:

@@ -16,10 +16,12 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.bound_trees import derived_sources
-from fauna.sql.bind.call_effects import calls_have_effects
+from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
+from fauna.sql.bind.in_turn import late_terms, split_rows
 from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
+from fauna.sql.bind.key_order import key_order, scan_order
 from fauna.sql.bind.point import point_delete, unique_delete
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
@@ -77,6 +79,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         apart = apart or context.needed.hashes.any and not statement.returning
         apart = apart or meets_triggers(source.table, "DELETE") or calls_have_effects(context)
         apart = apart or differs_by_copy(context, source, where)
+        apart = apart or bool(late_terms(context, BoundSelect((), source, where), [source.table]))
+        apart = apart or bool(returned) and calls_read_tables(context)
         # IGNORE skips a row that has children, and deletes the others.
         apart = apart or statement.ignore and bool(context.catalog.children_of(source.table))
         if not apart and not children_of(context.compiler, context.catalog, source.table):
@@ -92,6 +96,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)
     check_conditions(context, BoundSelect((), source, order_by=order, limit=limit, ctes=ctes))
+    if not order and limit is not None and where is None:
+        order = scan_order(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     return replace(_rowwise_delete(context, statement, rows, targets, returned), returning=returning)
 
@@ -116,20 +122,25 @@ def _rowwise_delete(
         limit_at = len(outputs)
         outputs.append(OutputColumn("", f"k{limit_at + 1}", limit))
         limit = None
-    returned_from = len(outputs)
-    outputs += [OutputColumn("", f"r{number}", value) for number, value in enumerate(returned)]
     if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
-    wanted = matching_alone(context, source, where, statement, returned)
-    select = replace(rows, outputs=tuple(outputs), source=source, limit=limit)
-    found_alone, reads_more = locks_found_alone(context, targets), reads_others(context, select, targets)
-    searched = conditions_of_write(context, select, targets[0]) if found_alone and not reads_more else ()
-    if returned:
-        select = sorted_first(context, select)
+    returned_from = len(outputs)
+    values = tuple([OutputColumn("", f"r{number}", value) for number, value in enumerate(returned)])
+    whole = replace(rows, outputs=(*outputs, *values), source=source, limit=limit)
+    asked = replace(whole, outputs=values or (outputs[0],))
+    split = split_rows(context, asked, [targets[0].table], for_outputs=True) if len(targets) == 1 else None
+    wanted = matching_alone(context, source, where, statement, returned) if split is None else None
+    found_alone, reads_more = locks_found_alone(context, targets), reads_others(context, whole, targets)
+    searched = conditions_of_write(context, whole, targets[0]) if found_alone and not reads_more else ()
+    if split is None:
+        select = sorted_first(context, whole) if returned else whole
+    else:
+        order = rows.order_by or key_order(targets[0])
+        select = replace(split.found, outputs=(*outputs, *split.found.outputs), order_by=order)
     return RowwiseDeletePlan(
         context.compiler.statement(select),
         tuple(deletes),
-        accesses(access_rules(select)),
+        accesses(access_rules(whole)),
         statement.ignore,
         distribution=distribute(context, select),
         match=wanted,
@@ -140,6 +151,7 @@ def _rowwise_delete(
         searched=searched,
         reads_others=reads_more,
         is_pure=is_pure(context),
+        in_turn=None if split is None else split.plan(context, returned_from),
     )
 
 

@@ -202,6 +202,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         return position
     if node.name == "RAND" and args and (sequence := random_sequence(args[0])) is not None:
         return sequence
+    if node.name == "DATE_FORMAT" and args[0].type.kind is Kind.YEAR:
+        args[0] = to_datetime(args[0])
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):

@@ -43,13 +43,13 @@ from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, Se
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import as_selected, assigned, stored, with_on_update
 from fauna.sql.bind.bound_trees import everything, reads_table, rewritten
-from fauna.sql.bind.call_effects import calls_have_effects
-from fauna.sql.bind.calls_per_row import split_calls
+from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.coerce import hex_to_store, holds_numbers, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder, reads_row
 from fauna.sql.bind.forms import HASH, HASHED, column_value, exact_form, in_form, in_form_of, output_form, read_as_column
 from fauna.sql.bind.hashed import as_hash, carried, kept
+from fauna.sql.bind.in_turn import Split, split_rows, with_calls_outermost
 from fauna.sql.bind.insert_target import InsertTarget
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.merge import is_coercible
@@ -414,18 +414,29 @@ class InsertBinder:
         """Plan the reading of the rows.  converted: selects the values to write from `query`."""
         context, rules = self.context, access_rules(query)
         reads_target = any(rule.table == self.table.physical for rule in rules)
-        split = None if reads_target else split_calls(context, query)
+        split = None if reads_target else self._split(query)
         if split is not None:
             assert isinstance(converted.source, DerivedSource)
             row = self._checked(written, replace(converted, source=replace(converted.source, query=split.completed)), 1)
-            per_row = RowQuery(context.compiler.statement(row), distribute(context, row))
+            in_turn = split._replace(completed=row).plan(context)
             found = context.compiler.statement(split.found)
-            return SelectedRows(found, accesses(rules), False, distribute(context, split.found), False, True, per_row)
+            return SelectedRows(found, accesses(rules), False, distribute(context, split.found), False, True, in_turn)
         outer = self._checked(written, converted, 1)
         distribution = distribute(context, outer)
         volatile = [node for node in everything(outer) if is_volatile_call(node)]
         statement, has_effects = context.compiler.statement(outer), not all(map(is_random_call, volatile))
         return SelectedRows(statement, accesses(rules), reads_target, distribution, reads_target and not volatile, has_effects)
+
+    def _split(self, query: BoundQuery) -> Split | None:
+        """Split the query if its rows depend on the earlier ones, or hand user variables to triggers or to the upsert."""
+        context = self.context
+        if context.needed.functions and not context.guards and not context.needed.has_secrets():
+            query = with_calls_outermost(query)
+        if not isinstance(query, BoundSelect):
+            return None
+        hands_over = any(isinstance(node, ast.UserVariable) for node in walk(self.statement.on_duplicate))
+        for_outputs = hands_over or self._triggered or calls_read_tables(context)
+        return split_rows(context, query, [self.table], for_outputs=for_outputs)
 
     def _as_extra(self, value: Typed, output: OutputColumn) -> Typed:
         """Return the parameter that holds a column of the query as ON DUPLICATE KEY UPDATE reads it."""

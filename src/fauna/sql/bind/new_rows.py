@@ -219,12 +219,14 @@ def staying_in(
     context: BindContext, source: TableSource, partitions: Sequence[str], sets: list[tuple[Column, Typed]]
 ) -> list[tuple[Column, Typed]]:
     """Make the first assignment of UPDATE … PARTITION (…) raise error 1748 for a row that would leave those partitions."""
-    if not partitions or not all(_is_fixed(value, variables=not context.users.assignments) for _, value in sets):
+    if not partitions:
         return sets
     given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]
     asked = in_partitions(
         context, source.table, source.name, columns_of(context, source.table, given), partitions, written_by="UPDATE"
     )
+    if not _is_fixed(asked, variables=not context.users.assignments):  # the test would see another value than the row gets
+        raise unsupported("a random or stored function's value for a partitioning column under PARTITION (…); omit that clause")
     column, value = sets[0]
     return [(column, refusing(asked, value, source.table, PARTITION)), *sets[1:]]
 

@@ -34,12 +34,13 @@ from fauna.ir.expressions import (
     has_aggregate,
     has_lateral,
     has_window_call,
+    is_random_call,
     same_value,
 )
 from fauna.ir.operations import Named
 from fauna.parser import ast
 from fauna.parser.trees import walk
-from fauna.sql.bind.bound_trees import sources_read
+from fauna.sql.bind.bound_trees import everything, is_correlated, sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
@@ -56,6 +57,7 @@ from fauna.sql.bind.instants import INSTANT, column_in_session_zone, instant_pla
 from fauna.sql.bind.joins import expand_star, merge_columns
 from fauna.sql.bind.json_comparison import grouped_by_json_value
 from fauna.sql.bind.json_table import bind_json_table
+from fauna.sql.bind.key_order import scan_order
 from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
 from fauna.sql.bind.merge import aggregate_collation, is_coercible, is_explicit, is_implicit, with_own_coercibility
 from fauna.sql.bind.names import loaded
@@ -84,8 +86,9 @@ from fauna.sql.bind.security_barrier import (
 from fauna.sql.bind.select_names import HavingNames, SelectNames
 from fauna.sql.bind.select_stages import in_stages
 from fauna.sql.bind.sequences import sequence_row
-from fauna.sql.bind.sorted_first import may_sort_first, sorted_first
+from fauna.sql.bind.sorted_first import has_effect, may_sort_first, sorted_first
 from fauna.sql.bind.spatial import nearby
+from fauna.sql.bind.subqueries import at_most_one_row
 from fauna.sql.bind.system_time import bind_period, past_table, session_period
 from fauna.sql.bind.ties import with_ties
 from fauna.sql.bind.times import Period
@@ -245,6 +248,8 @@ class QueryBinder:
         aggregate = bool(aggregates) or bool(group_by)
         if not (order_by or aggregate or select.distinct):
             order_by = inherited_order(self.context, select, source, scope)
+            if not order_by and select.locking is None and _depends_on_scan(self.context, outputs, where, limit):
+                order_by = scan_order(source)
         self._check_group_mode(select, outputs, group_by, aggregates)
         if state.anchor:
             source = with_anchor(source, state.anchor)
@@ -265,7 +270,7 @@ class QueryBinder:
         if select.rollup:
             check_grouping(bound)
         ties = select.limit is not None and select.limit.ties
-        sorts_first = may_sort_first(self.context, bound, ties=ties)
+        sorts_first = may_sort_first(self.context, bound)
         staged = in_stages(self.context, bound, scope, partial(self._as_first_stage, select))
         if staged is not None:
             return sorted_first(self.context, staged) if sorts_first else staged
@@ -691,15 +696,14 @@ class QueryBinder:
                 raise error("DUP_FIELDNAME", output.name)
             seen.add(output.name.lower())
         if ref.lateral and not scope.aliases().isdisjoint(sources_read(query)):
+            ctes = [self.context.locking.ctes.get(part.cte) for part in everything(query) if isinstance(part, CteSource)]
+            if any(map(is_random_call, everything(tuple([cte for cte in ctes if cte and cte not in query.ctes])))):
+                raise unsupported("a common table expression with random values inside LATERAL; store it in a temporary table")
             read = partial(lateral_source, scope, packed_rows(self.context, query), len(outputs))
             return self._add_columns(scope, ref.alias, "", by_position(outputs), read)
         query = self.context.searched.with_row_numbers(query)
-
-        def stored(alias: str) -> Source:
-            if assigns and isinstance(query, BoundSelect) and query.source is None:
-                self.context.users.starters.add(alias)
-            return DerivedSource(query, alias, materialized)
-
+        initializes = assigns and at_most_one_row(query) and not is_correlated(query)
+        stored = partial(DerivedSource, query, materialized=materialized, initializes=initializes)
         return self._add_columns(scope, ref.alias, "", outputs, stored, query=query)
 
     def _derived_query(self, ref: ast.DerivedTable, scope: Scope) -> BoundQuery:
@@ -829,6 +833,13 @@ def _grouped(node: ast.Expr, binder: ExpressionBinder) -> Typed:
         if shown is None:
             raise
         return shown
+
+
+def _depends_on_scan(context: BindContext, outputs: list[OutputColumn], where: Typed | None, limit: Typed | None) -> bool:
+    """Tell whether the order of a whole table's rows decides which of them are returned, or how they are numbered."""
+    if where is not None or any(has_window_call(output.expr) for output in outputs):
+        return False
+    return limit is not None or any(has_effect(context, output.expr) for output in outputs)
 
 
 def _order_of_groups(group_by: tuple[OrderKey, ...], outputs: list[OutputColumn]) -> tuple[OrderKey, ...]:

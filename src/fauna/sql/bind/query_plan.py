@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from fauna.errors import unsupported
 from fauna.ir.expressions import (
     AggregateOp,
     BoundQuery,
@@ -26,6 +27,7 @@ from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesse
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.analyze import measured
 from fauna.sql.bind.bound_trees import everything
+from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.fastpath_eligibility import may_run_in_c
 from fauna.sql.bind.inner_locks import are_all_locked, inner_locks
@@ -40,6 +42,7 @@ from fauna.sql.bind.repeatable_search import repeatable_search
 from fauna.sql.bind.search_conditions import conditions_of_read
 from fauna.sql.bind.secrets.masks import check_result
 from fauna.sql.bind.short_sort import short_sort
+from fauna.sql.bind.strict_values import with_strict_values
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
 from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BIGINT_TYPE, NARROW_DIGITS, Kind, ResultColumn
@@ -75,6 +78,9 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         bound = with_instants(context, bound, range(len(bound.outputs)) if _is_assigned(context) else ())
     if not into and _is_for_client(context):
         bound = _displayed(bound)
+    columns = _columns(context, bound)
+    if isinstance(context.statement, ast.QueryStatement) and context.statement.is_into:
+        bound = with_strict_values(bound, context.statement.lenient)
     if context.measured:
         bound = measured(bound)
     if context.scope.select_limit is not None and bound.limit is None:
@@ -98,6 +104,8 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     count = count_distribution = None
     limited = _limited_part(context, bound)
     if counts_found_rows(query) and isinstance(limited, (BoundSelect, BoundSetOperation)):
+        if any(isinstance(part, Op) and has_call_with_effects(context, part) for part in everything(_searching(limited))):
+            raise unsupported("SQL_CALC_FOUND_ROWS with a condition that has side effects; count the rows in a separate query")
         whole = DerivedSource(replace(limited, limit=None, offset=None, order_by=()), context.new_alias())
         counting = BoundSelect((OutputColumn("", "n", AggregateOp(BIGINT_TYPE, False, "COUNT", (), Count())),), whole)
         count = context.compiler.statement(counting)
@@ -105,7 +113,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     is_plain = locking is None and not locks and count is None and not into
     return QueryPlan(
         statement,
-        _columns(context, bound),
+        columns,
         accesses(rules),
         tables,
         (locking.wait or "WAIT") if locking is not None else INSIDE if locks else "",
@@ -129,6 +137,11 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
         may_overflow=not context.again.wide and may_overflow(bound),
     )
+
+
+def _searching(query: BoundSelect | BoundSetOperation) -> BoundQuery:
+    """Return the parts of a query that counting its rows evaluates."""
+    return replace(query, outputs=(), order_by=()) if isinstance(query, BoundSelect) and not query.distinct else query
 
 
 def may_overflow(tree: BoundQuery | Typed) -> bool:

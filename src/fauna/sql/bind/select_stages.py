@@ -6,13 +6,20 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from fauna.errors import unsupported
-from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, all_of
+from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, Typed, all_of
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.grouping import needs_finished_totals
 from fauna.sql.bind.rownum import OF_RESULT, OF_ROW, numbered
 from fauna.sql.bind.scope import Scope
-from fauna.sql.bind.stages import Stage, reused_group_columns, reused_random_columns, split_after_groups, split_after_where
+from fauna.sql.bind.stages import (
+    Stage,
+    repeated_arguments,
+    reused_group_columns,
+    reused_random_columns,
+    split_after_groups,
+    split_after_where,
+)
 
 
 def in_stages(
@@ -21,7 +28,7 @@ def in_stages(
     """Return `select` in stages, or None if it needs none.  finish_first: is applied to the stage that reads FROM."""
     state = scope.select
     assert state is not None
-    once = reused_random_columns(select)
+    once = _evaluated_first(select)
     is_grouped, rownum = select.aggregate, state.rownum
     groups = state.groups
     if groups is None and is_grouped and (rownum or _needs_finished_groups(select)):
@@ -36,7 +43,7 @@ def in_stages(
         if not is_grouped or any(isinstance(p, ColumnRef) and (p.source, p.physical) == (rownum, OF_ROW) for p in parts):
             stage = Stage(context.new_alias())
             select = numbered(stage, select, own, rownum, (OF_ROW,) if is_grouped else (OF_ROW, OF_RESULT), groups)
-            own, depth, once = {stage.alias}, depth + 1, reused_random_columns(select)
+            own, depth, once = {stage.alias}, depth + 1, _evaluated_first(select)
     if once:
         stage = Stage(context.new_alias())
         select = split_after_where(stage, select, own, once, groups)
@@ -49,6 +56,10 @@ def in_stages(
     if not select.aggregate and select.having is not None:
         select = replace(select, where=all_of([each for each in (select.where, select.having) if each is not None]), having=None)
     return _with_first(select, depth, finish_first)
+
+
+def _evaluated_first(select: BoundSelect) -> list[Typed]:
+    return [*reused_random_columns(select), *repeated_arguments(select)]
 
 
 def _needs_finished_groups(select: BoundSelect) -> bool:

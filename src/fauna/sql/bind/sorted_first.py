@@ -35,7 +35,7 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
         return select
     if not always and not _outputs_have_effects(context, select):
         return select
-    if any(k.expr is None or _has_effect(context, k.expr) for k in select.order_by):
+    if any(k.expr is None or has_effect(context, k.expr) for k in select.order_by):
         return select
     if any(has_window_call(o.expr) for o in select.outputs):
         return select
@@ -50,19 +50,18 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
     return BoundSelect(outputs, DerivedSource(inner, alias, materialized=True), ctes=select.ctes)
 
 
-def may_sort_first(context: BindContext, select: BoundSelect, *, ties: bool) -> bool:
-    """Return whether a SELECT must be passed to `sorted_first`.  ties: it has WITH TIES, which needs its ORDER BY in place."""
-    if context.users.assignments:
-        return True
-    return bool(select.order_by) and not ties and _outputs_have_effects(context, select)
+def may_sort_first(context: BindContext, select: BoundSelect) -> bool:
+    """Return whether a SELECT must be passed to `sorted_first`."""
+    return bool(context.users.assignments) or bool(select.order_by) and _outputs_have_effects(context, select)
 
 
 def _outputs_have_effects(context: BindContext, select: BoundSelect) -> bool:
     """Return whether the select list sets a user variable, uses a sequence or calls a stored function with side effects."""
-    return any(_has_effect(context, output.expr) for output in select.outputs)
+    return any(has_effect(context, output.expr) for output in select.outputs)
 
 
-def _has_effect(context: BindContext, node: Typed) -> bool:
+def has_effect(context: BindContext, node: Typed) -> bool:
+    """Tell whether an expression, subqueries aside, has a side effect."""
     return isinstance(node, Op) and (_assigns(node) or has_call_with_effects(context, node))
 
 

@@ -25,12 +25,13 @@ from fauna.ir.expressions import (
     WindowOp,
     extra_scale,
     has_aggregate,
+    has_varying_call,
     is_random_call,
     is_volatile_call,
     same_value,
 )
 from fauna.ir.operations import SAME, FullTextRelevance, Near
-from fauna.sql.bind.bound_trees import contains, everything, rewritten, with_outer, with_parts
+from fauna.sql.bind.bound_trees import contains, everything, is_correlated, nodes_of, rewritten, with_outer, with_parts
 from fauna.sql.bind.forms import exact_form, output_form
 from fauna.sql.bind.hashed import hidden
 from fauna.sql.bind.instants import converted_instant
@@ -54,7 +55,7 @@ class Stage:
             return replace(node, args=(self.carry(instant, outer=outer),))
         if isinstance(node, Op) and (stored := hidden(node)) is not None:  # the second stage may verify the hash
             return replace(node, args=(self.carry(stored, outer=outer),))
-        is_random = contains(node, is_random_call)
+        is_random = contains(node, is_random_call) or has_varying_call(node)
         output = next((each for each in self.outputs if each.expr is node or not is_random and each.expr == node), None)
         if output is None:
             output = OutputColumn("", f"k{len(self.outputs) + 1}", node)
@@ -82,7 +83,7 @@ def split_after_where(
     groups  a later stage of the same SELECT, whose columns are rewritten too"""
 
     def change(node: Any) -> Any:
-        if any(node is each for each in once) or _needs_index(node, own) or _searches_ciphertext(node, own):
+        if any(node is each for each in once) or needs_index(node, own) or _searches_ciphertext(node, own):
             return stage.carry(node)
         if isinstance(node, ColumnRef) and node.source in own:
             return stage.carry(replace(node, outer=False), outer=node.outer)
@@ -92,7 +93,8 @@ def split_after_where(
     if groups is not None:
         groups.outputs[:] = rewritten(tuple(groups.outputs), change)
     first = BoundSelect((), select.source, select.where)
-    return replace(second, source=stage.source(first))  # type: ignore[no-any-return]
+    source = replace(stage.source(first), initializes=select.rollup and not is_correlated(first))  # each level reads it
+    return replace(second, source=source)  # type: ignore[no-any-return]
 
 
 def _searches_ciphertext(node: Any, own: Container[str]) -> bool:
@@ -164,6 +166,20 @@ def reused_random_columns(select: BoundSelect) -> list[Typed]:
     ]
 
 
+def repeated_arguments(select: BoundSelect) -> list[Typed]:
+    """Return the varying arguments of aggregates, and parts of a ROLLUP, that the compiled query would repeat."""
+    clauses = (*[output.expr for output in select.outputs], select.having, *select.order_by)
+    nodes = [node for clause in clauses for node in nodes_of(clause)]
+    windowed = [node.function for node in nodes if isinstance(node, WindowOp)]
+    calls = [node for node in nodes if isinstance(node, AggregateOp) and (node.distinct or node.order_by or select.rollup)]
+    calls += [node for node in windowed if isinstance(node, AggregateOp) and not select.aggregate]
+    values = [value for call in calls for value in (*call.args, *[key.expr for key in call.order_by])]
+    values += [key.expr for node in nodes if isinstance(node, WindowOp) and not select.aggregate for key in node.order_by]
+    values += [select.where, *[key.expr for key in select.group_by]] if select.rollup else []
+    varying = [value for value in values if value is not None and has_varying_call(value)]
+    return [value for value in varying if not any(other is not value and _has(value, other) for other in varying)]
+
+
 def reused_group_columns(select: BoundSelect, stage: Stage | None) -> list[Typed]:
     """Return the volatile expressions in the select list of a grouping query that another item or clause names."""
 
@@ -184,7 +200,7 @@ def _with_forms(select: BoundSelect) -> BoundSelect:
     return replace(select, outputs=tuple([replace(output, form=output_form(output)) for output in select.outputs]))
 
 
-def _needs_index(node: Any, own: Container[str]) -> bool:
+def needs_index(node: Any, own: Container[str]) -> bool:
     if not isinstance(node, Op) or not isinstance(node.operation, (FullTextRelevance, Near)):
         return False
     return any(isinstance(arg, ColumnRef) and arg.source in own for arg in node.args)

@@ -34,19 +34,21 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import assigned, with_on_update
-from fauna.sql.bind.bound_trees import derived_sources, everything
+from fauna.sql.bind.bound_trees import contains, derived_sources, everything
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.expressions import ExpressionBinder, reads_row
 from fauna.sql.bind.hashed import as_hash
+from fauna.sql.bind.in_turn import Split, is_stateful, late_terms, split_rows
 from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
+from fauna.sql.bind.key_order import key_order, scan_order
 from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, columns_of, staying_in, with_new_values
 from fauna.sql.bind.point import point_update, unique_update
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default
-from fauna.sql.bind.row_queries import if_present, row_query
+from fauna.sql.bind.row_queries import if_present
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.search_conditions import conditions_of_write
@@ -80,7 +82,10 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     views = ViewMerger(context)
     # In the second attempt, a constant that does not convert is an error only for a row that is written.
     context.conditionals += context.again.constants_by_row
+    users = context.users
+    users.may_change = users.may_change or any(meets_triggers(each.table, "UPDATE") for each in table_sources(source))
     written, sets = _assignments(binder, views, source, statement)
+    users.may_change = users.may_change and calls_have_effects(context)  # the search comes before all triggers
     context.conditionals -= context.again.constants_by_row
     tables = {alias: each.source for alias, each in written.items()}
     if several:
@@ -111,10 +116,10 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     sets = {alias: staying_in(context, tables[alias], tables[alias].partitions, s) for alias, s in sets.items()}
     joins = several or len(list(table_sources(source))) > 1
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
-    key_order = () if several else _key_order(source, sets)
-    if not (several or key_order or statement.ignore or statement.limit is not None):
-        key_order = _gap_closing_order(source, sets, where)
-    single = single and not key_order and not any(each.is_checked for each in written.values()) and not context.deferred_checks
+    shift_order = () if several else _shift_order(source, sets)
+    if not (several or shift_order or statement.ignore or statement.limit is not None):
+        shift_order = _gap_closing_order(source, sets, where)
+    single = single and not shift_order and not any(each.is_checked for each in written.values()) and not context.deferred_checks
     single = single and not any(map(assigns_twice, sets.values()))
     # An assignment to a user variable is computed once per row, in row order.
     single = single and not context.users.assignments
@@ -128,12 +133,15 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     single = single and not any(meets_triggers(tables[alias].table, "UPDATE") for alias in sets)
     # A row whose shard key is set may have to move to another shard; a unique key may be taken on another.
     single = single and not any(may_move(context, tables[alias].table, s) for alias, s in sets.items())
-    if single and not has_query(where) and not any(map(has_query, values)) and not statement.ignore:
+    late = late_terms(context, BoundSelect((), source, where), [each.table for each in tables.values()])
+    if single and not late and not has_query(where) and not any(map(has_query, values)) and not statement.ignore:
         assert isinstance(source, TableSource)
         return _direct_update(context, source, tuple(sets[source.alias]), where, statement)
-    match = matching_alone(context, source, where, statement, values, volatile=volatile)
+    match = None if late else matching_alone(context, source, where, statement, values, volatile=volatile)
     order, limit = turns(queries, scope, statement)
-    order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None) or key_order
+    order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None) or shift_order
+    if not order and limit is not None and where is None:
+        order = scan_order(source)
     if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
@@ -142,19 +150,16 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     return replace(plan, notes=tuple(context.notes), match=match, is_multi=several, joins=joins)
 
 
-def _key_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> tuple[OrderKey, ...]:
+def _shift_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> tuple[OrderKey, ...]:
     """Return InnoDB's row order for an UPDATE that shifts the clustered key, as `pos = pos - 1` does; otherwise ().
 
     The order decides whether a row meets the old key of its neighbour.  The engine would follow the rowids of each shard."""
-    if not isinstance(source, TableSource) or (key := source.table.clustered_key) is None:
-        return ()
-    parts = [(source.table.by_name[part.column.lower()], part.descending) for part in key.parts]
-    keyed = {column.physical for column, _ in parts}
-    values = [value for column, value in sets[source.alias] if column.physical in keyed and not isinstance(value, ColumnRef)]
-    shifts = any(isinstance(node, ColumnRef) and node.physical in keyed for value in values for node in everything(value))
-    if not shifts or any(column.is_encrypted for column, _ in parts):
-        return ()
-    return tuple([OrderKey(_current_value(source, column), descending=descending) for column, descending in parts])
+    order = key_order(source)
+    keyed = _columns_in([key.expr for key in order if key.expr is not None])
+    values = [
+        value for each in sets.values() for column, value in each if column.physical in keyed and not isinstance(value, ColumnRef)
+    ]
+    return () if keyed.isdisjoint(_columns_in(values)) else order
 
 
 def _gap_closing_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]], where: Typed | None) -> tuple[OrderKey, ...]:
@@ -383,15 +388,13 @@ def _rowwise_update(
         outputs.append(OutputColumn("", f"k{len(outputs) + 1}", node))
         return len(outputs) - 1
 
+    new_values = {alias: [value for _, value in chosen] for alias, chosen in sets.items()}
+    splits = _splits(context, rows, tables, new_values)
+    whole = replace(rows, outputs=tuple([OutputColumn("", "", value) for each in new_values.values() for value in each]))
     for alias, chosen in sets.items():
         first = len(outputs)
         add(rowid_of(alias))
-        values = [value for _, value in chosen]
-        # A stored function sees the rows that the statement has written before this one.
-        in_turn = any_volatile(values) and calls_read_tables(context) and not context.needed.hashes.any
-        in_turn = in_turn and not isinstance(rows.source, JoinSource) and not any(map(has_query, values))
-        later = row_query(context, tables[alias], values) if in_turn else None
-        for value in () if in_turn else values:
+        for value in () if alias in splits else new_values[alias]:
             add(if_present(alias, value) if isinstance(rows.source, JoinSource) and isinstance(value, Op) else value)
         table = tables[alias].table
         text = context.compiler.row_statement(UpdateRow(table, tuple(chosen)))
@@ -403,6 +406,15 @@ def _rowwise_update(
         keys, references = set_keys(context, table, chosen), set_references(context, table, chosen)
         triggered = meets_triggers(table, "UPDATE")
         check = written[alias].check(add)
+        later = None
+        if (split := splits.get(alias)) is not None:
+            later, rows = split.plan(context, len(outputs)), split.found
+            for output in split.found.outputs:
+                add(
+                    if_present(alias, output.expr)
+                    if isinstance(rows.source, JoinSource) and isinstance(output.expr, Op)
+                    else output.expr
+                )
         target = TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later)
         changing = {column.name.lower() for column, value in chosen if not _is_unchanged(alias, column, value)}
         carried = tuple([name for name in names if triggered and name not in changing])
@@ -412,15 +424,16 @@ def _rowwise_update(
     volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
     # A value that does not fit its column is no error in a row that LIMIT leaves out.
     limited = rows.limit is not None and bool(rows.order_by) and not all(is_leakproof(output.expr) for output in outputs)
-    if context.users.assignments or volatile or limited:
-        order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)
+    if context.users.assignments or volatile or limited or splits:
+        order = rows.order_by or tuple(key for alias in sets for key in scan_order(tables[alias]) or [OrderKey(rowid_of(alias))])
         select = sorted_first(context, replace(select, order_by=order), always=volatile or limited)
     sources = [tables[alias] for alias in sets]
-    found_alone, reads_more = locks_found_alone(context, sources), reads_others(context, select, sources)
+    read = whole if splits else select
+    found_alone, reads_more = locks_found_alone(context, sources), reads_others(context, read, sources)
     return RowwiseUpdatePlan(
         context.compiler.statement(select),
         tuple(targets),
-        accesses(access_rules(select)),
+        accesses(access_rules(read)),
         ignore,
         distribution=distribute(context, select),
         found_alone=found_alone,
@@ -428,6 +441,24 @@ def _rowwise_update(
         reads_others=reads_more,
         is_pure=is_pure(context),
     )
+
+
+def _splits(
+    context: BindContext, rows: BoundSelect, tables: dict[str, TableSource], values: dict[str, list[Typed]]
+) -> dict[str, Split]:
+    """Split the search for each table whose new values are computed just before a row is written."""
+    written = [each.table for each in tables.values()]
+    stateful = [alias for alias, each in values.items() if any(contains(value, is_stateful) for value in each)]
+    # Tables are written one after the other.  They share the rows that are found, and a row's user variables.
+    if len(values) > 1 and (late_terms(context, rows, written) or len(stateful) > 1 and context.users.assignments):
+        return {}
+    for_outputs = isinstance(rows.source, JoinSource) or calls_read_tables(context) or any(table.triggers for table in written)
+    splits = {}
+    for alias, each in values.items():
+        outputs = tuple([OutputColumn("", f"k{number}", value) for number, value in enumerate(each, 1)])
+        if (split := split_rows(context, replace(rows, outputs=outputs), written, for_outputs=for_outputs)) is not None:
+            splits[alias] = split
+    return splits
 
 
 def _is_unchanged(alias: str, column: Column, value: Typed) -> bool:

@@ -21,7 +21,6 @@ class UserVariables:
     assigned    filled while binding: the type of each variable that `:=` has set; `assignments` counts them
     given_back  filled while binding: the targets of functions' OUT parameters, as `ast.Variable.target`
     widened     filled while binding: those that are read with more digits than they start with
-    starters    filled while binding: SQL aliases of derived tables such as `(SELECT @n := 0)`
     may_change  filled while binding: a stored function may set any of them
     define_columns  the query being bound gives a table or a recursion its column types, so a DECIMAL must hold later values too
     """
@@ -33,7 +32,6 @@ class UserVariables:
     define_columns: bool = False
     given_back: set[int | str] = field(default_factory=set)
     widened: set[str] = field(default_factory=set)
-    starters: set[str] = field(default_factory=set)
     _setting: dict[str, list[ast.Expr]] | None = None
 
     def are_set_by(self, statement: ast.Statement | None) -> Mapping[str, Sequence[ast.Expr]]:

@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import Final
 
 from fauna.errors import SqlError
-from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Typed
+from fauna.ir.expressions import Const, Op, SessionValue, Typed
 from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -54,19 +54,8 @@ def _variable_value(binder: Binder, node: ast.UserVariable) -> Typed:
     if name not in users.are_set_by(context.statement) and "@" + name not in users.given_back and not users.may_change:
         return with_implicit_collation(SessionValue(users.type_now(name), True, "@" + name))
     sql_type = _type_to_read(binder, name)
-    read = with_implicit_collation(
-        Op(sql_type, True, "@", (), CallbackFunction("uv_get", (name, type_key(sql_type))), deterministic=False)
-    )
-    if binder.scope.clause != "WHERE":
-        return read
-    # Naming a column of `(SELECT @n := 0)` keeps the engine from testing the condition before that table has set the variable.
-    columns = [node for source in binder.scope.sources for _, node in source.columns[:1] if isinstance(node, ColumnRef)]
-    starters = [column for column in columns if column.source in users.starters]
-    if not starters:
-        return read
-    return with_implicit_collation(
-        Op(sql_type, True, "@", (*starters, read), CallbackFunction("last_argument"), deterministic=False)
-    )
+    read = CallbackFunction("uv_get", (name, type_key(sql_type)))
+    return with_implicit_collation(Op(sql_type, True, "@", (), read, deterministic=False))
 
 
 def _type_to_read(binder: Binder, name: str) -> SqlType:

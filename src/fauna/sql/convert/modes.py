@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
+from threading import get_ident
 from typing import Final
 
 from fauna.errors import error
 from fauna.plan.context import current
 
 SHOWN_MAX: Final = 128  # of a value in a message
+REFUSALS: Final = "refusals"
+"""With a thread's id, the key in `StatementContext.scratch` of a list that takes the first error that `report` would raise in a
+strict write: see `sql.runtime.assigned_values`."""
 
 
 class Mode(Enum):
@@ -64,6 +68,8 @@ def report(condition: str, *args: object) -> None:
     context = current()
     if context.storing and context.strict:
         raise error(condition, *args)
+    if context.scratch and isinstance(refusals := context.scratch.get((REFUSALS, get_ident())), list) and not refusals:
+        refusals.append(error(condition, *args))
     context.warn(condition, *args)
 
 

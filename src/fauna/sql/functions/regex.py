@@ -44,6 +44,7 @@ _HEAP_LIMIT: Final = "(*LIMIT_HEAP=65536)"  # KiB
 _OUT_OF_HEAP: Final = -63  # PCRE2_ERROR_HEAPLIMIT
 _LEADING_OPTIONS: Final = re.compile(r"(?:\(\*(?:U[A-Z]+|NO[A-Z_]+|LIMIT_[A-Z]+=\d+|CR|LF|CRLF|ANY|ANYCRLF|NUL|BSR_[A-Z]+)\))*")
 # The binding reads \x as JavaScript does, so PCRE2's own forms of it are rewritten in octal.
+_CASE_PROPERTY: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|([pP]\{\^?)L([ul])\}|.)", re.DOTALL)
 _ESCAPE: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|x\{([0-9A-Fa-f]{1,8})\}|x([0-9A-Fa-f])(?![0-9A-Fa-f])|.)", re.DOTALL)
 # A pattern that asks nothing about what follows a match: it has no $, assertion, verb, atomic group or possessive quantifier.
 _FORWARD_BLIND: Final = re.compile(r"(?:(?!:[<>]:)[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+))*+", re.ASCII)
@@ -65,6 +66,11 @@ def regex_flags(variable: str, value: object) -> str:
 def _in_octal(escape: re.Match[str]) -> str:
     digits = escape[1] or escape[2]
     return f"\\o{{{int(digits, 16):o}}}" if digits else escape[0]
+
+
+def _keeping_case(escape: re.Match[str]) -> str:
+    """Name the letters of one case by a property that `(?i)` does not extend to the other case, as it does Lu and Ll."""
+    return f"\\{escape[1]}{'Upper' if escape[2] == 'u' else 'Lower'}}}" if escape[1] else escape[0]
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +107,8 @@ def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: 
     leading = _LEADING_OPTIONS.match(text)
     start = leading.end() if leading else 0
     rest = ours + _ESCAPE.sub(_in_octal, text[start:])
+    if "(?i" in rest:
+        rest = _CASE_PROPERTY.sub(_keeping_case, rest)
     texts = [text[:start] + limit + rest for limit in ("", *[f"(*LIMIT_MATCH={steps})" for _, steps in _TIERS])]
     source, *limited = texts if isinstance(pattern, str) else [each.encode("latin-1") for each in texts]
     try:

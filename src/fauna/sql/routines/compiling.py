@@ -127,7 +127,8 @@ class _Compiler:
         into: tuple[Target, ...] | Row | None = None
         if isinstance(node, ast.QueryStatement) and isinstance(node.query, ast.Select) and node.query.into_variables:
             into = self._targets(node.query.into_variables, names)
-            node = ast.QueryStatement(replace(node.query, into_variables=()), is_into=True, in_utc=True)
+            lenient = () if isinstance(into, Row) else tuple([at for at, each in enumerate(into, 1) if isinstance(each, str)])
+            node = ast.QueryStatement(replace(node.query, into_variables=()), is_into=True, lenient=lenient, in_utc=True)
         bound, slots = with_markers(node, names)
         self._check_new(bound)
         self._add(to.Run(bound, slots, into))

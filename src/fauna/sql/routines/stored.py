@@ -6,7 +6,7 @@ from collections.abc import Iterator, Set
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from fauna.catalog.schema import Catalog, Procedure
+from fauna.catalog.schema import Catalog, Procedure, Table, View
 from fauna.ir.expressions import RANDOM_FUNCTIONS
 from fauna.parser import ast, parse_body, parse_flags_of, parse_row_type
 from fauna.parser.trees import walk
@@ -50,6 +50,18 @@ def reads_tables(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, {ast.NamedTable, ast.CallProcedure})
 
 
+def may_read(catalog: Catalog, function: Procedure, written: Table) -> bool:
+    """Tell whether a function may read what a write to the table changes, also through its triggers or foreign keys."""
+    changed = {written.name, *[child.name for child, _ in catalog.children_of(written)]}
+    for trigger in written.triggers:
+        changed.update([name for _, name in _summary_of(trigger.body, trigger.sql_mode).tables])
+    return any(
+        name in changed or isinstance(catalog.relation(schema or each.schema, name), View)
+        for each in _with_called(catalog, function)
+        for schema, name in _summary_of(each.body, each.sql_mode).tables
+    )
+
+
 def sets_user_variables(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _SETTING)
 
@@ -83,14 +95,16 @@ def _with_called(catalog: Catalog, function: Procedure) -> Iterator[Procedure]:
 
 
 class _BodySummary(NamedTuple):
-    """A summary of one body: the `kinds` of its nodes, and the functions that it `calls`, by database and name."""
+    """A summary of one body: the `kinds` of its nodes, and its function `calls` and `tables`, by database and name."""
 
     kinds: frozenset[type]
     calls: frozenset[tuple[str | None, str]]
+    tables: frozenset[tuple[str | None, str]]
 
 
 @lru_cache(maxsize=512)
 def _summary_of(body: str, sql_mode: str) -> _BodySummary:
     nodes = list(walk(parse_body(body, parse_flags_of(sql_mode))))
     calls = frozenset([(node.schema, node.name) for node in nodes if isinstance(node, ast.Call)])
-    return _BodySummary(frozenset(map(type, nodes)), calls)
+    tables = frozenset([(node.schema, node.name) for node in nodes if isinstance(node, ast.TableName)])
+    return _BodySummary(frozenset(map(type, nodes)), calls, tables)

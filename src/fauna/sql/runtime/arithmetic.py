@@ -39,6 +39,7 @@ import apsw
 from fauna import native
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
+from fauna.sql.convert.modes import report
 from fauna.sql.convert.numbers import rescale, round_away
 from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sqltypes import (
@@ -75,11 +76,8 @@ def _unsigned(value: int, text: str = THE_EXPRESSION) -> int | bytes:
 
 def division_by_zero() -> None:
     """Report a division by zero: a warning with a NULL result, or an error while a strict statement stores a value."""
-    context = current()
-    if context.division_by_zero:
-        if context.storing and context.strict:
-            raise error("DIVISION_BY_ZERO")
-        context.warn("DIVISION_BY_ZERO")
+    if current().division_by_zero:
+        report("DIVISION_BY_ZERO")
 
 
 def quotient(a: int, b: int) -> int:

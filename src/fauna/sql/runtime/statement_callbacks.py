@@ -57,6 +57,7 @@ from fauna.sql.functions.json_text import is_json
 from fauna.sql.functions.time_zone import steady_offset_s
 from fauna.sql.runtime import index_bounds
 from fauna.sql.runtime.arithmetic import rounded
+from fauna.sql.runtime.assigned_values import register_assigned_values
 from fauna.sql.runtime.declared import bytes_of, checked, compared
 from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sql.runtime.group_concat import register_group_concat
@@ -447,5 +448,6 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
     connection.create_scalar_function("countdown_", countdown, 0)
     register_group_concat(connection)
     register_quiet(connection)
+    register_assigned_values(connection)
     connection.create_aggregate_function("first_", _First, 1)
     connection.create_aggregate_function("a_group_rows", GroupRows, -1)

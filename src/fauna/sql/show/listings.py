@@ -790,6 +790,7 @@ _FORMS: Final[dict[str, Callable[[ast.Show, ShowContext], ShowResult]]] = {
     "SLAVE HOSTS": _empty(
         ("Server_id", "int(10) unsigned"), ("Host", "varchar(20)"), ("Port", "int(7) unsigned"), ("Master_id", "int(10) unsigned")
     ),
+    "PROFILE": _empty(("Status", "varchar(30)"), ("Duration", "decimal(9,6)")),
     "PROFILES": _empty(("Query_ID", "int(10) unsigned"), ("Duration", "double"), ("Query", "varchar(40)")),
     "HELP": _empty(("name", "varchar(64)"), ("is_it_category", "varchar(1)")),  # as where the help tables are not filled
     "AUTHORS": _empty(*_PEOPLE),

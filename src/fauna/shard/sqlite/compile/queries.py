@@ -7,6 +7,7 @@ one used twice is bound once.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -74,6 +75,7 @@ from fauna.shard.sqlite.compile.conditions import logic, planned_once, with_colu
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
 from fauna.shard.sqlite.compile.exists_as_in import exists_as_in, hides_indexes
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes
+from fauna.shard.sqlite.compile.initializers import has_initializer, initializers_first
 from fauna.shard.sqlite.compile.merged_copies import MergedCopies
 from fauna.shard.sqlite.compile.past_rows import past_rows
 from fauna.shard.sqlite.compile.rollup import at_level
@@ -436,25 +438,26 @@ class Emitter:
 
     def query(self, query: BoundQuery) -> str:
         """Write a query whose output columns are named by their aliases."""
-        with_ = self._ctes(query.ctes)
         if isinstance(query, BoundSelect):
-            select = for_indexes(query)
+            select, initializers = initializers_first(for_indexes(query))
             self.whole = select if query is self.whole else self.whole
+            with_ = self._ctes(query.ctes, initializers)
             return with_ + (self._rollup(select) if select.rollup and select.group_by else self._select(select))
+        with_ = self._ctes(query.ctes)
         if isinstance(query, BoundSetOperation):
             return with_ + self._set_operation(query)
         return with_ + self._values(query)
 
-    def _ctes(self, ctes: tuple[BoundCte, ...]) -> str:
-        if not ctes:
+    def _ctes(self, ctes: tuple[BoundCte, ...], materialized: Sequence[BoundCte] = ()) -> str:
+        if not ctes and not materialized:
             return ""
         texts = []
-        for cte in ctes:
+        for place, cte in enumerate((*ctes, *materialized)):
             self._cte_columns[cte.name] = cte.columns
             text = self.query(cte.query)
             if hides_indexes(cte.query):
                 self._unindexed_ctes.add(cte.name)
-            hint = "" if self._copies.may_merge(cte.name, text) else "MATERIALIZED "
+            hint = "" if self._copies.may_merge(cte.name, text) and place < len(ctes) else "MATERIALIZED "
             texts.append(f"{cte.name}({', '.join(cte.columns)}) AS {hint}({text})")
         return "WITH RECURSIVE " + ", ".join(texts) + " "
 
@@ -599,7 +602,7 @@ class Emitter:
         """Write one side of a UNION ALL."""
         plain = query.limit is None and not query.order_by and not query.ctes
         if isinstance(query, BoundSelect):
-            plain = plain and not query.rollup and not query.distinct
+            plain = plain and not query.rollup and not query.distinct and not has_initializer(query.source)
         else:
             plain = plain and isinstance(query, BoundSetOperation) and query.op == "UNION ALL"
         return self.query(query) if plain else f"SELECT * FROM ({self.query(query)})"
@@ -631,6 +634,8 @@ class Emitter:
         member = query.right
         if isinstance(member, BoundSelect) and member.limit is None:  # the order of a full-text search would apply to the union
             member = replace(member, order_by=())
+        if isinstance(member, BoundSelect) and has_initializer(member.source):  # a member cannot have a WITH clause
+            return f"{seed} {operator} {self._select(member)}"
         return f"{seed} {operator} {self.query(member)}"
 
     def _seed(self, query: BoundSetOperation, operator: str) -> str:
@@ -638,7 +643,8 @@ class Emitter:
         text = self.query(query.left)
         if operator == "UNION" and any(o.expr.type.kind in CHARS for o in query.outputs):
             return f"SELECT {', '.join(f'{self._collated(o.expr)} AS {o.alias}' for o in query.outputs)} FROM ({text})"
-        return text if isinstance(query.left, BoundSelect) else f"SELECT * FROM ({text})"
+        is_plain = isinstance(query.left, BoundSelect) and not has_initializer(query.left.source)
+        return text if is_plain else f"SELECT * FROM ({text})"
 
     def _values(self, query: BoundValues) -> str:
         names = [o.alias for o in query.outputs]
