@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import re
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from fauna.chain.encoding import Header, Malformed, block_hash, decode_header
+from fauna.chain.encoding import Header, Malformed, block_hash, decode_header, text
 from fauna.chain.merkle import node_hash
 from fauna.verification.folded_changes import FoldedChanges
 from fauna.verification.sums import Hashes, P
@@ -44,8 +45,14 @@ class Forest:
 class Fold:
     """An accumulator that checks and sums the blocks of one shard from a given height."""
 
-    def __init__(self, hashes: Hashes, shard: int, height: int, before: bytes, time_us: int, schema: int) -> None:
-        """Start after the block with this `height`, hash (`before`; empty if unknown), `time_us` and `schema`."""
+    def __init__(
+        self, hashes: Hashes, shard: int, height: int, before: bytes, time_us: int, schema: int, only: Sequence[str] = ()
+    ) -> None:
+        """Start after the block with this `height`, hash (`before`; empty if unknown), `time_us` and `schema`.
+
+        If `only` names tables, the changes of a block are read only if it has DDL or contains one of these names.
+        """
+        self._only = re.compile(b"|".join([re.escape(text(name)) for name in only])) if only else None
         self._hashes = hashes
         self._shard = shard
         self._height = height
@@ -86,9 +93,10 @@ class Fold:
         if len(self.problems) < PROBLEMS_MAX:
             self.problems.append((height, transaction, what))
 
-    def block(self, height: int, encoded: bytes, hash_: bytes, pieces: Iterable[bytes], apart: bool) -> None:
-        """Add the next block: its header, its stored hash and its decompressed payload. `apart`: the pieces are stored
-        separately.
+    def block(self, height: int, encoded: bytes, hash_: bytes, pieces: Callable[[], Iterable[bytes]], apart: bool) -> None:
+        """Add the next block: its header, its stored hash, and a function that yields its decompressed payload.
+
+        `apart` means that the pieces are stored separately.
         """
         if height != self._height + 1:
             missing = f"{self._height + 1}" if height == self._height + 2 else f"{self._height + 1} to {height - 1}"
@@ -109,7 +117,8 @@ class Fold:
         self._check_header(header, height)
         self._before, self._time_us = found, header.time_us
         self.inside = True
-        self._changes_of(header, pieces, apart)
+        if header.schema == height or not self._passes_over(pieces, apart):
+            self._changes_of(header, pieces(), apart)
         self.inside = False
         self._schema = header.schema
 
@@ -154,6 +163,18 @@ class Fold:
                     if buckets is None:
                         buckets = self.pairs[other] = [0] * BUCKETS
                     buckets[value % BUCKETS] = (buckets[value % BUCKETS] + value) % P
+
+    def _passes_over(self, pieces: Callable[[], Iterable[bytes]], apart: bool) -> bool:
+        """Return whether a block lacks the wanted tables. Its parts are then counted."""
+        if self._only is None:
+            return False
+        count = 0
+        for piece in pieces():
+            if self._only.search(piece):
+                return False
+            count += 1
+        self.parts += count if apart else 0
+        return True
 
     def _changes_of(self, header: Header, pieces: Iterable[bytes], apart: bool) -> None:
         changes, height = self.changes, self._height

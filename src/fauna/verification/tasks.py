@@ -34,7 +34,7 @@ def tasks(scope: Scope, shard: ShardResults, processes: int) -> Iterator[Task]:
             yield "scan_rows", (number, name)
         yield "check_indexes", (number, False, name)
     for first, last in _ranges(shard, processes):
-        yield "fold_blocks", (number, first, last)
+        yield "fold_blocks", (number, first, last, sorted(scope.only or ()) if scope.shards_only else ())
 
 
 def _of_row_versions(scope: Scope, shard: ShardResults) -> Iterator[Task]:

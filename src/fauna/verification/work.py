@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,7 +19,7 @@ import apsw
 
 from fauna.chain.encoding import block_hash, decode_header, genesis
 from fauna.chain.merkle import Frontier
-from fauna.chain.packing import IN_PARTS, RAW
+from fauna.chain.packing import IN_PARTS
 from fauna.errors import FaunaError
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.chain.pruning import READ as READ_PRUNED
@@ -169,9 +170,12 @@ class Worker:
 
     # -- the chain
 
-    def fold_blocks(self, number: int, first: int, last: int) -> Folded:
-        """Fold the blocks from `first` to `last`, including any that are newer than this worker's snapshot."""
-        return self._fold_on(self._blocks[number], number, first, last)
+    def fold_blocks(self, number: int, first: int, last: int, only: Sequence[str]) -> Folded:
+        """Fold the blocks from `first` to `last`, including any that are newer than this worker's snapshot.
+
+        If `only` names tables, the changes of blocks that concern none of them may be passed over.
+        """
+        return self._fold_on(self._blocks[number], number, first, last, only)
 
     def fold_pruned(self, number: int) -> tuple[dict[str, TableSums], list[Any], int]:
         """Return, from one snapshot, each table's sums over all blocks, the rows of `fauna_pruned`, and the height."""
@@ -182,10 +186,10 @@ class Worker:
             recorded: list[Any] = connection.execute(READ_PRUNED).fetchall()
             return self._fold_on(connection, number, 1, height).tables, recorded, height
 
-    def _fold_on(self, connection: apsw.Connection, number: int, first: int, last: int) -> Folded:
+    def _fold_on(self, connection: apsw.Connection, number: int, first: int, last: int, only: Sequence[str] = ()) -> Folded:
         reader = BlockReader(connection)
         before, time_us, schema = self._before(number, first, reader)
-        fold = Fold(self._hashes, number, first - 1, before, time_us, schema)
+        fold = Fold(self._hashes, number, first - 1, before, time_us, schema, only)
         while fold.height < last:
             try:
                 self._fold(fold, connection, reader, fold.height + 1, last)
@@ -219,8 +223,7 @@ class Worker:
             if not (isinstance(header, bytes) and isinstance(payload, bytes) and isinstance(found, bytes)):
                 fold.unreadable(int(height), "the stored data is not a block")
                 continue
-            pieces = (payload[1:],) if payload[:1] == RAW else payloads(height, payload)
-            block(height, header, found, pieces, payload == IN_PARTS)
+            block(height, header, found, partial(payloads, height, payload), payload == IN_PARTS)
 
     def _skip(self, fold: Fold, connection: apsw.Connection, reader: BlockReader, problem: str, last: int) -> None:
         """Skip the block that could not be read: the next one, or the one just begun."""

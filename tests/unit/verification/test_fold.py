@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Sequence
+from functools import partial
 
 import pytest
 
@@ -75,7 +76,7 @@ def folded(hashes: Hashes, blocks: Sequence[Block], before: Block | None = None)
     fold = Fold(hashes, 0, before[0] if before else 0, before[2] if before else genesis("d", 0),
                 header.time_us if header else 0, header.schema if header else 0)  # fmt: skip
     for height, encoded, hash_, payload in blocks:
-        fold.block(height, encoded, hash_, [payload], False)
+        fold.block(height, encoded, hash_, partial(iter, [payload]), False)
     return fold
 
 
