@@ -385,3 +385,9 @@ def test_a_scaled_double_is_rounded_once(importer: Importer) -> None:
     importer.clear("CREATE TABLE t (a DOUBLE(10,2), b FLOAT(10,0))")
     assert "rounded" in importer.run(importer.file("t.csv", "a,b\n97.5952,2.59\n"), "--round").told
     assert importer.texts() == [("97.60", "3")]
+
+
+def test_contradicting_options_are_refused(importer: Importer) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", "day\n01/02/2024\n"), "--dates", "dmy", "--dates", "mdy")
+    assert outcome.refused and "--dates has two different values" in outcome.told

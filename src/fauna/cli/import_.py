@@ -22,7 +22,7 @@ import signal
 import sys
 import tempfile
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager, nullcontext
 from pathlib import Path
 from typing import Final
@@ -243,8 +243,17 @@ def _file(args: argparse.Namespace, progress: ProgressCallback) -> Report:
             return _CALLS[kind](link, path, name, args, progress)
 
 
+def _by_column[T](option: str, given: Iterable[tuple[str, T]]) -> dict[str, T]:
+    """Return a repeated option's values by column, where "" stands for all columns. Refuse values that contradict each other."""
+    found: dict[str, T] = {}
+    for column, value in given:
+        if found.setdefault(column, value) != value:
+            raise StartError(f"{option} has two different values for {column or 'all columns'}; omit one of them")
+    return found
+
+
 def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: ProgressCallback) -> Report:
-    marks, orders = dict(args.decimal), dict(args.dates)
+    marks, orders = _by_column("--decimal", args.decimal), _by_column("--dates", args.dates)
     if not 1000 <= args.first_year <= 9900:
         raise StartError(f"--first-year must be a year from 1000 to 9900, not {args.first_year}")
     if args.header_line is not None and args.header_line < 1:
@@ -255,7 +264,7 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
     options = TableOptions(
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
-        dict(map(_type, args.type)), skipped, args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
+        _by_column("--type", map(_type, args.type)), skipped, args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
         rows=args.rows, quotes=not args.no_quotes, rounds=args.round, backslashes=args.backslashes,
         key=tuple(name.strip() for name in args.primary_key.split(",") if name.strip()),
     )  # fmt: skip

@@ -43,7 +43,6 @@ _TOO_DEEP: Final = (
     "Expression tree is too large", "parser stack overflow", "Recursion limit", "too many levels", "VIEWs and/or subqueries",
     "too many references to",
 )  # fmt: skip
-_DEPTH_MAX: Final = 1000
 _TOO_MANY_ARGUMENTS: Final = "too many arguments on function "
 
 
@@ -109,7 +108,7 @@ def _sql(text: str) -> FaunaError:
     if text.startswith("circular reference"):
         return unsupported("a recursive reference in a nested join, or with DISTINCT")
     if text.startswith(_TOO_DEEP):
-        return error("STACK_OVERRUN_NEED_MORE", _DEPTH_MAX)
+        return error("TOO_DEEP_FOR_ENGINE")
     if text.startswith(_TOO_MANY_ARGUMENTS):
         return error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", text.removeprefix(_TOO_MANY_ARGUMENTS).removeprefix("f_"))
     if "integer overflow" in text:
