@@ -125,6 +125,7 @@ class Comparison:
             actions.append(f"ADD {text}")
         if dice.random() < 0.6 or not actions:
             actions.append(dice.choice(OTHERS).format(dice.choice(sorted(values) or "u")))
+        actions.append("ALGORITHM=INSTANT")
         result = self.same("ALTER TABLE t " + ", ".join(actions), view=lambda each: each[:2] if each[0] == "error" else each[1])
         self.counts["refused" if result[0] == "error" else "done"] += 1
         if result[0] != "error":

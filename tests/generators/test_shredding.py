@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from fauna import database
-from fauna.link.exceptions import IntegrityError
+from fauna.link.exceptions import IntegrityError, NotSupportedError
 from fauna.settings import Settings
 from tests.extent import extent
 
@@ -47,8 +47,10 @@ def test_other_rows_survive(seed, tmp_path):
             elif choice < 0.12:
                 run(dice.choice(["SET @then = NOW(6)", "FLASHBACK TABLE t TO TIMESTAMP @then"]))
             elif choice < 0.25 and key and rows and (row := dice.choice(rows))[2]:
-                run(f"CALL fauna.shred('t', {', '.join(str(row['ab'.index(name)]) for name in key)})")
-                expected = [(*each[:2], None) if each == row else each for each in rows]
+                expected = rows
+                with suppress(NotSupportedError):  # earlier versions of the row would stay readable
+                    run(f"CALL fauna.shred('t', {', '.join(str(row['ab'.index(name)]) for name in key)})")
+                    expected = [(*each[:2], None) if each == row else each for each in rows]
                 assert run("SELECT * FROM t ORDER BY a") == expected, "\n".join(log[-40:])
             else:
                 with suppress(IntegrityError):

@@ -463,12 +463,6 @@ SCRIPTS = {
         ann: RENAME TABLE dp_own.v TO dp.v => 1450
         ann: RENAME TABLE dp_own.v TO dp_own.w
     """,
-    "dropped secrets stay masked": """
-        CREATE TABLE gone (id INT PRIMARY KEY, h VARCHAR(200) HASHED)
-        ann: ALTER TABLE gone DROP h
-        ann: RENAME TABLE gone TO dp_own.gone => 1142
-        ann: RENAME TABLE gone TO renamed
-    """,
     "a role that is not active": """
         CREATE ROLE dp_reader
         GRANT dp_reader TO dp_ann

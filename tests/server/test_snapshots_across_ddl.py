@@ -13,7 +13,7 @@ pytestmark = pytest.mark.configurations("server")
 
 REBUILDS = ["ALTER TABLE t FORCE", "ALTER TABLE t DROP x, FORCE"]
 REPLACEMENTS = [*REBUILDS, "TRUNCATE t"]
-IN_PLACE = ["ALTER TABLE t ADD KEY (v)", "ALTER TABLE t ADD w INT", "ALTER TABLE t DROP x"]
+IN_PLACE = ["ALTER TABLE t ADD KEY (v)", "ALTER TABLE t ADD w INT", "ALTER TABLE t DROP x, ALGORITHM=INSTANT"]
 
 
 @pytest.fixture(scope="module", params=["1-online", "4-online", "1-blocking", "4-blocking"])
@@ -40,7 +40,7 @@ def must_ask_for_a_retry(client, *statements):
     assert raised.value.args[0] in (1213, 1412)
 
 
-@pytest.mark.parametrize("ddl", [*REPLACEMENTS, "ALTER TABLE t DROP x"])
+@pytest.mark.parametrize("ddl", [*REPLACEMENTS, "ALTER TABLE t DROP x, ALGORITHM=INSTANT"])
 @pytest.mark.parametrize(
     "write",
     [

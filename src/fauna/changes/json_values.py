@@ -35,6 +35,11 @@ def to_json(sql_type: SqlType) -> Convert:
         return _same
     if kind is Kind.FLOAT:
         return shortest_single
+    if "" in sql_type.members:  # a value whose text is ambiguous is given as its number
+        text, empty = text_of(sql_type), 1 << sql_type.members.index("")
+        if kind is Kind.ENUM:
+            return lambda value: text(value) if value else 0
+        return lambda value: from_unsigned(value) if from_unsigned(value) & empty else text(value)
     return text_of(sql_type.with_(zerofill=False) if sql_type.zerofill else sql_type)
 
 

@@ -9,11 +9,12 @@ from __future__ import annotations
 import itertools
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from fauna.catalog.lineage import continues
+from fauna.catalog.lineage import continues, present_table
+from fauna.catalog.past_columns import protected_since
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite import store
@@ -118,11 +119,11 @@ def row_history(
     existed.
     """
     past.catch_up(past.now_us())
-    definitions = _definitions(shards[SINGLE_SHARD], schema, name)
+    definitions = _definitions(shards[SINGLE_SHARD], past, schema, name)
     latest = next(each.table for each in reversed(definitions) if (each.table.schema, each.table.name) == (schema, name))
     today = secrets.today(latest)
     past.must_have_history(latest.id)
-    secret = {column.number for column in (*latest.columns, *today.columns) if column.secret} | {*today.dropped_secrets}
+    secret = {number for each in definitions for number in protected_since(each.table, today)}
     names = _key_columns(latest, key)
     defined_at = {each.row_start for each in definitions}
     found: list[_Found] = []
@@ -159,7 +160,7 @@ def _since_unique(found: Sequence[_Found], names: Sequence[Column]) -> list[_Fou
     return [each for each in found if each.row_end > shared_until]
 
 
-def _definitions(first: ChainedShard, schema: str, name: str) -> list[_Definition]:
+def _definitions(first: ChainedShard, past: Past, schema: str, name: str) -> list[_Definition]:
     """Return the table's definitions under all its names, oldest first. If several tables have had the name, use the last."""
     catalogs = first.past.catalogs
     named = catalogs.tables_named(schema, name)
@@ -179,6 +180,9 @@ def _definitions(first: ChainedShard, schema: str, name: str) -> list[_Definitio
         began = of_number[0]
         before = catalogs.ended_at(began.table.schema, began.table.name, began.row_start)
         earlier = [store.load_table(began.table.schema, began.table.name, definition) for definition in before]
+        if began.table.origin and not earlier:  # one statement may have rebuilt and renamed it
+            with suppress(SqlError):  # the history begins later
+                earlier += filter(None, [present_table(past.catalog_at(began.row_start - 1), began.table)])
         waiting |= {each.id for each in earlier if continues(each, began.table)} - seen  # a rebuilt table has another id
     return sorted(found, key=lambda each: each.row_start)
 
@@ -209,7 +213,7 @@ def _versions(
     shard: ChainedShard, layout: Layout, table: Table, latest: Table, names: Sequence[Column], key: Key, secrets: Secrets,
     secret_now: set[int], zone: str, defined_at: set[int],
 ) -> Iterator[_Found]:  # fmt: skip
-    """Yield the versions in one layout. `secret_now` has the numbers of the columns that are secret today."""
+    """Yield the versions in one layout. `secret_now` has the numbers of the columns that are protected today."""
     by_number = {column.physical: column for column in table.columns}
     if not names:
         number = store_conversion(key[0][0], SqlType(Kind.BIGINT, 20), StoreLabel(latest.schema, latest.name, "_rowid"))

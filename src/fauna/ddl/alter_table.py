@@ -417,7 +417,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if old.row_security.enabled:
         work.context.definer_privileges.must_govern(old)  # ALTER reads all rows, and its errors can quote their values
     alteration = Alteration(work, old)
-    alteration.purges = statement.algorithm == "COPY"
+    drops = any(isinstance(each, ast.DropColumn) for each in statement.actions)
+    alteration.purges = statement.algorithm == "COPY" or drops and statement.algorithm != "INSTANT"
     additions = [each for each in statement.actions if isinstance(each, ast.AddColumn)]
     alteration.added_names = {each.column.name.lower() for each in additions if not each.if_not_exists}
     dropped = {each.column.lower() for each in statement.actions if isinstance(each, ast.DropColumn)}

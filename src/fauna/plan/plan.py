@@ -10,19 +10,21 @@ from fauna.plan.parameters import BuildOne, ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan, UpdatePlan
 
-MomentKind = Literal["POINT", "START", "END", "NOW"]
+MomentKind = Literal["POINT", "START", "END", "NOW", "LATEST"]
 
 
 @dataclass(frozen=True, slots=True)
 class Moment:
     """A time that a statement names with FOR SYSTEM_TIME.
 
-    kind     POINT for AS OF; START and END for a range; NOW for the implicit end of ALL
+    kind     POINT for AS OF; START and END for a range; NOW for the implicit end of ALL; LATEST for the time
+             as of which row policies are applied to history
     zone     the session's time zone
     make     builds its text from a run's arguments; None if `statement` computes it
     version  the catalog version that the plan was made for; None for any
     tables   the ids of the tables that are read as of this time
     ranged   the ids of those that are read over the range which ends at this time; its START is the preceding moment
+    earliest the time before which that range would lack versions; 0 if there is none
     """
 
     kind: MomentKind
@@ -32,6 +34,7 @@ class Moment:
     version: int | None = None
     tables: tuple[int, ...] = ()
     ranged: tuple[int, ...] = ()
+    earliest: int = 0
 
 
 Plan = QueryPlan | InsertPlan | UpdatePlan | RowwiseUpdatePlan | DeletePlan | RowwiseDeletePlan

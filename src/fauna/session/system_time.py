@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from fauna.catalog.lineage import Fate, dropped, present_table
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import CURRENT, Layout
+from fauna.clock import shown
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
 from fauna.session.as_of import local_time, microseconds
@@ -82,9 +83,14 @@ class SessionPastReader:
             self._past.check_kept(table_id, us)
             self._session.statement.past_states.append((table_id, us))
 
+    @shielded
+    def secured_since(self, lineage: Sequence[Table]) -> int:
+        return self._past.secured_since(lineage)
+
+    @shielded
     def note_ranges(self, moments: Sequence[Moment]) -> None:
         if self._args is not None:
-            self._session.statement.past_ranges = _ranges(moments, self.times)
+            self._session.statement.past_ranges = _ranges(self._past, moments, self.times)
 
 
 def dropped_with_policies(session: State) -> Sequence[Table]:
@@ -122,11 +128,11 @@ def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Store
         return None
     for cached in kept:
         if cached.serves(args, text):
-            times = _times(session, past, cached.moments, args)
+            times = resolved_times(session, past, cached.moments, args)
             if times is not None:
                 session.statement.times = times
                 session.statement.past_states += _states(cached.moments, times)
-                session.statement.past_ranges = _ranges(cached.moments, times)
+                session.statement.past_ranges = _ranges(past, cached.moments, times)
                 return cached.plan
     return None
 
@@ -136,12 +142,20 @@ def _states(moments: Sequence[Moment], times: Sequence[int | None]) -> list[tupl
     return [(table, us) for moment, us in zip(moments, times, strict=True) if us is not None for table in moment.tables]
 
 
-def _ranges(moments: Sequence[Moment], times: Sequence[int | None]) -> tuple[tuple[int, int, int], ...]:
-    """Return the tables that are read over a range, each with its start and end."""
-    return tuple([
-        (table, (times[place - 1] or 0) if moment.kind == "END" else 0, times[place] or CURRENT)
-        for place, moment in enumerate(moments) for table in moment.ranged
-    ])  # fmt: skip
+def _ranges(past: Past, moments: Sequence[Moment], times: Sequence[int | None]) -> tuple[tuple[int, int, int], ...]:
+    """Return the tables that are read over a range, each with its start and end.  Raise error 1525 if versions would be missing.
+
+    ALL stands for the versions that retention has kept."""
+    found = []
+    for place, moment in enumerate(moments):
+        start = times[place - 1] if moment.kind == "END" else 0
+        if start is not None and start < moment.earliest:
+            raise error("RANGE_INCOMPLETE", shown(moment.earliest), "its rows had another placement; use AS OF for earlier times")
+        for table in moment.ranged:
+            if moment.kind == "END" and start is not None and start < (kept_us := past.kept_from(table)):
+                raise error("RANGE_INCOMPLETE", shown(kept_us), "retention has removed the earlier versions")
+            found.append((table, start or 0, times[place] or CURRENT))
+    return tuple(found)
 
 
 def warn_of_gaps(session: State) -> None:
@@ -164,7 +178,8 @@ def must_be_kept(session: State, states: Sequence[tuple[int, int]]) -> None:
         past.check_kept(table, us)
 
 
-def _times(session: State, past: Past, moments: Sequence[Moment], args: Sequence[Stored]) -> list[int | None] | None:
+def resolved_times(session: State, past: Past, moments: Sequence[Moment], args: Sequence[Stored]) -> list[int | None] | None:
+    """Return the times of a plan's moments in this run; None if the plan was made for other catalogs."""
     times = []
     for moment in moments:
         us = _time(session, moment, args)
@@ -193,6 +208,9 @@ def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
     """Return a time in microseconds, or None for NULL; raise error 1525 if the value is not a time."""
     if moment.kind == "NOW":
         return None
+    if moment.kind == "LATEST":
+        assert session.instance.past is not None
+        return session.instance.past.now_us()
     if moment.make is not None:
         with own_context(session):
             text = moment.make(args, session.supply)

@@ -165,6 +165,7 @@ class Transactions:
         "opened",
         "part",
         "read_only",
+        "reads_latest",
         "remote",
         "savepoints",
         "snapshot",
@@ -183,6 +184,7 @@ class Transactions:
         self.opened = Opened(0, 0.0, REPEATABLE_READ)
         self.explicit = False
         self.read_only = False
+        self.reads_latest = False  # queries bypass the transaction, as a row policy's do when it is applied to history
         self.heavy = False  # a statement that was too long for the event loop has written in it
         self.savepoints: list[str] = []
         self.next = NextTransaction(variables)
@@ -288,6 +290,8 @@ class Transactions:
 
     def for_reading(self, *, tables: bool = True) -> Transaction | None:
         """Return a query's transaction, or None to read the latest state.  `tables` says whether it reads any table."""
+        if self.reads_latest:
+            return None
         if self.current is not None and not self.current.is_open:
             self._forget()
         if not self.explicit and (not tables or self._variables.values["autocommit"]):

@@ -26,6 +26,7 @@ from fauna.txn.commit_gate import CommitGate
 from fauna.txn.history_gaps import Gaps
 
 _LOG = logging.getLogger(__name__)
+_UNDONE_MAX: Final = 1000
 _CATALOGS_MAX: Final = 64
 _REST_S: Final = 1.0
 _FULL_REST_S: Final = 10.0
@@ -52,6 +53,8 @@ class Past:
         self.known_us: Callable[[], int] | None = None
         """A follower's callback that returns the time up to which it has all of its source's commits."""
         self.gaps = Gaps()
+        self.undone: BoundedCache[int, bool] = BoundedCache(_UNDONE_MAX)
+        """The times of the commits that FLASHBACK TRANSACTION has undone since this process started."""
         self._first_us = 0
         self._starts: list[int] = []  # the start times of the known catalogs
         self._known_us = 0
@@ -208,6 +211,12 @@ class Past:
         if ended_us != CURRENT and self.was_database_dropped(last.schema, ended_us - 1):
             return dropped(last, "SERVER")
         return dropped(last, "DATABASE" if later else "")
+
+    def secured_since(self, lineage: Sequence[Table]) -> int:
+        """Return the time at which the table that had these ids first had its row policies enabled."""
+        catalogs = self._shards()[0].past.catalogs
+        defined = [each for table in lineage for each in catalogs.definitions_of(table.id)]
+        return min([each[3] for each in defined if store.load_table(*each[:3]).row_security.enabled], default=0)
 
     def dropped_once_secured(self, present: Catalog) -> list[Table]:
         """Return a definition of each dropped table that has ever had row policies enabled. This may take long."""

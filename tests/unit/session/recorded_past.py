@@ -162,6 +162,9 @@ class RecordedPast:
     def layouts(self, table_id: int) -> list[RecordedLayout]:
         return self._layouts.get(table_id, [])
 
+    def kept_from(self, table_id: int) -> int:
+        return 0
+
     def check_kept(self, table_id: int, time_us: int) -> None:
         """Everything is."""
 

@@ -48,7 +48,7 @@ def table(db: Database, name: str = "t") -> Table:
 
 def is_instant(db: Database, actions: str) -> bool:
     before = table(db).id
-    db.execute(f"ALTER TABLE t {actions}")
+    db.execute(f"ALTER TABLE t {actions}" if "ALGORITHM" in actions else f"ALTER TABLE t {actions}, ALGORITHM=INSTANT")
     return table(db).id == before
 
 
@@ -98,6 +98,7 @@ def test_columns_of_every_type_are_dropped_at_once(db: Database, null: str) -> N
         ("x INT", "DROP id", False),
         ("x INT", "DROP x, MODIFY n VARCHAR(20)", False),
         ("x INT", "DROP x, ALGORITHM=COPY", False),
+        ("x INT", "DROP x, ALGORITHM=DEFAULT", False),
     ],
 )
 def test_which_drops_are_instant(db: Database, items: str, actions: str, instant: bool) -> None:
@@ -140,7 +141,8 @@ def test_the_number_of_dropped_columns_is_bounded(db: Database) -> None:
 def test_new_tables_do_not_inherit_dropped_columns(db: Database) -> None:
     fill(db)
     run(
-        db, "ALTER TABLE t DROP x; CREATE TABLE u LIKE t; INSERT INTO u SELECT * FROM t; TRUNCATE t; INSERT INTO t VALUES (3, 30)"
+        db,
+        "ALTER TABLE t DROP x, ALGORITHM=INSTANT; CREATE TABLE u LIKE t; INSERT INTO u SELECT * FROM t; TRUNCATE t; INSERT INTO t VALUES (3, 30)",
     )
     assert rows(db, "SELECT * FROM t UNION ALL SELECT * FROM u ORDER BY id") == [(1, 10), (2, 20), (3, 30)]
 
@@ -148,7 +150,7 @@ def test_new_tables_do_not_inherit_dropped_columns(db: Database) -> None:
 @pytest.mark.parametrize("key", ["INT", "VARCHAR(9)"])
 def test_a_bulk_insert_meets_a_duplicate(db: Database, key: str) -> None:
     run(db, f"CREATE TABLE t (id {key} PRIMARY KEY, x DOUBLE NOT NULL, n INT); INSERT INTO t VALUES (2500, 1, 0)")
-    db.execute("ALTER TABLE t DROP x")
+    db.execute("ALTER TABLE t DROP x, ALGORITHM=INSTANT")
     insert = "INSERT INTO t SELECT seq, 1 FROM seq_1_to_3000"
     with pytest.raises(Error, match="Duplicate entry '2500'"):
         db.execute(insert)
@@ -158,14 +160,17 @@ def test_a_bulk_insert_meets_a_duplicate(db: Database, key: str) -> None:
 
 
 def test_a_row_may_have_no_given_values(db: Database) -> None:
-    run(db, "CREATE TABLE t (x INT NOT NULL, g INT AS (7) STORED); ALTER TABLE t DROP x; INSERT INTO t VALUES ()")
+    run(
+        db,
+        "CREATE TABLE t (x INT NOT NULL, g INT AS (7) STORED); ALTER TABLE t DROP x, ALGORITHM=INSTANT; INSERT INTO t VALUES ()",
+    )
     assert rows(db, "SELECT * FROM t") == [(7,)]
 
 
 def test_history_shows_the_values_only_before_the_drop(db: Database) -> None:
     fill(db)
     before = now(db)
-    db.execute("ALTER TABLE t DROP x")
+    db.execute("ALTER TABLE t DROP x, ALGORITHM=INSTANT")
     position = read(db)[-1]["source"]["sequence"]
     between = now(db)
     run(db, "UPDATE t SET n = 11 WHERE id = 1; ALTER TABLE t ADD x INT; DELETE FROM t WHERE id = 2")
@@ -185,7 +190,9 @@ def test_history_shows_the_values_only_before_the_drop(db: Database) -> None:
 def test_flashback_transaction_ignores_the_dropped_column(db: Database, options: str) -> None:
     fill(db, options)
     earlier = db.query("SELECT @@last_commit").scalar()
-    run(db, "ALTER TABLE t DROP x; BEGIN; UPDATE t SET n = 11 WHERE id = 1; DELETE FROM t WHERE id = 2; COMMIT")
+    run(
+        db, "ALTER TABLE t DROP x, ALGORITHM=INSTANT; BEGIN; UPDATE t SET n = 11 WHERE id = 1; DELETE FROM t WHERE id = 2; COMMIT"
+    )
     undo = f"FLASHBACK TRANSACTION '{db.query('SELECT @@last_commit').scalar()}'"
     run(db, "DELETE FROM t; INSERT INTO t VALUES (1, 11)")
     assert "hidden" not in repr(rows(db, f"{undo} DRY RUN"))
@@ -195,10 +202,10 @@ def test_flashback_transaction_ignores_the_dropped_column(db: Database, options:
         db.execute(f"FLASHBACK TRANSACTION '{earlier}'")
 
 
-@pytest.mark.parametrize("later", ["COMMENT 'x'", "FORCE", "ADD y INT NOT NULL, FORCE; ALTER TABLE t DROP y"])
+@pytest.mark.parametrize("later", ["COMMENT 'x'", "FORCE", "ADD y INT NOT NULL, FORCE; ALTER TABLE t DROP y, ALGORITHM=INSTANT"])
 def test_flashback_table_restores_rows_with_other_dropped_columns(db: Database, later: str) -> None:
     fill(db)
-    db.execute("ALTER TABLE t DROP x")
+    db.execute("ALTER TABLE t DROP x, ALGORITHM=INSTANT")
     moment = now(db)
     run(db, f"ALTER TABLE t {later}; DELETE FROM t; INSERT INTO t VALUES (1, 10)")
     assert db.execute(f"FLASHBACK TABLE t TO TIMESTAMP '{moment}'") == 1
@@ -207,19 +214,25 @@ def test_flashback_table_restores_rows_with_other_dropped_columns(db: Database, 
 
 def test_a_proof_names_the_remaining_values(db: Database) -> None:
     fill(db)
-    run(db, "ALTER TABLE t ADD y INT DEFAULT 5, ADD z INT DEFAULT 6; ALTER TABLE t DROP y, DROP x, ADD x INT DEFAULT 7 FIRST")
+    run(
+        db,
+        "ALTER TABLE t ADD y INT DEFAULT 5, ADD z INT DEFAULT 6; ALTER TABLE t DROP y, DROP x, ADD x INT DEFAULT 7 FIRST, ALGORITHM=INSTANT",
+    )
     db.execute("UPDATE t SET n = 11 WHERE id = 1")
+    with pytest.raises(Error, match="would disclose"):
+        db.query(f"CALL fauna.change_proof('{read(db)[-1]['source']['sequence']}')")
+    db.execute("INSERT INTO t (id, n) VALUES (3, 11)")
     [(proof, checkpoint)] = rows(db, f"CALL fauna.change_proof('{read(db)[-1]['source']['sequence']}')")
     assert [(each["name"], each["type"] == "dropped") for each in json.loads(proof)["table"]["columns"]] == [
         ("id", False), ("c2", True), ("n", False), ("c4", True), ("z", False), ("x", False),
     ]  # fmt: skip
-    assert fauna.verify_proof(proof, checkpoint).change.values_after == {"id": 1, "n": 11, "z": 6, "x": 7}
+    assert fauna.verify_proof(proof, checkpoint).change.values_after == {"id": 3, "n": 11, "z": 6, "x": 7}
 
 
 @pytest.mark.parametrize("options", ["", "BROADCAST"])
 def test_rows_move_to_a_new_shard(db: Database, options: str) -> None:
     fill(db, options)
-    run(db, "INSERT INTO t SELECT seq, 'hidden', seq * 10 FROM seq_3_to_200; ALTER TABLE t DROP x")
+    run(db, "INSERT INTO t SELECT seq, 'hidden', seq * 10 FROM seq_3_to_200; ALTER TABLE t DROP x, ALGORITHM=INSTANT")
     db.execute("CALL fauna.shards_add(1)")
     assert node_of(db).mover.wait(60) and node_of(db).mover.progress().state == "done"
     run(db, "INSERT INTO t VALUES (0, 0); UPDATE t SET id = id + 1000, n = n + 10000")
@@ -230,7 +243,8 @@ def test_rows_move_to_a_new_shard(db: Database, options: str) -> None:
 def test_a_partition_is_exchanged_with_a_table(db: Database) -> None:
     fill(db, "PARTITION BY RANGE (id) (PARTITION low VALUES LESS THAN (10), PARTITION high VALUES LESS THAN MAXVALUE)")
     run(
-        db, "CREATE TABLE u (id INT PRIMARY KEY, n INT, y BLOB NOT NULL); INSERT INTO u VALUES (3, 30, 'y'); ALTER TABLE u DROP y"
+        db,
+        "CREATE TABLE u (id INT PRIMARY KEY, n INT, y BLOB NOT NULL); INSERT INTO u VALUES (3, 30, 'y'); ALTER TABLE u DROP y, ALGORITHM=INSTANT",
     )
     assert is_instant(db, "DROP x")
     db.execute("ALTER TABLE t EXCHANGE PARTITION low WITH TABLE u")

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.access.change_stream_privileges import required_for_stream
 from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog.past_columns import decrypt_place, protected_since
 from fauna.catalog.schema import MASK, Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.table_arguments import listed_names, name_parts
@@ -185,7 +186,7 @@ def _seen(session: State, found: row_history.RowHistory) -> Sequence[row_history
     """Return the versions that row policies allow, and the deletions of those versions."""
     visible, seen, before = RowVisibility(session), [], False
     for version in reversed(found.versions):
-        before = before if version.table is None else visible.sees(version.table, version.stored)
+        before = before if version.table is None else visible.sees(version.table, version.stored, version.row_start_us)
         if before:
             seen.append(version)
     return seen[::-1]
@@ -208,8 +209,8 @@ class _HistoryAccess:
         session, now, stored = self._session, self._now, row[column.physical]
         if stored is None:
             return None
-        name = next((each.name for each in now.columns if each.number == column.number), "")
-        if not session.security.may_decrypt(now.schema, now.name, name):
+        is_password = protected_since(table, now).get(column.number) == "PASSWORD"
+        if is_password or not session.security.may_decrypt(*decrypt_place(now, column.number)):
             if not session.variables.values["mask_secrets"]:
                 raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
             return MASK if column.sql_type.kind in CHARS else None

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog.past_columns import decrypt_place, protected_since
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.chain import checkpoint, consistency, proof
 from fauna.chain.checkpoint import Checkpoint
@@ -16,8 +18,7 @@ from fauna.chain.encoding import Change, decode_change, decode_header
 from fauna.chain.source import ChainSource
 from fauna.changes import change_places
 from fauna.changes.change_places import Place
-from fauna.changes.later_secrets import masked_since
-from fauna.errors import error, unsupported
+from fauna.errors import SqlError, error, unsupported
 from fauna.parser.privilege_words import DECRYPT
 from fauna.result import Result
 from fauna.session.privileges.check import must_hold
@@ -92,21 +93,35 @@ def _row_change(made: proof.Proof) -> Change | None:
 
 
 def _must_see_secrets(session: State, made: proof.Proof) -> None:
-    """Require DECRYPT for a row with a hash, or with the plaintext of a column that is secret now: a proof cannot mask them."""
+    """Refuse a change with a value that has since been dropped, hashed or encrypted, and require DECRYPT for one with a hash.
+
+    A proof has the row as it was stored, cannot mask a part of it, and is made to be handed to others."""
     change, past = _row_change(made), session.instance.past
-    if change is None or past is None or session.security.subject().holds_everything:
+    if change is None or past is None:
         return
-    then = past.catalog_at(decode_header(made.header).time_us).table_by_id(int(change.table[1:]))
+    present = session.storage.catalog.table_by_id(int(change.table[1:]))
+    is_whole = present is not None and len(present.columns) == present.next_column - 1
+    if present is not None and is_whole and not any(column.secret for column in present.columns):
+        return
+    time_us = decode_header(made.header).time_us
+    then = None
+    with suppress(SqlError):  # the definitions of that time are not known
+        then = past.catalog_at(time_us).table_by_id(int(change.table[1:]))
     if then is None:
         must_hold(session, [RequiredPrivilege(DECRYPT)])
         return
-    now, may_decrypt = fate_of(session, then, session.storage.catalog).granted, session.security.may_decrypt
-    names = {column.number: column.name for column in now.columns}
-    hashed = [
-        each.name for each in then.columns if each.is_hashed and not may_decrypt(now.schema, now.name, names.get(each.number, ""))
-    ]
-    if hidden := [*hashed, *masked_since(then, now, may_decrypt)]:
-        raise error("COLUMNACCESS_DENIED", DECRYPT, *session.security.account, min(hidden), now.name)
+    now = fate_of(session, then, session.storage.catalog).granted
+    if protected_since(then, now) or then.dropped_columns:
+        blank = {f"c{number}": None for number in protected_since(then, now)} | {
+            c.physical: c.filler for c in then.dropped_columns
+        }
+        names = [layout.columns for layout in past.layouts(then.id) if layout.row_start <= time_us][-1]
+        stored = [pair for row in (change.row_before, change.row_after) for pair in zip(names, row or (), strict=False)]
+        if any(name in blank and value not in (None, blank[name]) for name, value in stored):
+            raise error("PROOF_DISCLOSES", then.name)
+    for column in then.columns:
+        if column.is_hashed and not session.security.may_decrypt(*decrypt_place(now, column.number)):
+            raise error("COLUMNACCESS_DENIED", DECRYPT, *session.security.account, column.name, now.name)
 
 
 def _defining(session: State, place: Place, made: proof.Proof) -> tuple[Place, Place] | None:

@@ -176,7 +176,12 @@ def _keys_of_row(session: State, table: Table, args: Args) -> tuple[set[bytes], 
     numbers = own | doubtful
     if not present <= numbers:
         raise unsupported("fauna.shred of a row that shares its encryption key with other rows; copy the rows to a new table")
-    return numbers, bool(keyless) or not of_other_definition <= numbers
+    if not of_other_definition <= numbers:
+        raise unsupported(
+            "fauna.shred of a row whose earlier versions share their encryption key with other rows; "
+            "first remove the history from before the table's primary key with a retention period"
+        )
+    return numbers, bool(keyless)
 
 
 def _live_rows(session: State, table: Table, key: Sequence[Stored]) -> Iterator[Row]:

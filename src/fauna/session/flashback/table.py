@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import chained
+from fauna.catalog.past_columns import protected_since
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table, is_reserved
 from fauna.catalog.sqlite.columns import ROWID
@@ -36,10 +37,11 @@ from fauna.session.flashback.steps import (
     own_transaction,
     previewed,
 )
-from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.check import hide_values, must_hold
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
 from fauna.session.system_time import named_time
 from fauna.shard.shard import Params, Transaction
+from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import spread_of
 
 if TYPE_CHECKING:
@@ -68,6 +70,8 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     if is_reserved(schema):
         raise error("DBACCESS_DENIED", *session.security.account, schema)
     must_see_all(session, [now], "FLASHBACK")
+    if checks_plaintext(now):
+        hide_values(session)
     past = history_of(session)
     past.catch_up(time_us)
     catalog = past.catalog_at(time_us)
@@ -116,6 +120,10 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
         must_hold(
             session, [RequiredPrivilege(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret]
         )
+        if protected_since(then, last):
+            raise unsupported(
+                f"FLASHBACK TABLE of {now.schema}.{now.name} to values that have since been dropped, hashed or encrypted"
+            )
         if lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns):
             raise unsupported(
                 f"FLASHBACK TABLE of ENCRYPTED columns to a time when {now.schema}.{now.name} was a different "

@@ -19,6 +19,7 @@ from fauna.result import Result
 from fauna.session.audit import hooks
 from fauna.session.flashback.constraints import check_constraints
 from fauna.session.flashback.preview import Difference, encoded
+from fauna.session.flashback.repeated import must_not_be_undone
 from fauna.session.flashback.steps import (
     CHANGES_MAX,
     Undo,
@@ -33,10 +34,11 @@ from fauna.session.flashback.steps import (
     own_transaction,
     previewed,
 )
-from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.check import hide_values, must_hold
 from fauna.session.privileges.row_visibility import must_see_all
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Params, Transaction
+from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import found_place, spread_of
 from fauna.sqltypes import Row, Stored
 
@@ -50,11 +52,14 @@ _SYSTEM_TABLES: Final = frozenset({"auto_increment"})  # counters are not restor
 
 def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     with own_transaction(session, statement.mode) as own:
-        undone = _undone(session, statement.name)
+        time_us, recorded = _undone(session, statement.name)
+        undone = recorded
         changed = list({undo.table.id: undo.table for undo in undone}.values())
         for table in changed:
             must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
         must_see_all(session, changed, "FLASHBACK")
+        if any(map(checks_plaintext, changed)):
+            hide_values(session)
         if session.instance.audit.rules.on:
             hooks.writes(session, changed)
         if session.remote is not None:
@@ -67,6 +72,8 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         conflicts = [undo for undo in distinct if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
+        if not conflicts:
+            must_not_be_undone(session, statement.name, time_us, recorded)
         preview = previewed(statement.mode, _differences(session, own, distinct[::-1]))
         if conflicts:
             return finish(session, 0, preview)
@@ -79,7 +86,10 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         check_constraints(session, own, changed)
         if preview is None and session.remote is None:
             advance_counters(session, own, changed)
-    return finish(session, len(undone), preview)
+    result = finish(session, len(undone), preview)
+    if preview is None:
+        history_of(session).undone.put(time_us, True)
+    return result
 
 
 def _with_current_row_id(transaction: Transaction, undo: Undo) -> Undo:
@@ -189,8 +199,8 @@ def _displaced(session: State, transaction: Transaction, undo: Undo, row: Row) -
     return next(filter(None, found), None)
 
 
-def _undone(session: State, name: str) -> list[Undo]:
-    """Return the rows to restore, newest change first."""
+def _undone(session: State, name: str) -> tuple[int, list[Undo]]:
+    """Return the time of the commit, and the rows to restore, newest change first."""
     past = history_of(session)
     past.catch_up(past.now_us())  # learn the current layouts
     undone: list[Undo] = []
@@ -208,7 +218,7 @@ def _undone(session: State, name: str) -> list[Undo]:
         past.must_be_complete(header.shard, header.time_us)
     for shard in sorted({*headers[0].shards} - {header.shard for header in headers}):  # its part has no block
         past.must_be_complete(shard, headers[0].time_us)
-    return undone[::-1]
+    return max([header.time_us for header in headers]), undone[::-1]
 
 
 def _blocks(shards: Sequence[ChainedShard], name: str, *, has_one_clock: bool = False) -> list[Header]:

@@ -150,8 +150,6 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
         for column in table.columns:
             if column.secret and could_hold(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
                 yield RequiredPrivilege(DECRYPT, *old, (column.name,))
-        if table.dropped_secrets and could_hold(session, RequiredPrivilege(DECRYPT, *new)):  # its history still has them
-            yield RequiredPrivilege(DECRYPT, *old)
 
 
 def drop_table(session: State, statement: ast.DropTable) -> Iterator[RequiredPrivilege]:

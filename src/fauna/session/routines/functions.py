@@ -9,7 +9,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.catalog.schema import Procedure
-from fauna.errors import SqlError, error
+from fauna.errors import SqlError, error, unsupported
 from fauna.parser.ast import call_name
 from fauna.plan.context import current
 from fauna.session.function_calls import pinned_catalog
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 
 # Errors that would name a view's underlying objects: missing columns, tables and routines, and refused access to them.
 _HIDDEN_BY_VIEWS: Final = frozenset({1054, 1142, 1143, 1146, 1305, 1370})
-_WARNED: Final = "warned of a function in a historical query"
 
 
 def _at_once(found: Linked, given: list[Value]) -> Any:
@@ -50,22 +49,22 @@ class _Signature(NamedTuple):
 
     view            the schema, name and definer of the calling view, or None
     in_policy       a row policy makes the call
-    is_anachronism  a historical query makes the call, and the function may have had another result at that time
+    of_history      that policy is applied to history, and the function reads tables: it gets their latest commits
     """
 
     types: tuple[SqlType, ...]
     targets: tuple[Target | None, ...]
     view: tuple[str, ...] | None
     in_policy: bool
-    is_anachronism: bool
+    of_history: bool
 
 
 @lru_cache(maxsize=1024)
 def _signature(text: str) -> _Signature:
-    keys, targets, view, in_policy, is_anachronism = json.loads(text)
+    keys, targets, view, in_policy, of_history = json.loads(text)
     gives_back = any(target is not None for target in targets)
     types = tuple([type_of_key(key) for key in keys])
-    return _Signature(types, tuple(targets) if gives_back else (), view and tuple(view), in_policy, is_anachronism)
+    return _Signature(types, tuple(targets) if gives_back else (), view and tuple(view), in_policy, of_history)
 
 
 def value_of(session: State, schema: str, name: str, label: str, signature: str, values: tuple[Any, ...]) -> Stored:
@@ -75,11 +74,12 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
         return python_functions.value_of(
             session.instance.functions.by_name[call_name(name)], list(zip(call.types, values, strict=True))
         )
-    if call.is_anachronism and _WARNED not in (context := current()).scratch:
-        context.scratch[_WARNED] = True
-        context.warn("FUNCTION_OF_PRESENT")
+    if call.of_history and session.remote is not None and session.transactions.explicit:  # its connections have a snapshot
+        raise unsupported("on a cluster, reading history inside a transaction if a row policy's function reads tables")
     security, before = session.security, session.security.policy_for
+    transactions, read_latest = session.transactions, session.transactions.reads_latest
     try:
+        transactions.reads_latest |= call.of_history
         if call.in_policy:
             security.policy_for = security.principal_of(call.view[2] if call.view is not None else "")
         if call.view is None and not call.in_policy:
@@ -91,7 +91,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
             raise error("VIEW_INVALID", *call.view[:2]) from None
         raise
     finally:
-        security.policy_for = before
+        security.policy_for, transactions.reads_latest = before, read_latest
 
 
 def _stored_value(session: State, schema: str, name: str, label: str, call: _Signature, values: tuple[Any, ...]) -> Stored:

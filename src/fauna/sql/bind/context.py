@@ -14,7 +14,7 @@ from fauna.plan.program_functions import ProgramFunction
 from fauna.sql.bind.locking_parts import LockingParts
 from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.searched_columns import SearchedColumns
-from fauna.sql.bind.times import Times
+from fauna.sql.bind.times import Period, Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
 from fauna.sql.functions.settings import DEFAULT_SETTINGS, FunctionSettings
 from fauna.sqltypes import DEFAULT_COLLATION, ResultColumn, SqlType, Stored
@@ -83,11 +83,13 @@ class RowPolicies:
     subject   the current user, or the definer inside a view; None sees all rows
     applying  ids of the tables whose row policies are being bound
     locked    this is the text of a view that a locking read names
+    latest    while policies are applied to history, the period that their subqueries read
     """
 
     subject: Subject | None = None
     applying: tuple[int, ...] = ()
     locked: bool = False
+    latest: Period | None = None
 
 
 @dataclass(frozen=True, slots=True)

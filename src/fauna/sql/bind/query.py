@@ -66,10 +66,11 @@ from fauna.sql.bind.operators import compare
 from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
+from fauna.sql.bind.past_policies import visible_version
 from fauna.sql.bind.quotients import as_stored_item, before_rounding, item_quotient, keeps_digits, read_column, with_hidden_digits
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive, own_ctes
 from fauna.sql.bind.required_privileges import INFORMATION_SCHEMA
-from fauna.sql.bind.row_policies import CHANGES, LOCKING_READ, allowed, as_now, has_hidden_rows, reject_if_policies_apply
+from fauna.sql.bind.row_policies import CHANGES, LOCKING_READ, allowed, has_hidden_rows, reject_if_policies_apply
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.secrets.conditions import view_on_authority
 from fauna.sql.bind.security import VIEW_DEPTH_MAX, in_view, past_of_table, past_of_view
@@ -626,11 +627,10 @@ class QueryBinder:
     def _table(self, table: Table, name: str, scope: Scope, period: Period | None, partitions: tuple[str, ...]) -> Source:
         alias = self.context.new_alias()
         self.context.needed.secrets.update([(table.schema, table.name, c.name) for c in table.columns if c.secret])
-        past, now, schema = None, table, table.schema
+        past, fate, schema = None, None, table.schema
         if period is not None:
             fate = past_of_table(self.context, table, alias, period)
-            now = fate.table
-            table, past = past_table(self.context, table, period, fate.granted)
+            table, past = past_table(self.context, table, period, fate)
         columns: list[tuple[str, Typed]] = [
             (c.name, ColumnRef(c.sql_type, c.nullable, alias, c.physical, c.name, name, table, c)) for c in table.columns
         ]
@@ -639,11 +639,12 @@ class QueryBinder:
         self.context.tables[alias] = table, name
         if partitions:
             scope.allowed.append(Allowed(alias, in_partitions(self.context, table, name, columns, partitions)))
-        home, known = (table, columns) if past is None else as_now(self.context, now, columns)
-        for command in scope.commands if home.row_security.enabled else ():
-            condition = allowed(self.context, home, known, command, subqueries)
-            if condition is not None:
-                scope.allowed.append(Allowed(alias, condition))
+        if fate is None:
+            commands = scope.commands if table.row_security.enabled else ()
+            conditions = [allowed(self.context, table, columns, command, subqueries) for command in commands]
+        else:
+            conditions = [visible_version(self.context, fate, table, columns, subqueries)]
+        scope.allowed += [Allowed(alias, condition) for condition in conditions if condition is not None]
         return TableSource(table, alias, name, past, partitions)
 
     def _view(self, view: View, ref: ast.NamedTable, scope: Scope, period: Period | None) -> Source:

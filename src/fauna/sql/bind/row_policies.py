@@ -78,9 +78,13 @@ def may_differ(context: BindContext, table: Table, set_: set[str], *, seen: bool
     if any(policy.check not in ("", policy.using) for policy in found):
         return True
     found += _that_hold(context, table, "SELECT") or () if seen else ()
-    names = {node.parts[-1].lower() for p in found for node in walk(_parsed(context, p.using)) if isinstance(node, ast.Name)}
     generated = {column.name.lower() for column in table.columns if column.generated}
-    return not names.isdisjoint(set_ | generated)
+    return not names_read(context, found).isdisjoint(set_ | generated)
+
+
+def names_read(context: BindContext, policies: Iterable[Policy]) -> set[str]:
+    """Return the lower-case column names in the USING conditions."""
+    return {node.parts[-1].lower() for p in policies for node in walk(_parsed(context, p.using)) if isinstance(node, ast.Name)}
 
 
 def _parsed(context: BindContext, text: str) -> ast.Expr:

@@ -50,7 +50,7 @@ def in_policy(context: BindContext, table: Table) -> BindContext:
     return replace(
         context, scope=scope, slots=SlotTypes(), notes=[], catalog=context.catalog.without_temporaries(),
         policies=replace(context.policies, applying=(*context.policies.applying, table.id)),
-        needed=context.needed.apart(), times=replace(context.times, period=None, of_session=False),
+        needed=context.needed.apart(), times=replace(context.times, period=context.policies.latest, of_session=False),
     )  # fmt: skip
 
 
@@ -72,8 +72,6 @@ def past_of_table(context: BindContext, then: Table, alias: str, period: Period)
     if fate.level or is_renamed and needed is not period.asker:  # a view does not pass on a table that it no longer reads
         period.asker.tables[required_for_history(fate)] = None
     needed.past[alias] = {column.number: column.name for column in now.columns}
-    hidden = {column.number for column in (*then.columns, *now.columns) if column.secret}
-    needed.secrets.update([(now.schema, now.name, column.name) for column in now.columns if column.number in hidden])
     return fate
 
 

@@ -50,8 +50,10 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     args = (_gathered if is_aggregate(function) else _arguments)(binder, node, function.parameters)
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
-    is_anachronism = _misses_period(context, function)
-    called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets, is_anachronism)
+    if _misses_period(context, function):
+        raise error("FUNCTION_OF_PRESENT", function.schema, function.name)
+    of_history = context.policies.latest is not None and reads_tables(context.catalog, function)
+    called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets, of_history)
     called = replace(called, name=VARYING_CALL) if is_varying(context.catalog, function) else called
     word = function.returns.text.lower() if function.returns is not None else ""
     return in_form(as_declared(called, word), word) if word in TEXTUAL else in_session_zone(context, called)
@@ -60,7 +62,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
 def _misses_period(context: BindContext, function: Procedure) -> bool:
     """Tell whether a call in a historical view or derived table may have another result than it had at that time."""
     period = context.times.period
-    if period is None or context.times.of_session:
+    if period is None or context.times.of_session or period is context.policies.latest:
         return False
     return reads_tables(context.catalog, function) or has_changed_since(period.catalog, context.catalog, function)
 
@@ -126,13 +128,11 @@ def _called(
     returns: SqlType,
     args: _Arguments,
     targets: Sequence[Target | None] = (),
-    is_anachronism: bool = False,
+    of_history: bool = False,
 ) -> Op:
-    """Build the call.  schema: "" for a function of the embedding program.  is_anachronism: see `_misses_period`."""
+    """Build the call.  schema: "" for a function of the embedding program."""
     in_policy = bool(binder.context.policies.applying)
-    signature = json.dumps(
-        [[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy, is_anachronism]
-    )
+    signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy, of_history])
     operation = CallbackFunction("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
     return Op(returns, True, name, args.operands, operation, deterministic=False)
 

@@ -6,9 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
-from fauna.catalog.lineage import continues
+from fauna.catalog.lineage import Fate, continues, present_table
+from fauna.catalog.past_columns import Protection, decrypt_place, protected_since
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.sqlite.columns import ROWID
@@ -27,18 +28,19 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.extracted import is_json_typed
 from fauna.sql.bind.generated_columns import bind_row, generated_value
-from fauna.sql.bind.later_types import in_later_type
+from fauna.sql.bind.later_types import EXACT, exactly, in_later_type
 from fauna.sql.bind.required_privileges import PSEUDO_NUMBER
 from fauna.sql.bind.scope import Scope
-from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.times import PastReader, Period, PeriodKind
 from fauna.sqltypes import BIGINT_TYPE, CHARS, TEMPORAL, Kind, SqlType, datetime_type
 
-IDS_MAX: Final = 64
+IDS_MAX: Final = 1000
 """The maximum number of earlier ids of a table that are followed."""
 
 _KNOWN_NUMBER: Final = 1 << 41  # beyond the pseudo-columns
 _SHOWN: Final = "SHOWN"
+_OF_VERSION: Final = tuple([Column("", (1 << 42) + i, BIGINT_TYPE, nullable=False, invisible=True) for i in range(3)])
+"""The hidden columns for row policies: a version's start and end in microseconds, and its row id."""
 _TEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation="utf8mb4_bin")
 
 
@@ -69,6 +71,12 @@ def session_period(context: BindContext) -> Period:
         raise unsupported("system_versioning_asof")
     value = SessionValue(datetime_type(6), False, "as_of")
     return _as_of(context, past, Moment("POINT", "UTC", value_of(value)))
+
+
+def latest_period(context: BindContext) -> Period:
+    """Bind the time of the latest commit."""
+    assert context.times.past is not None
+    return _as_of(context, context.times.past, Moment("LATEST", "UTC"))
 
 
 def _as_of(context: BindContext, past: PastReader, moment: Moment) -> Period:
@@ -112,11 +120,14 @@ def _moment(context: BindContext, expr: ast.Expr, kind: MomentKind, bind_query: 
 # ── the rows ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def past_table(context: BindContext, table: Table, period: Period, now: Table) -> tuple[Table, PastRows]:
+def past_table(
+    context: BindContext, table: Table, period: Period, fate: Fate, *, for_policies: bool = False
+) -> tuple[Table, PastRows]:
     """Return a table of the period's catalog, with its pseudo-columns, and where its rows are.
 
-    now: its latest definition, whose masks apply.  The result has that one's name, by which privileges are looked up."""
-    past = context.times.past
+    The result has the name of its latest definition, by which privileges are looked up, and that one's masks.
+    for_policies: only row policies read it, so it need not be exact."""
+    past, now = context.times.past, fate.granted
     assert past is not None
     at_once = period.kind == "AS OF"
     pseudo = [
@@ -124,28 +135,39 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
         for i, name in enumerate((ROW_START, ROW_END))
         if table.column(name) is None
     ]
+    lineage = with_earlier_ids(past, table, period)
     if at_once:
         _note_read(context, past, table, period)
-    encrypted = {each.number for known in _with_earlier_ids(past, table, period) for each in known.columns if each.is_encrypted}
-    context.needed.secrets.update([(now.schema, now.name, column.name) for column in now.columns if column.number in encrypted])
-    special = _masked_now(now) | encrypted
-    if not at_once and now.row_security.enabled:
-        special |= _younger_than_rows(past, table, period)
-    asked = context.policies.subject is not None and not context.policies.subject.holds_everything
-    known = [_known(column) for column in table.columns if asked and column.number in special]
-    versions = tuple(_versions(context, table, now, period, pseudo, known))
+    elif not for_policies:
+        _note_range(context, past, lineage, period)
+    protected = {number for known in lineage.tables for number in protected_since(known, now)}
+    protected |= {each.number for known in lineage.tables for each in known.columns if each.secret}
+    protected &= {column.number for column in table.columns}
+    context.needed.secrets.update([decrypt_place(now, number) for number in protected])
+    hidden: list[Column] = []
+    if context.policies.subject is not None and not context.policies.subject.holds_everything:
+        special = protected - _hashed(now)
+        if not at_once:
+            special |= _younger_than_rows(past, lineage.tables) | {each.number for each in table.columns if each.type_changes}
+        hidden = [*[_known(column) for column in table.columns if column.number in special], *_OF_VERSION]
+    versions = tuple(_versions(context, lineage.tables, now, period, pseudo, hidden))
     # A range may have several versions of a row, so no key is unique.  Row versions have indexes only for unique keys.
     indexes = tuple([index for index in table.indexes if index.unique]) if at_once else ()
     indexes += tuple([replace(index, physical="") for index in table.indexes if index.kind == "FULLTEXT"])
     # What was encrypted is decrypted where versions are read: see `_values`.
     plain = [replace(column, secret="") if column.is_encrypted else column for column in table.columns]
-    plain = [replace(column, nullable=True) if column.type_changes and not at_once else column for column in plain]
+    plain = [replace(each, nullable=True) if (each.type_changes or each.default_expr) and not at_once else each for each in plain]
     # A column that is HASHED now is also masked in its history, where its passwords were plaintext.
     hashed = _hashed(now) & _texts(table)
     plain = [replace(column, secret="HASHED") if column.number in hashed else column for column in plain]
-    seen = replace(table, schema=now.schema, name=now.name, columns=(*plain, *pseudo, *known), indexes=indexes)
-    seen = _without_keys_on(seen, _masked_now(now) | _hashed(now))
+    seen = replace(table, schema=now.schema, name=now.name, columns=(*plain, *pseudo, *hidden), indexes=indexes)
+    seen = _without_keys_on(seen, protected)
     return seen, PastRows(period.kind, period.times, versions, period.catalog.slots if at_once else None)
+
+
+def version_columns(columns: Sequence[tuple[str, Typed]]) -> list[Typed]:
+    """Return a version's start and end in microseconds, and its row id.  columns: all columns of a `past_table`."""
+    return [node for _, node in columns if isinstance(node, ColumnRef) and node.column in _OF_VERSION]
 
 
 def _without_keys_on(table: Table, masked: set[int]) -> Table:
@@ -153,10 +175,6 @@ def _without_keys_on(table: Table, masked: set[int]) -> Table:
     names = {column.name.lower() for column in table.columns if column.number in masked}
     indexes = [index for index in table.indexes if names.isdisjoint(part.column.lower() for part in index.parts)]
     return replace(table, indexes=tuple(indexes))
-
-
-def _masked_now(now: Table) -> set[int]:
-    return {column.number for column in now.columns if column.is_encrypted} | {*now.dropped_secrets}
 
 
 def _hashed(table: Table) -> set[int]:
@@ -167,10 +185,10 @@ def _texts(table: Table) -> set[int]:
     return {column.number for column in table.columns if column.sql_type.kind in CHARS}
 
 
-def _younger_than_rows(past: PastReader, table: Table, period: Period) -> set[int]:
+def _younger_than_rows(past: PastReader, lineage: Sequence[Table]) -> set[int]:
     """Return the numbers of the columns that some versions lack."""
-    held = [_numbers_in(known, layout) for known in _with_earlier_ids(past, table, period) for layout in past.layouts(known.id)]
-    ordinary = [column for column in table.columns if not column.generated or column.stored]
+    held = [_numbers_in(known, layout) for known in lineage for layout in past.layouts(known.id)]
+    ordinary = [column for column in lineage[0].columns if not column.generated or column.stored]
     return {column.number for column in ordinary if any(column.number not in numbers for numbers in held)}
 
 
@@ -201,24 +219,21 @@ def _note_read(context: BindContext, past: PastReader, table: Table, period: Per
         context.times.moments[period.last] = replace(moment, tables=(*moment.tables, table.id))
 
 
-def _note_range(context: BindContext, past: PastReader, lineage: Sequence[Table], period: Period) -> None:
-    """Record the tables whose gaps each run of the plan must warn of."""
+def _note_range(context: BindContext, past: PastReader, lineage: Lineage, period: Period) -> None:
+    """Check that the range lacks no versions of the table, and record the check for later runs of the plan."""
     moment = context.times.moments[period.last]
-    context.times.moments[period.last] = replace(moment, ranged=(*moment.ranged, *[each.id for each in lineage]))
+    ranged = (*moment.ranged, *[each.id for each in lineage.tables])
+    context.times.moments[period.last] = replace(moment, ranged=ranged, earliest=max(moment.earliest, lineage.earliest))
     past.note_ranges(context.times.moments)
 
 
 def _versions(
-    context: BindContext, table: Table, now: Table, period: Period, pseudo: list[Column], to_policies: list[Column]
+    context: BindContext, lineage: Sequence[Table], now: Table, period: Period, pseudo: list[Column], to_policies: list[Column]
 ) -> Iterator[PastVersions]:
-    past = context.times.past
+    past, table = context.times.past, lineage[0]
     assert past is not None
     times = [(column, _time_of(column)) for column in pseudo]
-    lineage = list(_with_earlier_ids(past, table, period))
-    added: dict[int, Column] = {}
-    if period.kind != "AS OF":
-        added = _columns_as_added(past, lineage, period)
-        _note_range(context, past, lineage, period)
+    added = {} if period.kind == "AS OF" else _columns_as_added(past, lineage, period)
     for known in lineage:
         for layout in _layouts_in(past.layouts(known.id), period):
             values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout, added)
@@ -228,6 +243,8 @@ def _versions(
                 column.number + _KNOWN_NUMBER: _unmasked(node)
                 for column, node in values if period.kind == "AS OF" or column.generated or column.number in held
             }  # fmt: skip
+            for column, name in zip(_OF_VERSION, (ROW_START, ROW_END, rowid), strict=True):
+                by_number[column.number] = ColumnRef(BIGINT_TYPE, False, "", name, name)
             policy_values = [
                 (column, by_number.get(column.number) or Const(column.sql_type, True, None)) for column in to_policies
             ]
@@ -255,10 +272,10 @@ def _layouts_in(layouts: Sequence[Layout], period: Period) -> list[Layout]:
 
 
 def _unmasked(node: Typed) -> Typed:
-    """Return an expression with its columns unmasked, for a row policy."""
+    """Return an expression with its columns unmasked, and NULL for a value that does not convert, for a row policy."""
     if isinstance(node, Op):
         args = tuple([_unmasked(each) for each in node.args])
-        return args[0] if node.name == _SHOWN else replace(node, args=args)
+        return args[0] if node.name in (_SHOWN, EXACT) else replace(node, args=args)
     return replace(node, unmasked=True) if isinstance(node, ColumnRef) else node
 
 
@@ -267,28 +284,34 @@ def _time_of(column: Column) -> Typed:
     return Op(column.sql_type, False, "TIME", (ColumnRef(BIGINT_TYPE, False, "", column.name, column.name),), TimeOf())
 
 
-def _with_earlier_ids(past: PastReader, table: Table, period: Period) -> Iterator[Table]:
-    """Yield the table and, for a range, its predecessor before each ALTER that copied it, newest first."""
-    yield table
-    if period.kind == "AS OF":
-        return
-    known = table
-    for _ in range(IDS_MAX):
-        layouts = past.layouts(known.id)
-        before = _table_before(past, known, layouts[0].row_start) if layouts else None
-        if before is None or placement_of(before).kind != placement_of(table).kind:
-            return
-        yield before
-        known = before
+class Lineage(NamedTuple):
+    """A table under each of its ids, newest first.  earliest: the time before which it has further versions, or 0."""
+
+    tables: list[Table]
+    earliest: int = 0
+
+
+def with_earlier_ids(past: PastReader, table: Table, period: Period) -> Lineage:
+    """Return the table and, for a range, its predecessor before each statement that gave it a new id."""
+    tables = [table]
+    while period.kind != "AS OF" and (layouts := past.layouts(tables[-1].id)):
+        before = _table_before(past, tables[-1], layouts[0].row_start)
+        if before is None:
+            break
+        is_elsewhere = period.catalog.slots.shards > 1 and placement_of(before).kind != placement_of(table).kind
+        if is_elsewhere or len(tables) > IDS_MAX:
+            return Lineage(tables, layouts[0].row_start)
+        tables.append(before)
+    return Lineage(tables)
 
 
 def _table_before(past: PastReader, table: Table, start: int) -> Table | None:
     """Return what the table was just before it got its id, at `start`."""
     try:
-        first = past.catalog_at(start).table_by_id(table.id) or table
-        relation = past.catalog_at(start - 1).relation(first.schema, first.name)
+        first, catalog = past.catalog_at(start).table_by_id(table.id) or table, past.catalog_at(start - 1)
     except SqlError:  # before the first block
         return None
+    relation = (present_table(catalog, first) if first.origin else None) or catalog.relation(first.schema, first.name)
     return relation if isinstance(relation, Table) and relation.id != table.id and continues(relation, first) else None
 
 
@@ -301,36 +324,48 @@ def _values(
     added: see `_columns_as_added`
     """
     numbers = {column.number: column for column in known.columns}
-    names = {column.number: column.name for column in now.columns}
-    # `hashed.carried` knows a HASHED column only by the name that it had.
-    secret = _masked_now(now) | {each.number for each in table.columns if each.is_hashed and names.get(each.number) != each.name}
-    secret |= _hashed(now) - _texts(table)
+    protected, today = protected_since(known, now), {column.number for column in now.columns}
 
-    def value(secret: set[int], column: Column, scope: Scope) -> Typed:
-        was, name = numbers.get(column.number), names.get(column.number, "")  # no grant names a dropped column
+    def value(is_input: bool, column: Column, scope: Scope) -> Typed:
+        was, place = numbers.get(column.number), decrypt_place(now, column.number)
+        protection = protected.get(column.number) or (None if column.number in today else "DROPPED")
         if column.generated and not column.stored:
-            return generated_value(context, table, column, scope)
+            return _masked(generated_value(context, table, column, scope), protection, place)
         if was is None or was.physical not in layout.columns:
             first = added.get(column.number, column)
             if first.secret or column.secret or first == column:
                 return _value_before_added(column)
             return in_later_type(_value_before_added(first), column, first)
-        ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
+        ref = ColumnRef(was.sql_type, True, "", was.physical, place[2], table.name, known, replace(was, name=place[2]))
         node = in_later_type(ref, column)
-        if isinstance(node, Op) and (now.row_security.enabled or column.number in secret):  # a warning would quote the value
-            node = without_warnings(node)
-        if column.number in secret and not was.is_encrypted:  # it was plain then
-            place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
-            node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))
-        return node
+        if isinstance(node, Op):
+            node = exactly(context, node, ref, column)
+        if protection == "PASSWORD" and column.number in _hashed(now) & _texts(table) and not is_input:
+            return node  # `bind.hashed` shows only hashes, and hashes the password if it is copied
+        if was.is_hashed and column.name != place[2]:  # `hashed.carried` knows a HASHED column only by the name that it had
+            protection = protection or "ENCRYPTED"
+        return _masked(node, protection, place)
 
-    read = computed = bind_row(table, partial(value, secret))
-    if hashed_later := _hashed(now) - _hashed(known) - secret:  # a VIRTUAL column must not be computed from the old passwords
-        computed = bind_row(table, partial(value, secret | hashed_later))
+    read = computed = bind_row(table, partial(value, False))
+    if "PASSWORD" in protected.values():  # a VIRTUAL column must not be computed from the old passwords
+        computed = bind_row(table, partial(value, True))
     return [(each, (computed if each.generated else read)[place][1]) for place, each in enumerate(table.columns)]
 
 
+def _masked(node: Typed, protection: Protection | None, place: tuple[str, str, str]) -> Typed:
+    """Return a past value as a reader gets it.  place: see `decrypt_place`."""
+    if protection is None:
+        return node
+    is_text = int(node.type.kind in CHARS)
+    shown = (
+        CallbackFunction("never_shown", (is_text,)) if protection == "PASSWORD" else CallbackFunction("shown_", (is_text, *place))
+    )
+    return Op(node.type, True, _SHOWN, (node,), shown)
+
+
 def _value_before_added(column: Column) -> Const:
-    """Return the value of a column in rows written before ALTER TABLE added it."""
-    known = column.has_default and not column.default_expr or column.nullable
-    return Const(column.sql_type, column.nullable, column.default if known else implicit_default(column))
+    """Return the value of a column in rows written before ALTER TABLE added it; NULL if an expression gave each row its own."""
+    if column.default_expr:
+        return Const(column.sql_type, True, None)
+    is_declared = column.has_default or column.nullable
+    return Const(column.sql_type, column.nullable, column.default if is_declared else implicit_default(column))

@@ -38,12 +38,16 @@ class PastReader(Protocol):
         """Tell whether the database that had this name at that time is gone."""
         ...
 
+    def secured_since(self, lineage: Sequence[Table]) -> int:
+        """Return the time at which the table that had these ids first had its row policies enabled."""
+        ...
+
     def check_kept(self, table_id: int, us: int) -> None:
         """Raise error 1525 if the table's history at that time is no longer retained."""
         ...
 
     def note_ranges(self, moments: Sequence[Moment]) -> None:
-        """Register the tables that these moments read over a range."""
+        """Register the tables that these moments read over a range; raise error 1525 if it would lack versions."""
         ...
 
 

@@ -65,9 +65,13 @@ def _shown_hash(value: Any, database: str, table: str, column: str) -> Any:
     # A row version from before the column became HASHED holds the password itself, which nobody sees.
     if value is None or (not value or is_hash(value)) and session.may_decrypt(database, table, column):
         return value
-    if not session.may_mask():
+    return _never_shown(value, 1)
+
+
+def _never_shown(value: Any, is_text: int) -> Any:
+    if value is not None and not current().session.may_mask():
         raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
-    return MASK
+    return MASK if is_text and value is not None else None
 
 
 def _is_hash_of(stored: Any, value: Any, safe: int, column: str, advice: str) -> Any:
@@ -100,6 +104,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int], ...] = (
     ("marked_hash", _marked_hash, 1),
     ("marked_if_hash", _marked_if_hash, 1),
     ("masked_hash", _masked_hash, 1),
+    ("never_shown", _never_shown, 2),
     ("shown_hash", _shown_hash, 4),
     ("is_hash_of", _is_hash_of, 5),
     ("is_no_hash_of", _is_no_hash_of, 4),

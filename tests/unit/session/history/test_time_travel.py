@@ -243,7 +243,7 @@ def test_past_with_present(past: Past) -> None:
     ) == [(10, 11)]
 
 
-def test_a_function_that_cannot_follow_the_time_causes_a_warning(past: Past) -> None:
+def test_a_function_that_cannot_follow_the_time_is_refused(past: Past) -> None:
     functions = {"pure": "1", "changed": "1", "caller": "changed()", "lookup": "(SELECT MAX(n) FROM item)"}
     for name, body in functions.items():
         past.ask(f"CREATE FUNCTION {name}() RETURNS INT RETURN {body}", f"CREATE VIEW of_{name} AS SELECT {name}() f FROM item")
@@ -251,7 +251,8 @@ def test_a_function_that_cannot_follow_the_time_causes_a_warning(past: Past) -> 
     past.until("15:00:00", "CREATE OR REPLACE FUNCTION changed() RETURNS INT RETURN 2")
     for name in functions:
         for source in (f"of_{name} {at('14:30:00')}", f"(SELECT {name}() f FROM item) {at('14:30:00')} d"):
-            assert [row[1] for row in past.ask(f"SELECT f FROM {source}", "SHOW WARNINGS")] == [1525] * (name != "pure"), source
+            text = f"SELECT f FROM {source}"
+            assert past.ask(text) if name == "pure" else past.error(text) == 1525, source
         assert not past.ask(f"SELECT f FROM of_{name}", "SHOW WARNINGS")
 
 

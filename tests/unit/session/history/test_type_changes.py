@@ -1,10 +1,11 @@
-"""The old versions of an unchanged row equal the row itself after any series of type changes, also for row policies."""
+"""The old versions of an unchanged row equal the row itself after any series of type changes, or reading them fails."""
 
 from contextlib import closing
 from random import Random
 
 import pytest
 
+from fauna.errors import SqlError
 from tests.extent import extent
 from tests.unit.session.security.stories import Story
 
@@ -39,8 +40,11 @@ def test_old_versions_follow_each_conversion(tmp_path, seed):
             for target in random.choices(types, k=3):
                 story.tell(f"SET time_zone = '{random.choice(['+00:00', '+05:00', 'Europe/Berlin'])}'")
                 done += [target] * (story.answer("root", f"ALTER TABLE t MODIFY v {target}") == [])
-                past, present = (set(story.rows("root", f"SELECT * FROM t {when}")) for when in ("FOR SYSTEM_TIME ALL", ""))
-                assert past == present, done
+                past = story.answer("root", "SELECT * FROM t FOR SYSTEM_TIME ALL")
+                if isinstance(past, SqlError):  # the ALTER has changed a value
+                    assert past.errno == 1525 and len(set(done)) > 1, done
+                else:
+                    assert set(past) == set(story.rows("root", "SELECT * FROM t")), done
             story.tell("""
                 CREATE OR REPLACE TABLE allowed SELECT v FROM t WHERE id = 1
                 CREATE POLICY p ON t USING (v IN (SELECT v FROM allowed))
@@ -68,11 +72,19 @@ def test_old_versions_follow_each_conversion(tmp_path, seed):
         ("BIGINT UNSIGNED", "~0", "BIGINT", None),
         ("ENUM('a','b')", "'b'", "ENUM('a')", None),
         ("DOUBLE", "-12345", "DOUBLE(3,1) UNSIGNED", -12345),
-        ("VARBINARY(9)", "x'61ff'", "VARCHAR(2)", "a?"),
+        ("VARBINARY(9)", "x'61ff'", "VARCHAR(2)", None),
+        ("DECIMAL(5,2)", "9.5", "INT", None),
+        ("DATETIME", "'2020-01-01 10:00'", "DATE", None),
+        ("VARCHAR(9) CHARSET latin1", "'é'", "TEXT CHARSET utf16", "é"),
+        ("ENUM('a','b')", "'b'", "ENUM('b','c')", 1),
+        ("ENUM('a','b')", "'b'", "VARCHAR(9)", "b"),
+        ("DECIMAL(5,2)", "9.5", "DOUBLE", 9.5),
+        ("FLOAT", "9.5", "VARCHAR(9)", "9.5"),
+        ("DATE", "'2020-01-01'", "DATETIME", "2020-01-01 00:00:00"),
         ("DATETIME", "'1900-01-01'", "TIMESTAMP NULL", "1900-01-01 00:00:00"),
     ],
 )
-def test_an_old_value_that_the_later_type_refuses_stays_readable(tmp_path, before, old, after, shown):
+def test_an_old_value_is_exact_or_an_error(tmp_path, before, old, after, shown):
     story = Story(tmp_path / "data", 1)
     with closing(story.instance):
         story.tell(f"""
@@ -80,7 +92,7 @@ def test_an_old_value_that_the_later_type_refuses_stays_readable(tmp_path, befor
             INSERT INTO t VALUES (1, {old})
             DELETE FROM t
             SET STATEMENT time_zone = '+05:00' FOR ALTER TABLE t MODIFY v {after}
-            SELECT v FROM t FOR SYSTEM_TIME ALL => [({shown!r},)]
+            SELECT v FROM t FOR SYSTEM_TIME ALL => {1525 if shown is None else [(shown,)]}
         """)
 
 
@@ -104,7 +116,7 @@ def test_a_value_that_no_longer_fits_does_not_pass_a_policy(tmp_path, before, hi
             ann: SELECT DISTINCT id FROM t FOR SYSTEM_TIME ALL => [(1,)]
             ann: SHOW WARNINGS => []
             ann: CALL fauna.history('t', 2) => 1032
-            SELECT id FROM t FOR SYSTEM_TIME ALL WHERE v IS NULL => [(2,)]
+            SELECT id FROM t FOR SYSTEM_TIME ALL WHERE v IS NULL => 1525
         """)
 
 

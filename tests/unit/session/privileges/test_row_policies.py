@@ -237,9 +237,7 @@ def test_change_streams_and_histories(as_: As) -> None:
     run_on(root, "UPDATE notes SET owner = 'ann' WHERE id = 3")
     run_on(root, "UPDATE notes SET owner = 'bob' WHERE id = 1")
     run_on(root, "DELETE FROM notes WHERE id IN (2, 4)")
-    created = [("c", None, 1), ("c", None, 2)]
-    assert events(ann)[:2] == created or sorted(events(ann)[:2], key=str) == created
-    assert events(ann)[2:] == [("c", None, 3), ("d", 1, None), ("d", 2, None)]
+    assert events(ann) == [("c", None, 2), ("c", None, 3), ("d", 1, None), ("d", 2, None)]  # row 1 is bob's now
     assert events(eve) == []
     run_on(root, "GRANT SELECT ON fauna.* TO ann")
     assert len(events(root)) == 9

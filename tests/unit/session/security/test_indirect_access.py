@@ -46,7 +46,7 @@ def test_the_table_of_changes_masks_a_column_that_was_plain(story, secret):
         ALTER TABLE c MODIFY p VARCHAR(200) {secret}
         GRANT SELECT ON fauna.changes TO u
         u: SELECT JSON_VALUE(`after`, '$.p') FROM fauna.changes WHERE `table` = 'c' AND op = 'c' LIMIT 1 => [('<secret>',)]
-        SELECT JSON_VALUE(`after`, '$.p') FROM fauna.changes WHERE `table` = 'c' AND op = 'c' LIMIT 1 => [('pw1',)]
+        SELECT JSON_VALUE(`after`, '$.p') FROM fauna.changes WHERE `table` = 'c' AND op = 'c' LIMIT 1 => [('<secret>',)]
     """)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from random import Random
 
 import pytest
 
@@ -196,7 +197,7 @@ def test_a_policy_finds_null_in_a_younger_column(story: Story) -> None:
     """)
 
 
-def test_a_dropped_secret_column_stays_masked(story: Story) -> None:
+def test_a_dropped_column_is_masked(story: Story) -> None:
     story.tell("""
         CREATE TABLE t (id INT PRIMARY KEY, pw VARCHAR(128), card VARCHAR(9), note VARCHAR(9))
         INSERT INTO t VALUES (1, 'hunter2', '4242', 'plain')
@@ -207,11 +208,11 @@ def test_a_dropped_secret_column_stays_masked(story: Story) -> None:
         ALTER TABLE t MODIFY pw VARCHAR(128) HASHED, MODIFY card VARCHAR(9) ENCRYPTED
         ALTER TABLE t DROP pw, DROP note
         ALTER TABLE t DROP card, FORCE
-        u: SELECT * FROM d.t FOR SYSTEM_TIME AS OF '{moment}' => [(1, '<secret>', '<secret>', 'plain')]
-        SELECT * FROM t FOR SYSTEM_TIME AS OF '{moment}' => [(1, 'hunter2', '4242', 'plain')]
+        u: SELECT * FROM d.t FOR SYSTEM_TIME AS OF '{moment}' => [(1, '<secret>', '<secret>', '<secret>')]
+        SELECT * FROM t FOR SYSTEM_TIME AS OF '{moment}' => [(1, '<secret>', '<secret>', 'plain')]
     """)
     told = repr((changed_rows(story, "u", "d.t"), story.rows("u", "CALL fauna.history('d.t', 1)")))
-    assert "plain" in told and "hunter2" not in told and "'4242'" not in told
+    assert "plain" not in told and "hunter2" not in told and "'4242'" not in told
 
 
 def test_an_idle_xa_transaction_does_not_tell_that_a_hidden_row_exists(story: Story) -> None:
@@ -304,9 +305,11 @@ def test_decrypt_on_a_reused_name_does_not_cover_the_past(story: Story) -> None:
         u: SELECT e, h FROM d.t {then} => [('<secret>', '<secret>')]
         u: SELECT e, h FROM d.r {then} => [('<secret>', '<secret>')]
         GRANT DECRYPT ON d.t TO u
-        u: SELECT e FROM d.t {then} => [('old',)]
         GRANT DECRYPT ON d.* TO u
         u: SELECT e FROM d.r {then} => [('old',)]
+        u: SELECT e FROM d.t {then} => [('<secret>',)]
+        GRANT DECRYPT ON *.* TO u
+        u: SELECT e FROM d.t {then} => [('old',)]
     """)
 
 
@@ -366,10 +369,121 @@ def test_a_proof_of_a_secret_needs_decrypt(story: Story) -> None:
     """)
     inserts = story.rows("root", "SELECT position, `table` FROM fauna.changes WHERE `database` = 'd' AND op = 'c'")
     assert len(inserts) == 4
-    for position, table in inserts:
-        story.tell(f"u: CALL fauna.change_proof('{position}'){' => 1143' if table == 't' else ''}")
-    story.tell("GRANT DECRYPT ON d.* TO u")
-    story.tell("\n".join(f"u: CALL fauna.change_proof('{position}')" for position, _ in inserts))
+    for name, refusals in (("u", [1143, None, 1143, None]), ("root", [1143, None, None, None])):
+        answers = [story.answer(name, f"CALL fauna.change_proof('{position}')") for position, _ in inserts]
+        assert [getattr(each, "errno", None) for each in answers] == refusals
+
+
+def test_no_reader_of_history_returns_a_protected_value(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, pw VARCHAR(128), loud VARCHAR(128) AS (UPPER(pw)) STORED, ssn VARCHAR(9), n INT)
+        INSERT INTO t (id, pw, ssn, n) VALUES (1, 'hunter', 'gone', 0)
+        SET @t = NOW(6)
+        ann: SET @t = NOW(6)
+        ALTER TABLE t DROP loud, DROP ssn
+        ALTER TABLE t MODIFY pw VARCHAR(128) HASHED
+        ann: SELECT id FROM t FOR SYSTEM_TIME AS OF @t WHERE ssn = 'gone' => 1227
+        SELECT id FROM t FOR SYSTEM_TIME AS OF @t WHERE ssn = 'gone' => [(1,)]
+        CREATE TABLE recovered SELECT id, ssn FROM t FOR SYSTEM_TIME AS OF @t
+        ann: SELECT * FROM recovered => [(1, 'gone')]
+        INSERT INTO recovered SELECT id, pw FROM t FOR SYSTEM_TIME AS OF @t => 1235
+        SELECT LOWER(loud) FROM t FOR SYSTEM_TIME AS OF @t => 1235
+    """)
+    queries = [f"SELECT * FROM t FOR SYSTEM_TIME {when}" for when in ("AS OF @t", "ALL", "BETWEEN @t AND @t")]
+    queries += ["SET STATEMENT system_versioning_asof = @t FOR SELECT * FROM t", "CALL fauna.history('t', 1)"]
+    for name in ("ann", "root"):
+        read, streamed = repr([story.rows(name, text) for text in queries]), repr(changed_rows(story, name, "d.t"))
+        assert "hunter" not in (read + streamed).lower() and "gone" not in streamed and ("gone" in read) == (name == "root")
+
+
+KEYS = ["PRIMARY KEY (id)", "PRIMARY KEY (body)", "PRIMARY KEY (tenant, id)", "KEY (id)"]
+
+
+@pytest.mark.parametrize("key", KEYS)
+def test_the_versions_of_a_row_that_is_hidden_now_are_hidden(story: Story, key: str) -> None:
+    """Each row gets a random life.  Tenant 1 must see all versions of a row that was always its own, and none of one it has lost."""
+    random, rows = Random(key), range(1, 13)
+    story.tell(f"""
+        CREATE TABLE t (id INT NOT NULL, body VARCHAR(9) NOT NULL, n INT, tenant INT NOT NULL DEFAULT 1, {key})
+        INSERT INTO t (id, body, n) SELECT seq, CONCAT('row', seq, '.'), 0 FROM seq_1_to_13
+        DELETE FROM t WHERE id = 13
+        UPDATE t SET tenant = 2 WHERE id = 12
+        CREATE POLICY own ON t USING (tenant = 1)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SET @t = NOW(6)
+    """)
+    lost, deleted = {12, 13}, set[int]()
+    for step in range(24):
+        row, action = random.choice(rows), random.choice(["n = n + 1", "n = n + 1", "tenant = 2", "delete"])
+        if step % 8 == 7:
+            story.tell(f"ALTER TABLE t {random.choice(['FORCE', f'ADD c{step} INT'])}")
+        story.tell(f"DELETE FROM t WHERE id = {row}" if action == "delete" else f"UPDATE t SET {action} WHERE id = {row}")
+        lost |= {row} - deleted if action == "tenant = 2" else set()
+        deleted |= {row} if action == "delete" else set()
+    own = sorted({*rows} - lost)
+    for when in ("ALL", "AS OF @t"):
+        assert story.rows("ann", f"SELECT DISTINCT id FROM t FOR SYSTEM_TIME {when} ORDER BY 1") == [(row,) for row in own]
+    events = [json.loads(text) for _, text in story.rows("ann", "CALL fauna.changes('start', 1000, 0, 'd.t')")]
+    assert sorted({each["after"]["id"] for each in events if each.get("after")}) == own
+    assert "row12." not in str(events) and "row13." not in str(events)
+
+
+def test_a_policy_on_history_reads_the_latest_rows(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE member (team INT PRIMARY KEY)
+        INSERT INTO member VALUES (1)
+        CREATE FUNCTION is_member(t INT) RETURNS INT RETURN EXISTS (SELECT 1 FROM member WHERE team = t)
+        CREATE TABLE a (id INT PRIMARY KEY, team INT)
+        CREATE TABLE b LIKE a
+        INSERT INTO a VALUES (1, 1)
+        INSERT INTO b VALUES (1, 1)
+        CREATE POLICY p ON a USING (team IN (SELECT team FROM member))
+        CREATE POLICY p ON b USING (is_member(team))
+        ALTER TABLE a ENABLE ROW LEVEL SECURITY
+        ALTER TABLE b ENABLE ROW LEVEL SECURITY
+        ann: BEGIN
+        ann: SELECT COUNT(*) FROM member, a FOR SYSTEM_TIME ALL, b FOR SYSTEM_TIME ALL => [(1,)]
+        DELETE FROM member
+    """)
+    for table in "ab":
+        story.tell(f"""
+            ann: SELECT id FROM {table} FOR SYSTEM_TIME ALL => []
+            ann: SELECT id FROM member, {table} FOR SYSTEM_TIME AS OF NOW(6) => []
+            ann: CALL fauna.history('{table}', 1) => 1032
+        """)
+
+
+@pytest.mark.parametrize("change", ["UPDATE t SET n = n - 1", "DELETE FROM t", "INSERT INTO t VALUES (9, 9)"])
+@pytest.mark.parametrize("key", ["PRIMARY KEY (id)", "PRIMARY KEY (id, n)", "KEY (id)"])
+def test_a_transaction_is_not_undone_twice(story: Story, key: str, change: str) -> None:
+    def undo_of_last() -> str:
+        return f"FLASHBACK TRANSACTION '{story.rows('root', 'SELECT @@last_commit')[0][0]}'"
+
+    story.tell(f"CREATE TABLE t (id INT, n INT, {key})\nINSERT INTO t SELECT seq, 5 FROM seq_1_to_4\n{change}")
+    story.tell(undo := undo_of_last())
+    story.tell(f"{undo_of_last()}\n{undo}\n{change}")
+    story.instance.past.undone.clear()  # as after a restart
+    story.tell(f"{undo} => 1020\n{undo_of_last()}\nSELECT SUM(n) = 20 FROM t => [(1,)]")
+
+
+def test_a_range_follows_a_rebuild_that_renames(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE a (id INT PRIMARY KEY, n INT)
+        INSERT INTO a VALUES (1, 1)
+        UPDATE a SET n = 2
+        ALTER TABLE a MODIFY n VARCHAR(5), RENAME TO b
+        SELECT DISTINCT n FROM b FOR SYSTEM_TIME ALL ORDER BY 1 => [('1',), ('2',)]
+    """)
+    assert len(story.rows("root", "CALL fauna.history('b', 1)")) >= 2
+
+
+def test_an_empty_member_is_no_other_key_in_a_stream(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (e ENUM('', 'a'), s SET('', 'a'), PRIMARY KEY (e, s))
+        INSERT IGNORE INTO t VALUES (1, 0), ('invalid', 0), (1, 1)
+    """)
+    events = [json.loads(text) for _, text in story.rows("root", "CALL fauna.changes('start', 100, 0, 'd.t')")]
+    assert len({str(each["key"]) for each in events if each["op"] == "c"}) == 3
 
 
 def test_a_former_shard_key_is_not_grouped_by(story: Story) -> None:
@@ -394,8 +508,8 @@ def test_keys_and_virtual_columns_do_not_bypass_later_masks(story: Story) -> Non
         ALTER TABLE k DROP INDEX words, DROP loud
         ALTER TABLE k MODIFY id INT ENCRYPTED DETERMINISTIC, MODIFY pw VARCHAR(200) HASHED, MODIFY pin VARCHAR(200) HASHED
         u: SELECT id, pw, pin FROM k FOR SYSTEM_TIME AS OF @t, (SELECT 1) z => [(None, '<secret>', None)]
-        u: SELECT loud FROM k FOR SYSTEM_TIME AS OF @t => 1143
-        u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE pin = 1234 => 1143
+        u: SELECT loud FROM k FOR SYSTEM_TIME AS OF @t => [('<secret>',)]
+        u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE pin = 1234 => 1235
         u: SELECT 1 FROM k FOR SYSTEM_TIME AS OF @t WHERE MATCH (pw) AGAINST ('hun*' IN BOOLEAN MODE) => 1191
     """)
 

@@ -243,7 +243,7 @@ def test_converting_old_versions_quotes_no_hidden_value(story: Story) -> None:
         CREATE POLICY p ON j USING (id + s = 2)
         ALTER TABLE j ENABLE ROW LEVEL SECURITY, MODIFY s INT
         ALTER TABLE e MODIFY s INT ENCRYPTED
-        ann: SELECT DISTINCT id FROM j FOR SYSTEM_TIME ALL WHERE s = 1 => [(1,)]
+        ann: SELECT DISTINCT id FROM j FOR SYSTEM_TIME ALL WHERE s + 0 = 1 => [(1,)]
         ann: SHOW WARNINGS => []
         ann: SELECT s FROM e FOR SYSTEM_TIME ALL LIMIT 1 => [(None,)]
         ann: SHOW WARNINGS => []

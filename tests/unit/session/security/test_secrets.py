@@ -125,11 +125,25 @@ def test_shred_reaches_before_truncate(root: Session, older_release: bool, monke
     assert run(root, "CALL fauna.shred('pa', 2)", "SELECT COUNT(diag) FROM pa FOR SYSTEM_TIME ALL") == [(0,)]
 
 
-@pytest.mark.parametrize("change", ["ADD PRIMARY KEY (n)", "ADD id INT AUTO_INCREMENT PRIMARY KEY"])
-@pytest.mark.parametrize("deletes", [False, True])
-def test_shred_spares_the_rows_of_a_table_that_had_no_key(root: Session, change: str, deletes: bool) -> None:
+def test_shred_refuses_a_row_whose_earlier_versions_would_stay(root: Session) -> None:
     run(root, "CREATE TABLE t (n INT NOT NULL, a TEXT ENCRYPTED) SINGLE", "INSERT INTO t VALUES (1, 'one'), (2, 'two')")
-    run(root, f"ALTER TABLE t {change}", "SET @keyed = NOW(6)", f"DELETE FROM t WHERE n = 1 AND {deletes}")
+    with pytest.raises(SqlError, match="earlier versions share their encryption key"):
+        run(root, "ALTER TABLE t ADD PRIMARY KEY (n)", "CALL fauna.shred('t', 1)")
+    assert run(root, "SELECT COUNT(a) FROM t") == [(2,)]
+    run(root, "ALTER TABLE t SYSTEM_VERSIONING_RETENTION = '1 seconds'", "DO SLEEP(1.1)", "CALL fauna.prune()")
+    run(root, "CALL fauna.shred('t', 1)")
+    assert run(root, "SELECT DISTINCT a FROM t FOR SYSTEM_TIME ALL WHERE n = 1") == [(None,)]
+
+
+@pytest.mark.parametrize("deletes", [False, True])
+def test_shred_spares_the_rows_of_a_table_that_had_no_key(root: Session, deletes: bool) -> None:
+    run(root, "CREATE TABLE t (n INT NOT NULL, a TEXT ENCRYPTED) SINGLE", "INSERT INTO t VALUES (1, 'one'), (2, 'two')")
+    run(
+        root,
+        "ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY",
+        "SET @keyed = NOW(6)",
+        f"DELETE FROM t WHERE n = 1 AND {deletes}",
+    )
     assert "stay readable" in str(run(root, "CALL fauna.shred('t', 1)"))
     assert run(root, "SELECT n, a FROM t FOR SYSTEM_TIME AS OF @keyed ORDER BY n") == [(1, None), (2, "two")]
     assert run(root, "SELECT DISTINCT a FROM t FOR SYSTEM_TIME ALL WHERE n = 2") == [("two",)]

@@ -43,6 +43,7 @@ from fauna.ir.operations import (
     OnlyValue,
     Same,
 )
+from fauna.sql.bind.bound_trees import nodes_of
 from fauna.sql.bind.instants import converted_instant
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
@@ -62,7 +63,7 @@ Secrets = frozenset[Secret]
 _NONE: Final[Secrets] = frozenset()
 _TESTS: Final = (Among, Between, Comparison, Count, Is, Like, Logic, NotZero)
 _JUST_ASSIGNED: Final = Secret("", "", "", is_hashed=True, refusal="reading a password that the same statement assigns")
-_NOT_HASHED_YET: Final = "using a password from before its column became HASHED, other than to store it in a HASHED column"
+_NOT_HASHED_YET: Final = Secret("", "", "", is_hashed=True, refusal="using a password from before its column became HASHED")
 
 
 class Flow(NamedTuple):
@@ -144,18 +145,19 @@ class Tracer:
             self._columns[source.alias] = self._columns.get(source.cte, {})
         elif isinstance(source, TableSource) and source.past is not None:
             then: dict[str, Flow] = {}
+            hashed = {column.number for column in source.table.columns if column.is_hashed}
             for column, node in [pair for versions in source.past.versions for pair in versions.columns]:
-                then[column.physical] = _merged([then.get(column.physical, Flow()), self._version(column, node)])
+                then[column.physical] = _merged([then.get(column.physical, Flow()), self._version(column, node, hashed)])
             self._columns[source.alias] = then
 
-    def _version(self, column: Column, node: Typed) -> Flow:
+    def _version(self, column: Column, node: Typed, hashed: set[int]) -> Flow:
         """Trace a column of a row version.  Unless it is VIRTUAL, its expression only converts the value to a later type."""
         flow = self.value(node)
-        if column.generated and not column.stored:
+        if column.generated and not column.stored and not (isinstance(node, Op) and _masked_by(node)):
             return flow
-        was_plain = isinstance(node, ColumnRef) and node.column is not None and not node.column.is_hashed
-        never = {Secret("", "", "", is_hashed=True, refusal=_NOT_HASHED_YET)} if column.is_hashed and was_plain else _NONE
-        return Flow(flow.masks, _NONE, flow.origins | never)
+        stored = [each.column for each in nodes_of(node) if isinstance(each, ColumnRef) and each.column is not None]
+        was_plain = column.number in hashed and any(not each.is_hashed for each in stored)
+        return Flow(flow.masks, _NONE, flow.origins | {_NOT_HASHED_YET} if was_plain else flow.origins)
 
     def _use(self, flows: Iterable[Flow]) -> None:
         self.used.update(*[flow.masks for flow in flows])
@@ -177,7 +179,7 @@ class Tracer:
     def _call(self, node: Op | AggregateOp) -> Flow:
         args = [self.value(each) for each in node.args]
         if (secret := _masked_by(node)) is not None:
-            origins = args[0].origins if secret.is_hashed else args[0].origins | {secret}
+            origins = args[0].origins if secret.is_hashed or not secret.column else args[0].origins | {secret}
             return Flow(args[0].shown | {secret, *[each for each in origins if each.refusal]}, args[0].used, origins)
         if _passes(node):
             return args[0]
@@ -219,6 +221,8 @@ def _masked_by(node: Op | AggregateOp) -> Secret | None:
         return Secret(names[0], names[1], names[2], is_hashed=True)
     if call.name == "shown_":
         return Secret(names[1], names[2], names[3], is_text=bool(call.last[0]))
+    if call.name == "never_shown":
+        return _NOT_HASHED_YET._replace(is_text=bool(call.last[0]))
     return _JUST_ASSIGNED if call.name == "masked_hash" else None
 
 
