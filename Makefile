@@ -88,10 +88,7 @@ clean: ## remove the files that these targets created
 		$(PYTHON) -m venv .venv; } || \
 		{ echo "cannot make .venv: install Python's venv module (Debian: python3-venv)"; exit 1; }
 
-# Uninstall the distribution's former name, faunadb, first: uninstalling it later would delete files of the new one.
 .venv/.installed: pyproject.toml setup.py | .venv/bin/python
-	@if grep -qs fauna.cli .venv/lib/python3*/site-packages/faunadb-*/entry_points.txt; then \
-		$(BIN)/python -m pip uninstall --quiet --yes faunadb; rm -rf src/faunadb.egg-info; fi
 	@$(QUIETLY) "installing FaunaDB in .venv" sh -c '$(BIN)/python -m compileall -q src/fauna & \
 		$(BIN)/python -m pip install --disable-pip-version-check --no-compile --editable .; made=$$?; wait; exit $$made'
 	@touch $@

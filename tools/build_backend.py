@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-import sysconfig
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -20,11 +18,3 @@ def get_requires_for_build_wheel(config_settings: Any = None) -> list[str]:
         project = tomllib.loads(Path("pyproject.toml").read_text("utf-8"))["project"]
         required += project["optional-dependencies"]["compile"] + project["dependencies"]
     return required
-
-
-def build_editable(wheel_directory: str, config_settings: Any = None, metadata_directory: str | None = None) -> str:
-    """Build an editable wheel, unless a copy installed under the package's former name would shadow these sources."""
-    site = Path(sysconfig.get_path("purelib"))
-    if (site / "fauna" / "cli").is_dir() and [*site.glob("faunadb-*.dist-info")]:
-        sys.exit("An older copy of this package is installed as 'faunadb' and would hide these sources: pip uninstall faunadb")
-    return build_meta.build_editable(wheel_directory, config_settings, metadata_directory)

@@ -594,11 +594,6 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "The transaction is too large to replicate, and the statement is rolled back; commit in smaller batches, or raise "
         "max_binlog_cache_size in mariadb.cnf on the data nodes (the default is 512 MB of row changes)",
     ),
-    "OLD_QUERY_NODES": (
-        1290,
-        "HY000",
-        "Cannot run DDL here while query nodes of the previous release are running ({}); upgrade or stop them",
-    ),
     "ROLLED_BACK_ON_SHARDS": (1213, "40001", "The transaction was rolled back because {}; try restarting transaction"),
     "TOO_LARGE_FOR_XA": (1197, "HY000", "An XA transaction on a cluster can write at most {} MB to a shard; use smaller ones"),
     "TOO_LARGE_FOR_SHARDS": (

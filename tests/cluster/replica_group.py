@@ -23,6 +23,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from fauna.cluster.data_node import DataNode, NodeOptions
+from fauna.cluster.proxy.protocol import GREETING
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP, Group, State
 from fauna.coordinator.local import LocalCoordinator
@@ -119,7 +120,7 @@ def connect_through_proxy(address: str, certificates: Path, hello: dict[str, Any
     """Return a PyMySQL connection over a backend connection that is already logged in."""
     host, port = address.split(":")
     line: ssl.SSLSocket = client_context(certificates).wrap_socket(socket.create_connection((host, int(port)), 5))
-    line.sendall(json.dumps({"node": "query", **hello}).encode() + b"\n")
+    line.sendall(json.dumps({"node": "query", **GREETING, **hello}).encode() + b"\n")
     answer = b""
     while not answer.endswith(b"\n"):
         answer += line.recv(1) or b"\n"

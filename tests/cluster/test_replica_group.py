@@ -21,8 +21,10 @@ import pytest
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.limits import RESERVED, reserve_connections
 from fauna.cluster.peer_client import Peers
+from fauna.cluster.proxy import protocol
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
+from fauna.errors import SqlError
 from fauna.router.backend.reachability import Reachability
 from tests.cluster.replica_group import Nodes, connect_through_proxy, make_certificates, three_nodes, until
 
@@ -125,22 +127,16 @@ def test_a_commit_that_waits_for_a_replica_cannot_be_killed(nodes: Nodes) -> Non
             killer.query("KILL 1")
 
 
-def test_an_old_query_node_is_fenced_when_the_catalog_migration_ends(nodes: Nodes) -> None:
-    def connect():
-        group = nodes.group()
-        hello = {"epoch": group.epoch, "catalog": group.catalog, "capabilities": 0}
-        return connect_through_proxy(group.leader.address, nodes.directory / "certificates" / "query", hello)
-
+def test_another_protocol_number_is_refused(nodes: Nodes) -> None:
     nodes.open(members=3)
-    old = connect()
-    old.query("DO 1")
-    with nodes.client() as client:
-        client.query("CREATE TABLE fauna_cluster.definitions (upgrade_this_query_node INT PRIMARY KEY)")
-        with pytest.raises(pymysql.OperationalError):
-            until(lambda: old.query("DO 1"), what="the end of the old node's session")
-        with pytest.raises(pymysql.OperationalError, match="upgrade this query node"):
-            connect()
-        client.query("DROP TABLE fauna_cluster.definitions")
+    group, certificates = nodes.group(), nodes.directory / "certificates" / "query"
+    hello = {"epoch": group.epoch, "catalog": group.catalog, "protocol": protocol.NUMBER + 1}
+    for greeting in (hello, {"ask": "status", "protocol": protocol.NUMBER + 1}):
+        with pytest.raises(pymysql.OperationalError, match="cannot work together: stop all nodes"):
+            connect_through_proxy(group.leader.address, certificates, greeting)
+    protocol.must_match({"commands": True}, is_session=True)
+    with pytest.raises(SqlError, match="the protocols 0 and 1"):
+        protocol.must_match({"capabilities": 0}, is_session=True)
 
 
 def test_a_person_has_another_node_lead(nodes: Nodes) -> None:

@@ -1,10 +1,11 @@
-"""A running cluster of the first release with clusters is upgraded to this one while clients write."""
+"""A running cluster of the first build with this protocol number is upgraded to this one while clients write."""
 
 from __future__ import annotations
 
 import subprocess
 from pathlib import Path
 
+import pymysql
 import pytest
 
 from tests.cluster.steady_writes import assert_no_write_is_lost, query
@@ -13,14 +14,14 @@ from tests.harness.local_cluster import running
 
 pytestmark = [pytest.mark.long, pytest.mark.real_start]
 
-FORMAT_2 = "28b68854"
+SAME_PROTOCOL = "aae8998f"
 
 
 @pytest.fixture
 def old_sources(tmp_path: Path) -> Path:
-    archive = subprocess.run(["git", "-C", faunadb.ROOT, "archive", "--prefix=old/", FORMAT_2, "src"], capture_output=True)
+    archive = subprocess.run(["git", "-C", faunadb.ROOT, "archive", "--prefix=old/", SAME_PROTOCOL, "src"], capture_output=True)
     if archive.returncode:
-        pytest.skip(f"this clone lacks commit {FORMAT_2}")
+        pytest.skip(f"this clone lacks commit {SAME_PROTOCOL}")
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
     return tmp_path / "old"
 
@@ -30,7 +31,6 @@ def test_no_write_is_lost(tmp_path: Path, old_sources: Path, monkeypatch: pytest
     current, installed = faunadb.ROOT, tmp_path / "installed"
     installed.symlink_to(old_sources)
     monkeypatch.setattr(faunadb, "ROOT", installed)
-    monkeypatch.delenv("FAUNADB_CLUSTER_CHAIN")  # the old release refuses it
     with running(tmp_path / "cluster") as cluster:
 
         def upgrade() -> None:
@@ -38,11 +38,13 @@ def test_no_write_is_lost(tmp_path: Path, old_sources: Path, monkeypatch: pytest
             (tmp_path / "next").replace(installed)
             cluster.run("upgrade")
 
-        only_in_this_release = "SHOW GLOBAL STATUS LIKE 'Fauna_direct_writes'"
-        assert not query(cluster.connect, only_in_this_release)
+        only_in_this_release = "CALL fauna.backup_periods('/nowhere')"
+        with pytest.raises(pymysql.MySQLError) as refused:
+            query(cluster.connect, only_in_this_release)
+        assert "/nowhere" not in str(refused.value)
         assert_no_write_is_lost(cluster.connect, upgrade)
-        assert query(cluster.connect, only_in_this_release)
+        with pytest.raises(pymysql.MySQLError, match="'/nowhere' does not exist"):
+            query(cluster.connect, only_in_this_release)
         query(cluster.connect, "ALTER TABLE kept.t ADD b INT")
-        assert "faunadb cluster down" in cluster.run("add-shard", succeeds=False)
         cluster.run("add-node")
         cluster.run("check")

@@ -63,13 +63,13 @@ class RunningProxy:
         if self.kill_fails:
             raise FaunaError("no replica has acknowledged")
 
-    def connect(self, *, takes_commands: bool = True) -> Ends:
+    def connect(self) -> Ends:
         node = socket.create_connection(self._listener.getsockname(), WAIT_S)
         node.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         server, inner = socket.socketpair()
         server.settimeout(WAIT_S)
         connection = next(self._connections)
-        starting = self._start(self._listener.accept()[0], inner, connection, takes_commands)
+        starting = self._start(self._listener.accept()[0], inner, connection)
         started = asyncio.run_coroutine_threadsafe(starting, self._loop)
         if self._tls:
             node = self._tls[1].wrap_socket(node)
@@ -79,11 +79,11 @@ class RunningProxy:
         self.settle(ends)
         return ends
 
-    async def _start(self, outer: socket.socket, inner: socket.socket, connection: int, takes_commands: bool) -> ProxySession:
+    async def _start(self, outer: socket.socket, inner: socket.socket, connection: int) -> ProxySession:
         waiting = _Waiting()
         await self._loop.connect_accepted_socket(lambda: accepted(waiting, self._tls[0]) if self._tls else waiting, outer)
         client = await waiting.transport
-        session = await self.sessions.attach(inner, connection, takes_commands=takes_commands)
+        session = await self.sessions.attach(inner, connection)
         session.start(client, b"\n")
         return session
 

@@ -338,12 +338,3 @@ def test_a_reply_is_marked_once_if_the_version_rose_before_it(proxy: RunningProx
     raise_version(proxy, 2)
     ends.server.sendall(OK)
     assert read_packet(ends.node) == OK
-
-
-def test_an_older_query_node_has_no_proxy_commands(proxy: RunningProxy) -> None:
-    ends = proxy.connect(takes_commands=False)
-    raise_version(proxy, 5)
-    exchange(ends, command(USE_VERSION, 1))
-    exchange(ends, command(RAISE_VERSION, 9))
-    exchange(ends)
-    assert proxy.sessions.catalog_version == 5

@@ -13,6 +13,7 @@ from pymysql._auth import scramble_native_password
 
 from fauna.access.passwords import MYSQL_NATIVE_PASSWORD
 from fauna.cluster.failover.fence import FenceState
+from fauna.cluster.proxy.protocol import GREETING
 from fauna.cluster.proxy.sessions import ProxySessions
 from fauna.cluster.proxy.tls_connection import accepted
 from fauna.wire.framing import frame
@@ -27,7 +28,6 @@ class TestBackend:
     server          host, port, user and password of MariaDB
     open            it admits connections
     silent          it does not answer greetings, as if its machine were gone
-    takes_commands  False: it behaves like a proxy of a release without proxy commands
     """
 
     __test__ = False
@@ -36,7 +36,6 @@ class TestBackend:
         self.server = server
         self.open = True
         self.silent = False
-        self.takes_commands = True
         self.hellos: list[dict[str, Any]] = []
         fence_state = FenceState()
         fence_state.open_for(1, 0, is_primary=True, until_s=float("inf"))
@@ -62,9 +61,8 @@ class TestBackend:
             client.close()
             return
         server, greeting = await asyncio.to_thread(self._log_in, int(hello.get("capabilities", 0)))
-        takes_commands = self.takes_commands and bool(hello.get("commands"))
-        session = await self.sessions.attach(server, greeting["connection"], takes_commands=takes_commands)
-        session.start(client, json.dumps(greeting | ({"commands": True} if takes_commands else {})).encode() + b"\n")
+        session = await self.sessions.attach(server, greeting["connection"])
+        session.start(client, json.dumps(greeting | GREETING).encode() + b"\n")
 
     def _kill(self, connection: int) -> None:
         host, port, user, password = self.server

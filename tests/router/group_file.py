@@ -53,8 +53,7 @@ class GroupFile(Coordinator):
         return None
 
     def leases(self, prefix: str) -> tuple[Lease, ...]:
-        """List a query node of the previous release while the file `old_node` exists beside the group's."""
-        return (Lease(f"{prefix}old", "old", 1),) if self._path.with_name("old_node").exists() else ()
+        return ()
 
     def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
         raise NotImplementedError

@@ -82,28 +82,11 @@ def test_a_session_is_refused_until_its_node_has_reloaded(group: Cluster, node: 
 
         catalog.reload = reload
         await asyncio.gather(*(catalog.confirm() for _ in range(10)))
-        assert len(reloads) == 1 and await catalog.raise_to(stored - 1) and await catalog.at_proxy() == stored
+        await catalog.raise_to(stored - 1)
+        assert len(reloads) == 1 and await catalog.at_proxy() == stored
         await pool.close()
 
     asyncio.run(check())
-
-
-def test_a_proxy_of_an_older_release_checks_nothing(group: Cluster) -> None:
-    async def check() -> None:
-        pool = Pool(FixedPrimary(group), "test", None, 4, 10)
-        session = BackendSession(pool, CLIENT_DEPRECATE_EOF)
-        pool.catalog.loaded = 0
-        session.begin_routing()
-        assert rows_of(await session.whole(b"\x03SELECT 7", READ), True) == [("7",)]
-        assert not await pool.catalog.raise_to(1)
-        await pool.catalog.confirm()
-        await pool.close()
-
-    group.backend.takes_commands = False
-    try:
-        asyncio.run(check())
-    finally:
-        group.backend.takes_commands = True
 
 
 def test_each_kind_of_statement_runs_once(group: Cluster, node: Server, tmp_path: Path) -> None:

@@ -260,12 +260,11 @@ OLD_CLUSTER = (
 )  # fmt: skip
 
 
-def test_a_rolling_migration() -> None:
+def test_a_migration() -> None:
     with mariadb.start() as server, cluster(server) as found:
         found.node.stop()
-        for statement in (*OLD_CLUSTER, "CREATE TRIGGER d.dropped BEFORE DELETE ON d.t FOR EACH ROW DO 1"):
+        for statement in OLD_CLUSTER:
             server.query(statement)
-        (found.directory / "old_node").touch()
         found.node = found.start_node("query1")
         with found.node.connect(database="d", autocommit=True) as root:
             assert run(root, "SHOW TABLES") == (("a",), ("s",), ("t",), ("trail",), ("v",))
@@ -278,25 +277,11 @@ def test_a_rolling_migration() -> None:
             assert [row[2] for row in run(root, "CHECK TABLE t FOR UPGRADE")] == ["warning", "status"]
             statuses = dict(run(root, "SELECT event_name, status FROM information_schema.events"))
             assert statuses == {"e": "ENABLED", "replicated": "SLAVESIDE_DISABLED"}
-            assert errno(root, "CREATE TABLE n (a INT)") == 1290
-            server.query("INSERT INTO d.t (id) VALUES (1)")  # as an old query node does
-            run(root, "INSERT INTO t (id) VALUES (2)")
-            server.query("DROP TRIGGER d.dropped")  # an old query node logs neither statement
-            eventually(lambda: len(run(root, "SHOW TRIGGERS")) == 2)
-            server.query("ALTER EVENT d.e DISABLE")
-            eventually(lambda: " DISABLE " in run(root, "SHOW CREATE EVENT e")[0][3])
-            server.query("CREATE TABLE d.late (a INT)")
-            server.query("CREATE TRIGGER d.late BEFORE INSERT ON d.late FOR EACH ROW SET NEW.a = 1")
-            server.query("INSERT INTO fauna_cluster.definitions VALUES (1, '[]')")
-            eventually(lambda: run(root, "SHOW TABLES LIKE 'late'"))
-            (found.directory / "old_node").unlink()
             run(root, "CREATE TABLE n (a INT)")
-            eventually(lambda: "Only MariaDB can use the trigger `d`.`late`" in "".join(found.node.output))
-            run(root, "DROP TRIGGER late")
             assert run(root, "SHOW TRIGGERS")[0][3] == "INSERT INTO trail VALUES ('it''s 1')"
             assert not server.query("SHOW TRIGGERS IN d") and not server.query("SHOW EVENTS IN d")
             run(root, "INSERT INTO t (id) VALUES (3)")
-            assert run(root, "SELECT what FROM trail") == (("it's 1",), ("2",)) * 3
+            assert run(root, "SELECT what FROM trail") == (("it's 1",), ("2",))
 
 
 MISPRINTED = (

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fauna import __version__
-from fauna.cli import COMMANDS, legacy_package, main
+from fauna.cli import COMMANDS, main
 from fauna.client import embedded_link
 from fauna.errors import StartError
 from fauna.execute.engine import open_directory
@@ -171,11 +171,3 @@ def test_proof_says_what_it_takes(arguments: list[str], capsys: pytest.CaptureFi
     except SystemExit as ended:
         assert ended.code == 2
     assert "faunadb proof: " in capsys.readouterr().err
-
-
-def test_the_package_s_earlier_name_is_told(tmp_path: Path) -> None:
-    for name, entry in (("faunadb-4.5.2", ""), ("faunadb-0.1.0", "faunadb = fauna.cli:main")):
-        assert not legacy_package.found_in(tmp_path)  # the other company's is none of ours
-        (tmp_path / f"{name}.dist-info").mkdir()
-        (tmp_path / f"{name}.dist-info" / "entry_points.txt").write_text(f"[console_scripts]\n{entry}\n")
-    assert legacy_package.found_in(tmp_path)

@@ -15,8 +15,6 @@ from fauna.sqltypes import BLOBS, TEXTS, Kind
 
 SHARED: Final = "fauna_cluster"
 """The internal database of agents and query nodes in the replica group."""
-MIGRATED_MARK: Final = "upgrade_this_query_node"
-"""The column of the table `definitions` in that database which marks the end of the catalog migration."""
 UNREADABLE_VIEW: Final = "select `view that only MariaDB can read`()"
 """The catalog text of a view that FaunaDB cannot parse."""
 ROW_KEY: Final = "fauna_row"

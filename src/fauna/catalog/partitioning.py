@@ -116,9 +116,7 @@ def saved(by: Partitioning | None) -> dict[str, Any]:
         return {}
     partitions = [[each.name, each.values, each.rest, each.comment, *each.subs] for each in by.partitions]
     fields: dict[str, Any] = {"method": by.method, "expression": by.expression, "columns": by.columns, "partitions": partitions}
-    if by.by_value:  # stored only when set, because earlier versions refuse the field
-        fields["by_value"] = True
-    return {"partitioning": {**fields, "linear": by.linear, "named": by.named, "sub": by.sub}}
+    return {"partitioning": {**fields, "by_value": by.by_value, "linear": by.linear, "named": by.named, "sub": by.sub}}
 
 
 def loaded(definition: dict[str, Any]) -> Partitioning | None:

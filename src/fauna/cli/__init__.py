@@ -25,7 +25,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NoReturn
 
-from fauna.cli import legacy_package
 from fauna.errors import FaunaError
 from fauna.printable import printable_lines
 
@@ -74,8 +73,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = list(sys.argv[1:] if argv is None else argv)
     if argv is None:
         atexit.register(gc.freeze)  # collecting the imported modules at exit would take a sixth of a short command's time
-    if sys.stderr.isatty() and legacy_package.installed_too():
-        print(f"faunadb: this package is also installed under its former name: {legacy_package.ADVICE}", file=sys.stderr)
     command = next((c for c in COMMANDS if arguments[:1] == [c.name]), None)
     if command is None:
         return _without_command(arguments)

@@ -27,7 +27,6 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Final
 
-from fauna.cli import legacy_package
 from fauna.cli.serve import add_settings, settings_of
 from fauna.directories.occupied import must_be_free
 from fauna.directories.roles import must_not_be_cache
@@ -126,7 +125,6 @@ def examine(settings: Settings) -> Iterator[Finding]:
     """Run every check, in the order in which a starting server would meet the problems."""
     yield _python()
     yield from _packages()
-    yield from _earlier_name()
     yield _engine()
     yield _descriptors(settings)
     yield _port("port", settings.host, settings.port)
@@ -212,11 +210,6 @@ def _packages() -> Iterator[Finding]:
             yield Finding(package, "ok", importlib.metadata.version(package))
         except ImportError as problem:
             yield Finding(package, "wrong", str(problem), f"pip install {package}")
-
-
-def _earlier_name() -> Iterator[Finding]:
-    if legacy_package.installed_too():
-        yield Finding("package", "warning", "also installed under its former name, faunadb", legacy_package.ADVICE)
 
 
 def _engine() -> Finding:

@@ -26,7 +26,6 @@ from fauna.cluster.peer_client import Peers, Reply
 from fauna.cluster.peer_handlers import Refused
 from fauna.cluster.proxy.kill import end_statement
 from fauna.cluster.proxy.listener import Proxy
-from fauna.cluster.proxy.old_query_nodes import OldQueryNodes, is_catalog_migrated
 from fauna.cluster.proxy.stored_version import stored_catalog_version
 from fauna.cluster.tls import client_context, server_context
 from fauna.cluster.topology import Member, server_id
@@ -101,7 +100,7 @@ class DataNode:
         kill = partial(end_statement, server.sql)
         self._proxy = Proxy(
             fence_state, self._answer, self.agent.handlers.copy, kill, lambda: server.process.socket,
-            partial(stored_catalog_version, server.sql), OldQueryNodes(partial(is_catalog_migrated, server.sql)), self._threads,
+            partial(stored_catalog_version, server.sql), self._threads,
         )  # fmt: skip
         self._ledger: LedgerSupervisor | None = None
         if options.chain:

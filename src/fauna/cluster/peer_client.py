@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from typing import IO, Any, Final
 
+from fauna.cluster.proxy import protocol
 from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.host_lookup import connect
@@ -28,7 +29,7 @@ class Unreachable(FaunaError):
 class Peers:
     def __init__(self, me: str, tls: ssl.SSLContext, shard: int | None = None) -> None:
         """Set up the client. With `shard`, the nodes of other shards refuse its requests."""
-        self._sender: Reply = {"node": me} if shard is None else {"node": me, "shard": shard}
+        self._sender: Reply = {"node": me, "protocol": protocol.NUMBER, **({} if shard is None else {"shard": shard})}
         self.tls = tls
         self._threads = ThreadPoolExecutor(_PEERS_MAX, "peer")
         self._kept: dict[str, ssl.SSLSocket] = {}  # idle connections, by address

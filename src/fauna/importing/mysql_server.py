@@ -74,7 +74,6 @@ _UNDONE: Final = "nothing is imported"
 _KEPT: Final = "with --add, the tables and rows that were already copied remain"
 _DIVISION_BY_ZERO: Final = 1365
 _INVALID_GEOMETRY: Final = 1416
-_SYNTAX_ERROR: Final = 1064
 _CHANGED: Final = 1412  # a table was altered after the snapshot began
 
 
@@ -186,7 +185,6 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     if views:
         progress(1.0, "comparing the views")
         report.notes += view_notes(link, old, views)
-    report.left_out += _missing_policies(link, old)
     created = {(report.database, name) for name in tables}
     report.notes += scheduler_notes(link, [report.database])
     report.notes += hidden_function_notes(link, [report.database])
@@ -196,21 +194,6 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         report.notes += collation_notes(link, [report.database], version)
         report.notes += pass_through_notes(link, created)
         report.notes += dialect_notes(version, [*computing, *views])
-
-
-def _missing_policies(link: Link, old: Snapshot) -> list[str]:
-    """Name the policies that the target lacks.  A cluster without the stored catalog omits them from its table definitions."""
-    missing = _policies(old.link) - _policies(link) if old.is_faunadb else set()
-    return [f"{table}: the row policy {name}, so its rows are not protected" for table, name in sorted(missing)]
-
-
-def _policies(link: Link) -> set[tuple[str, str]]:
-    try:
-        return {(row[1], row[2]) for row in link.run("SHOW POLICIES").rows}
-    except Error as problem:
-        if problem.errno != _SYNTAX_ERROR:  # MariaDB and MySQL have no SHOW POLICIES
-            raise
-        return set()
 
 
 def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> dict[str, str]:

@@ -94,10 +94,6 @@ class Answer:
             last = answer
         return last
 
-    def must_end_well(self) -> Answer:
-        """Call `raise_pending_error`; this name is kept for compatibility."""
-        return self.raise_pending_error()
-
     def followed_by(self, results: Iterator[Answer]) -> Answer:
         """Append the remaining `results` to this result, and return self."""
         last = self

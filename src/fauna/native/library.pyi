@@ -173,7 +173,6 @@ class ProxyThread:
         generations: tuple[()],
         server: int,
         fence: ProxyFence,
-        takes_commands: bool,
         position: tuple[int, bool, bool, bool, int, int],
         /,
     ) -> ProxyOffload | None: ...

@@ -27,7 +27,6 @@ typedef struct {
 typedef struct {
   Offload offload;
   const ProxyFence *fence; /* owned by the offload's `terms` */
-  int takes_commands;
   /* As in `fauna.cluster.proxy.relay_threads.Position`: */
   size_t left;
   int continues, in_file;
@@ -79,7 +78,7 @@ static int begin_packet(ProxyOffload *self, const unsigned char *bytes, size_t s
 
 /* If the bytes begin with a whole USE_VERSION command, record its version and return 1. */
 static int takes_version(ProxyOffload *self, const unsigned char *bytes, size_t size) {
-  if (!self->takes_commands || self->left || self->continues || self->in_file || size < PROXY_COMMAND_BYTES) return 0;
+  if (self->left || self->continues || self->in_file || size < PROXY_COMMAND_BYTES) return 0;
   if (four_bytes(bytes) != PROXY_COMMAND_BYTES - HEADER_BYTES || bytes[4] != COM_PROXY || bytes[5] != USE_VERSION) return 0;
   self->version = four_bytes(bytes + 6) | (uint64_t)four_bytes(bytes + 10) << 32;
   return 1;
@@ -201,8 +200,8 @@ static int read_own_terms(ProxyOffload *self) {
   Py_ssize_t left;
   int answered;
   unsigned long long version, running_version;
-  if (!PyArg_ParseTuple(self->offload.terms, "OOiO!p(npppKK)", &socket, &generations, &self->offload.server.socket, ProxyFenceType, &self->fence,
-                        &self->takes_commands, &left, &self->continues, &self->in_file, &answered, &version, &running_version))
+  if (!PyArg_ParseTuple(self->offload.terms, "OOiO!(npppKK)", &socket, &generations, &self->offload.server.socket, ProxyFenceType, &self->fence,
+                        &left, &self->continues, &self->in_file, &answered, &version, &running_version))
     return 0;
   if (self->offload.server.socket < 0 || left < 0) return is_wrong("the server has no socket, or the position is negative");
   self->left = (size_t)left;

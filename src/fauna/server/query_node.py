@@ -33,7 +33,7 @@ from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import IDS_PER_NODE
 from fauna.router.metadata.poller import Watch
-from fauna.router.metadata.registration import Registration, old_query_nodes
+from fauna.router.metadata.registration import Registration
 from fauna.router.node_services import NodeServices
 from fauna.router.pass_through import PassThrough
 from fauna.router.route_cache import Routes
@@ -140,7 +140,7 @@ async def _serve(
     await claim_existing(instance, control, accounts)
     if not await stored.is_imported() and (count := await asyncio.to_thread(shards.available)) > 1:
         await shards.create_tables(count)
-    catalog = GroupCatalog(instance, pool, accounts, partial(old_query_nodes, coordinator, name), shards)
+    catalog = GroupCatalog(instance, pool, accounts, shards)
     await asyncio.to_thread(drop_local_copies, instance)
     await accounts.start()
     globals_ = GroupSettings(control, instance.variables)

@@ -21,11 +21,7 @@ FOLLOWER_FILE: Final = "follower.db"
 
 
 class DataDirectory:
-    """An open data directory.  `LOCK` holds the pid of the process that has it, which also holds an flock on it.
-
-    Earlier versions end the pid with a newline, and leave no other trace of having opened an upgraded directory.  The newline
-    stays until `mark_upgraded`, so that an interrupted upgrade is repeated.
-    """
+    """An open data directory.  `LOCK` holds the pid of the process that has it, which also holds an flock on it."""
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
         self.path = Path(path)
@@ -33,22 +29,10 @@ class DataDirectory:
         must_hold_no_other_database(self.path)
         must_not_be_restoring(self.path)
         self._descriptor = _lock(self.path)
-        self.is_from_earlier_version = os.pread(self._descriptor, _PID_BYTES_MAX, 0).endswith(b"\n")
-        self._write_pid()
+        with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
+            os.ftruncate(self._descriptor, os.pwrite(self._descriptor, str(os.getpid()).encode("ascii"), 0))
         self._absolute = self.path.absolute()
         spill.offer(self._absolute)
-
-    def mark_upgraded(self) -> None:
-        """Record that this version has opened all shards."""
-        if self.is_from_earlier_version:
-            self.is_from_earlier_version = False
-            self._write_pid()
-
-    def _write_pid(self) -> None:
-        text = f"{os.getpid()}\n" if self.is_from_earlier_version else str(os.getpid())
-        with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
-            os.pwrite(self._descriptor, text.encode("ascii"), 0)
-            os.ftruncate(self._descriptor, len(text))
 
     def shard_file(self, number: int) -> Path:
         return self.path / f"shard-{number}.db"

@@ -39,8 +39,8 @@ def test_globals() -> None:
 
 
 def test_exceptions_are_the_same_wherever_they_are_taken_from() -> None:
-    exceptions = importlib.import_module("fauna.client.exceptions")
-    assert [getattr(exceptions, name) for name in exceptions.__all__] == [getattr(fauna, name) for name in exceptions.__all__]
+    exceptions, names = importlib.import_module("fauna.link.exceptions"), ("Error", "Warning", "IntegrityError", "DataError")
+    assert [getattr(exceptions, name) for name in names] == [getattr(fauna, name) for name in names]
 
 
 def test_all_names_are_there_and_importing_errors_stays_light() -> None:

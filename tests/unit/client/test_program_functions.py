@@ -101,9 +101,3 @@ def test_all_connections_have_it_until_it_is_taken_away() -> None:
         two.create_function("answer", None)
         with pytest.raises(fauna.Error, match="does not exist"):
             one.query("SELECT answer()")
-
-
-@pytest.mark.parametrize("name", ["crc32c", "decode", "encode", "extractvalue", "updatexml"])
-def test_a_name_that_became_built_in_stays_available(db: Database, name: str) -> None:
-    db.create_function(name, lambda one, other: "mine", returns=str)
-    assert [row[0] for row in db.query(f"SELECT {name}('a', 'b')")] == ["mine"]

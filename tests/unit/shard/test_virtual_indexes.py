@@ -64,20 +64,6 @@ def test_lookups_find_the_rows_by_their_corrected_values(tmp_path, shards, key):
         run("DELETE FROM t WHERE id = 1")
 
 
-def test_a_second_upgrade_rebuilds_what_the_earlier_release_wrote_in_between(tmp_path, caplog):
-    table = "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9), v INT AS (LOCATE('a', s)) VIRTUAL, KEY (v))"
-    write_with_faulty_locate(tmp_path, 1, table, "INSERT INTO t (id, s) VALUES (1, 'abc')")
-    with closing(apsw.Connection(str(tmp_path / "shard-0.db"))) as connection:
-        connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION}")  # from the first upgrade
-    (tmp_path / "LOCK").write_text("4242\n")
-    engine.open_directory(tmp_path).close()  # a start that fails before it opens the shards
-    caplog.set_level("INFO")
-    for _ in range(2):
-        with opened(tmp_path, 1) as run:
-            assert run("SELECT id FROM t WHERE v = 1") == [(1,)]
-    assert caplog.text.count("Rebuilding index") == 1
-
-
 @pytest.mark.parametrize("shards", [1, 4])
 def test_values_that_became_equal_are_kept_and_reported(tmp_path, shards, caplog):
     write_with_faulty_locate(

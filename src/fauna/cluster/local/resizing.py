@@ -11,7 +11,6 @@ from fauna.cluster.local.local_cluster import NODES_MAX, LocalCluster
 from fauna.cluster.local.processes import read_processes
 from fauna.cluster.local.programs import LOG_NAME
 from fauna.cluster.local.starting import must_run, wait_until_open
-from fauna.cluster.local.supervisor import must_know_shards
 from fauna.cluster.topology import group_key, node_lease, shard_count
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError, StartError
@@ -39,7 +38,6 @@ def add_group(cluster: LocalCluster, coordinator: Coordinator, nodes: int | None
     By default the group has as many voters as shard 0. After an interruption, the next call completes the same shard.
     """
     supervisor, shard = must_run(cluster), shard_count(coordinator)
-    must_know_shards(supervisor)
     nodes = len(group_of(coordinator).voters) if nodes is None else nodes
     if not 2 <= nodes <= NODES_MAX:
         raise StartError(f"a shard on this machine has 2 to {NODES_MAX} data nodes, not {nodes}")

@@ -138,15 +138,6 @@ def supervisor_of(directory: Path) -> Process | None:
     return None
 
 
-def must_know_shards(supervisor: Process) -> None:
-    """Refuse a supervisor of the release before shards, which survives a rolling upgrade and would stop all nodes."""
-    if _MODULE.encode() not in Path(f"/proc/{supervisor.pid}/cmdline").read_bytes():
-        raise StartError(
-            "this cluster was started by an earlier release, whose supervisor cannot run several shards",
-            "restart it with faunadb cluster down and faunadb cluster up, then try again",
-        )
-
-
 def stop_leftovers(directory: Path) -> None:
     """Kill the processes that a killed supervisor left behind."""
     for process in read_processes(directory).values():

@@ -32,15 +32,13 @@ class Piece(Enum):
 class CommandStream:
     """The position in a query node's stream.
 
-    takes_commands  the query node may send proxy commands
     left            the bytes of the current packet that have not arrived
     continues       the next packet continues the current one
     in_file         the packets are those of a file, which ends with an empty one
     kept            the start of a packet whose kind is not known yet
     """
 
-    def __init__(self, *, takes_commands: bool) -> None:
-        self.takes_commands = takes_commands
+    def __init__(self) -> None:
         self.left = 0
         self.continues = False
         self.in_file = False
@@ -85,7 +83,7 @@ class CommandStream:
         if start == len(data):
             return None
         is_whole = start + size <= len(data)
-        if self.takes_commands and data[start] == COM_PROXY and _HEADER_BYTES + size == COMMAND_BYTES:
+        if data[start] == COM_PROXY and _HEADER_BYTES + size == COMMAND_BYTES:
             return Piece.FOR_PROXY if is_whole else None
         if size <= _KILL_BYTES_MAX and _MAY_KILL.match(data, start, start + size):
             return Piece.MAY_KILL if is_whole else None

@@ -17,8 +17,8 @@ from typing import Any, Final, cast
 
 from fauna.cluster.chain.tunnel import open_tunnel
 from fauna.cluster.failover.fence import FenceState
+from fauna.cluster.proxy import protocol
 from fauna.cluster.proxy.keepalive import enable_keepalive
-from fauna.cluster.proxy.old_query_nodes import OldQueryNodes
 from fauna.cluster.proxy.server_login import log_in
 from fauna.cluster.proxy.sessions import ProxySessions
 from fauna.cluster.proxy.tls_connection import accepted
@@ -53,7 +53,6 @@ class Proxy:
         kill: Callable[[int], None],
         server_socket: Callable[[], str],
         stored_version: Callable[[], int],
-        old_nodes: OldQueryNodes,
         threads: Executor,
     ) -> None:
         self.fence_state = fence_state
@@ -65,7 +64,6 @@ class Proxy:
         self._kill = kill
         self._server_socket = server_socket
         self._stored_version = stored_version
-        self._old_nodes = old_nodes
         self._logins = ThreadPoolExecutor(_LOGIN_THREADS, "login")
         self._kills = ThreadPoolExecutor(_KILL_THREADS, "kill")
         self._version_epoch = -1  # the epoch in which the stored catalog version was read last
@@ -79,28 +77,24 @@ class Proxy:
 
     async def admit(self, client: asyncio.Transport, hello: Reply) -> None:
         """Connect a query node to the server and answer its greeting; raise FaunaError if it is refused."""
-        epoch, catalog, takes_commands = int(hello["epoch"]), int(hello["catalog"]), bool(hello.get("commands"))
+        protocol.must_match(hello, is_session=True)
+        epoch, catalog = int(hello["epoch"]), int(hello["catalog"])
         self.fence_state.check_shard(int(hello.get("shard", 0)))
         self.fence_state.check_admission(epoch, catalog)
-        is_old_query_node = "capabilities" in hello and not takes_commands
-        if is_old_query_node:
-            await self._old_nodes.must_be_allowed()
         await self._read_stored_version(epoch)
         login = await asyncio.get_running_loop().run_in_executor(
             self._logins, log_in, self._server_socket(), int(hello.get("capabilities", 0))
         )
-        session = await self.sessions.attach(login.socket, login.connection, takes_commands=takes_commands)
+        session = await self.sessions.attach(login.socket, login.connection)
         try:
             self.fence_state.check_admission(epoch, catalog)
         except SqlError:
             session.end()
             raise
         answer = {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
-                  "role": "primary" if self.fence_state.is_primary else "replica", "commands": takes_commands,
-                  "chain": bool(self.ledger_socket)}  # fmt: skip
+                  "role": "primary" if self.fence_state.is_primary else "replica", "chain": bool(self.ledger_socket),
+                  **protocol.GREETING}  # fmt: skip
         session.start(client, _line(answer))
-        if is_old_query_node:
-            self._old_nodes.add(session)
 
     async def _read_stored_version(self, epoch: int) -> None:
         """Read the catalog version before a primary's first session of an epoch. Query nodes report all later changes."""
@@ -129,7 +123,6 @@ class Proxy:
     def close(self) -> None:
         if self._listening is not None:
             self._listening.close()
-        self._old_nodes.close()
         self.sessions.close()
         self._logins.shutdown(wait=False, cancel_futures=True)
         self._kills.shutdown(wait=False, cancel_futures=True)
@@ -166,6 +159,7 @@ class ProxyConnection(asyncio.Protocol):
     async def _greet(self) -> None:
         try:
             hello = json.loads(self._line)
+            protocol.must_match(hello, is_session=False)
             if "copy" in hello or "backup" in hello:
                 await self._send_copy(hello)
                 return

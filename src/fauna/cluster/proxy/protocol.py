@@ -1,14 +1,21 @@
 """The proxy's own commands and notices, which travel between the MySQL packets of a backend connection.
 
-A query node and a proxy use them only if both have `"commands": true` in their greetings, so either may be of an older
-release. A proxy command is a command packet whose first byte is COM_PROXY, followed by an operation and a number. A notice is
+A proxy command is a command packet whose first byte is COM_PROXY, followed by an operation and a number. A notice is
 an error packet with sequence id 0, which no reply of a server begins with, so that a client's SIGNAL cannot imitate one.
 """
 
 from __future__ import annotations
 
 import struct
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fauna.errors import error
+
+NUMBER: Final = 1
+"""The number of the protocol among a cluster's processes. Increase it with a change that the previous build cannot follow."""
+GREETING: Final = {"protocol": NUMBER, "commands": True}
+"""The fields with which both ends of a backend connection state their protocol."""
 
 COM_PROXY: Final = 0xE0  # in the range that MariaDB and MySQL leave unused
 
@@ -32,6 +39,17 @@ _NOTICE: Final = struct.Struct("<IBHQ")
 COMMAND_BYTES: Final = _COMMAND.size
 NOTICE_BYTES: Final = _NOTICE.size
 _NOTICE_HEAD: Final = _NOTICE.pack(NOTICE_BYTES - 4, 0xFF, 0, 0)[:5]
+
+
+def must_match(greeting: Mapping[str, Any], *, is_session: bool) -> None:
+    """Raise error 1105 unless a peer speaks this protocol. The default number is 1, whose sessions have proxy commands."""
+    number = greeting.get("protocol", int(not is_session or "commands" in greeting))
+    if number != NUMBER:
+        raise error(
+            "UNKNOWN_ERROR",
+            f"the cluster's processes speak the protocols {number} and {NUMBER}, which cannot work together: stop all nodes, "
+            "install the same FaunaDB release on them, and start them again",
+        )
 
 
 def command(operation: int, number: int = 0) -> bytes:

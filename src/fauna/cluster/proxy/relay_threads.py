@@ -59,7 +59,7 @@ class ProxyThreads:
             self._fence.set_catalog_version(version)
 
     def offload(
-        self, client: asyncio.Transport, server: asyncio.Transport, takes_commands: bool, position: Position,
+        self, client: asyncio.Transport, server: asyncio.Transport, position: Position,
         recall: Callable[[], None],
     ) -> ProxyOffload | None:  # fmt: skip
         """Hand both sockets to a thread, or return None if that is not possible now.
@@ -70,7 +70,7 @@ class ProxyThreads:
         if thread is None or client_socket is None or server_socket is None:
             return None
         socket = (*client_socket, self._notifier, 0)
-        offload = thread.offload_socket(socket, (), server_socket[0], self._fence, takes_commands, position)
+        offload = thread.offload_socket(socket, (), server_socket[0], self._fence, position)
         if offload is not None:
             self._recalls[offload] = recall
         return offload

@@ -40,9 +40,9 @@ class ProxySessions:
         self.by_connection: dict[int, ProxySession] = {}
         self.threads = ProxyThreads(fence_state)
 
-    async def attach(self, server: socket.socket, connection: int, *, takes_commands: bool) -> ProxySession:
+    async def attach(self, server: socket.socket, connection: int) -> ProxySession:
         """Return a session for a logged-in server connection. Call its `start` or `end` without waiting in between."""
-        session = ProxySession(self, connection, takes_commands=takes_commands)
+        session = ProxySession(self, connection)
         await asyncio.get_running_loop().create_connection(lambda: _ServerSide(session), sock=server)
         return session
 
@@ -75,14 +75,14 @@ class ProxySessions:
 class ProxySession(asyncio.Protocol):
     """A session, and the protocol of its query node's connection."""
 
-    def __init__(self, sessions: ProxySessions, connection: int, *, takes_commands: bool) -> None:
+    def __init__(self, sessions: ProxySessions, connection: int) -> None:
         self.server: asyncio.Transport
         self._client: asyncio.Transport | None = None
         self._sessions = sessions
         self._fence_state = sessions.fence_state
         self._connection = connection
         self._loop = asyncio.get_running_loop()
-        self._stream = CommandStream(takes_commands=takes_commands)
+        self._stream = CommandStream()
         self._answered = True
         self._version = protocol.UNCHECKED  # of the next commands
         self._running_version = protocol.UNCHECKED  # of the last forwarded command, until its reply begins
@@ -286,7 +286,7 @@ class ProxySession(asyncio.Protocol):
         if is_busy or self._offload is not None or self._client is None or not self._is_serving:
             return
         position = Position(stream.left, stream.continues, stream.in_file, self._answered, self._version, self._running_version)
-        self._offload = self._sessions.threads.offload(self._client, self.server, stream.takes_commands, position, self.recall)
+        self._offload = self._sessions.threads.offload(self._client, self.server, position, self.recall)
         self._update_reading()
 
     def recall(self) -> None:

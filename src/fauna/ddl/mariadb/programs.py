@@ -21,10 +21,6 @@ from fauna.parser.trees import walk
 from fauna.sql.bind.functions import is_always_native
 from fauna.sql.show.routines import parameters_text, returns_text
 
-OWN_TRIGGERS: Final = "@fauna_runs_triggers"
-"""The user variable that is set on the backend connections of query nodes that fire triggers themselves."""
-GUARD: Final = f"IF {OWN_TRIGGERS} IS NULL THEN "
-"""The start of a trigger body that MariaDB runs only for query nodes of the release before the stored catalog."""
 _OF_THE_QUERY_NODE: Final = (ast.SystemTime, ast.NextValue, ast.SetValue)
 _WITH_INTERVAL: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
 
@@ -70,12 +66,11 @@ def create_routine(routine: Procedure) -> Step:
     return Step(text, settings=settings_of(routine.sql_mode, routine.collation_connection), optional=not routine.native)
 
 
-def create_trigger(table: Table, trigger: Trigger, *, precedes: str = "") -> Step:
-    """Return the statement for a native trigger, or else for a copy that runs only under `GUARD`."""
-    body = trigger.body if trigger.native else f"{GUARD}{trigger.body}\n; END IF"
+def create_trigger(table: Table, trigger: Trigger) -> Step:
+    """Return the statement for a trigger that MariaDB runs."""
     text = (
         f"CREATE OR REPLACE TRIGGER {quote_name(table.schema, trigger.name)} {trigger.time} {trigger.event} "
-        f"ON {quote_name(table.schema, table.name)} FOR EACH ROW {f'PRECEDES {quote_name(precedes)} ' if precedes else ''}{body}"
+        f"ON {quote_name(table.schema, table.name)} FOR EACH ROW {trigger.body}"
     )
     return Step(text, settings=settings_of(trigger.sql_mode, trigger.collation_connection), database=table.schema)
 

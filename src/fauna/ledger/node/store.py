@@ -65,8 +65,7 @@ class State:
     rules: int = 0
 
     def to_json(self) -> str:
-        """Omit revision 0, so that a node of an earlier release can still take a copy of this file."""
-        return json.dumps({name: value for name, value in vars(self).items() if name != "rules" or value})
+        return json.dumps(vars(self))
 
 
 class Store:
@@ -83,7 +82,6 @@ class Store:
             opened.callback(directory.close)
             self.shard = shard = shard_opener(directory, Settings(data=path), clock)(number)
             opened.callback(shard.close)
-            directory.mark_upgraded()
             identify(shard, cluster, number)
             self.state = State(**json.loads(shard.meta_or_default("ledger", State(start, start).to_json())))
             self.catalog = Catalog()

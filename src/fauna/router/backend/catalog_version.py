@@ -61,7 +61,7 @@ class CatalogVersion:
         self._reloading = asyncio.Lock()
         self._asking = asyncio.Lock()
         self._begun = 0  # the number of requests to the proxy
-        self._answer: tuple[int, int | None] = 0, None  # the last answered request, and the proxy's version
+        self._answer: tuple[int, int] = 0, 0  # the last answered request, and the proxy's version
 
     def set_loaded(self, version: int) -> None:
         if version != self.loaded:
@@ -96,18 +96,17 @@ class CatalogVersion:
             await self.catch_up(await self.at_proxy())
 
     async def at_proxy(self) -> int:
-        """Return the proxy's version as of a time after this call; 0 if it checks none. Concurrent callers share a request."""
+        """Return the proxy's version as of a time after this call. Concurrent callers share a request."""
         begun = self._begun
         async with self._asking:
             if self._answer[0] <= begun:
                 await self._ask(0)
-            return self._answer[1] or 0
+            return self._answer[1]
 
-    async def raise_to(self, version: int) -> bool:
-        """Raise the proxy's version to one that is stored. Return False if the proxy is of a release that checks none."""
+    async def raise_to(self, version: int) -> None:
+        """Raise the proxy's version to one that is stored."""
         async with self._asking:
             await self._ask(version)
-            return self._answer[1] is not None
 
     async def _ask(self, version: int) -> None:
         """Exchange versions with the proxy, waiting for a primary; raise error NO_PRIMARY if there is none in time."""

@@ -97,10 +97,9 @@ class BackendConnection(asyncio.Protocol):
         self.write_paused = False
         self.on_writable: Callable[[], None] | None = None
         self.proxy_version = self.commands = 0
-        self._takes_commands = False  # the proxy is of a release that has commands of its own
         self._version = UNCHECKED  # to which the proxy ties this connection's commands
         self._reply_start: bytes | None = None  # what has arrived while the reply may still begin with a notice
-        self._hello = json.dumps({**hello, "commands": True}).encode() + b"\n"
+        self._hello = json.dumps(hello | protocol.GREETING).encode() + b"\n"
         self._early = b""
         self._greeted: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
@@ -134,7 +133,7 @@ class BackendConnection(asyncio.Protocol):
             if self._reply_start is not None and not (data := self._after_notice(reader, self._reply_start + data)):
                 return
             verdict = self.end.feed(data)
-            if verdict == FILE_WANTED and self._takes_commands:
+            if verdict == FILE_WANTED:
                 self.transport.write(protocol.command(protocol.FILE_FOLLOWS))
             reader.reply(data, verdict)
         elif not self.open:
@@ -169,9 +168,12 @@ class BackendConnection(asyncio.Protocol):
             if "error" in answer:
                 errno, sqlstate, text = answer["error"]
                 raise BackendRefused(int(errno), str(sqlstate), str(text))
+            try:
+                protocol.must_match(answer, is_session=True)
+            except SqlError as other:
+                raise BackendRefused(other.errno, other.sqlstate, other.message) from None
             self.capabilities = int(answer["capabilities"])
             self.connection_id = int(answer["connection"])
-            self._takes_commands = bool(answer.get("commands"))
             self.keeps_chain = bool(answer.get("chain"))
             if rest:
                 raise ValueError
@@ -233,7 +235,7 @@ class BackendConnection(asyncio.Protocol):
 
     def _tying(self, version: int) -> bytes:
         """Return the proxy command, if any, that the caller must send for this version."""
-        if version == self._version or not self._takes_commands:
+        if version == self._version:
             return b""
         self._version = version
         return protocol.command(protocol.USE_VERSION, version)
@@ -279,12 +281,10 @@ class BackendConnection(asyncio.Protocol):
             raise NotExecuted("the data node is no longer the primary")
         return whole
 
-    async def raise_catalog_version(self, version: int) -> int | None:
+    async def raise_catalog_version(self, version: int) -> int:
         """Raise the proxy's catalog version to at least `version`, which must be stored, and return the proxy's version.
 
-        Return None if the proxy is of a release that checks none.  Raise BackendClosed if it is fenced or does not reply."""
-        if not self._takes_commands:
-            return None
+        Raise BackendClosed if it is fenced or does not reply."""
         if await self.command(protocol.command(protocol.RAISE_VERSION, version)[4:]):
             self.close()
             raise BackendClosed("the data node is not serving clients now")
@@ -310,7 +310,7 @@ class BackendConnection(asyncio.Protocol):
         self.commands += 1
         self.end.begin(kind)
         self.proxy_version = 0
-        self._reply_start = b"" if self._takes_commands else None
+        self._reply_start = b""
 
     def send_without_reply(self, payload: bytes, before: bytes = b"") -> None:
         """Send a command without expecting a reply.  `before` is sent in the same write."""

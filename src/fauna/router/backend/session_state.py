@@ -5,12 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
-from fauna.ddl.mariadb.programs import OWN_TRIGGERS
 from fauna.wire.parameter_types import EXECUTIONS, sent_types, with_types
 from fauna.wire.protocol import COM_STMT_EXECUTE
 
 _NUMBER_END: Final = 5
-_RUNS_TRIGGERS: Final = f"{OWN_TRIGGERS}=1"
 _LONG_DATA_HEAD_BYTES: Final = 7
 _TEXT_OR_NULL: Final = frozenset({0x06, 0x0F, *range(0xF9, 0xFF)})  # NULL, VARCHAR, the BLOBs, VAR_STRING and STRING
 
@@ -131,4 +129,4 @@ class BackendSessionState:
 
     def statements(self) -> list[str]:
         """Return the statements that restore the state, except the database and prepared statements."""
-        return [f"SET {', '.join([*self.settings.values(), _RUNS_TRIGGERS])}"]
+        return [f"SET {', '.join(self.settings.values())}"] if self.settings else []

@@ -52,17 +52,11 @@ _MAINTENANCE_RETRY_S: Final = 5.0
 
 
 class GroupCatalog:
-    """The `ClusterCatalog` of a query node.  `old_nodes` lists the registered query nodes of the previous release."""
+    """The `ClusterCatalog` of a query node."""
 
-    def __init__(
-        self, instance: Instance, pool: Pool, accounts: GroupAccounts, old_nodes: Callable[[], Sequence[str]],
-        shards: ShardGroups,
-    ) -> None:  # fmt: skip
+    def __init__(self, instance: Instance, pool: Pool, accounts: GroupAccounts, shards: ShardGroups) -> None:
         self._shards = shards
         self._instance = instance
-        self._old_nodes = old_nodes
-        self._imported_state: frozenset[object] | None = None  # see `migration.unlogged_state`
-        self._imported_alone = False  # this node has imported while no old one was running
         self._control, self._for_statistics = ControlConnection(pool), ControlConnection(pool)
         self._ask = self._control.ask_from_thread
         self.stored = CatalogStore(self._control)
@@ -74,7 +68,7 @@ class GroupCatalog:
         self._connection = shards.groups[0].ddl
         self._intents = ShardedIntents(self.stored, self.cache, self._ask, self._adopt, shards)
         self._intents.publisher = self.publisher = Publisher(shards)
-        self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._must_allow_ddl)
+        self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._intents.recover)
         connect = partial(DdlConnection, pool, self._control)
         self._reservations = Reservations(self.stored, self.cache, self._intents, self._control, connect)
 
@@ -131,24 +125,22 @@ class GroupCatalog:
         self._keys.create()
         self._instance.secrets.share(self._keys)
         self.cache.refresh()
-        if not self.cache.loaded.header.format:
+        if not self.cache.loaded.header.format or self.cache.loaded.header.is_migrating:
             with self._connection.locked(_IMPORT_WAIT_S) as runner:
-                self.cache.refresh()
-                if not self.cache.loaded.header.format:
-                    self._import(runner)
+                self._migrate(runner)
         self._maintain()
         self._instance.cluster = self
         self._instance.event_runs.claim = partial(claim_run, self.cache, self._ask)
 
     async def run(self) -> None:
-        """Settle interrupted DDL, carry a migration on, and pass on another node's SET GLOBAL event_scheduler."""
+        """Settle interrupted DDL, and pass on another node's SET GLOBAL event_scheduler."""
         scheduler = None
         while True:
             if scheduler != (scheduler := self._instance.variables.values["event_scheduler"]):
                 self._instance.event_runs.changed()
             header = self.cache.loaded.header
             is_outdated = await self.publisher.is_outdated()
-            is_due = header.intent or is_outdated or header.old_log is not None or await self._has_orphans()
+            is_due = header.intent or is_outdated or await self._has_orphans()
             is_done = not is_due or await asyncio.to_thread(self._maintain)
             await asyncio.sleep(_MAINTENANCE_S if is_done else _MAINTENANCE_RETRY_S)
 
@@ -166,7 +158,6 @@ class GroupCatalog:
                 is_locked = True
                 self._intents.recover(runner)
                 self._reservations.recover(runner)
-                self._migrate(runner)
                 self.publisher.publish()
         except (BackendClosed, Conflict, FaunaError) as problem:
             if is_locked:
@@ -178,43 +169,26 @@ class GroupCatalog:
     def changing_slots(self, wait_s: float) -> Iterator[SlotChanges]:
         """Hold the DDL lock, under which the slot map may change."""
         with self._connection.locked(wait_s) as runner:
-            self._must_allow_ddl(runner)
+            self._intents.recover(runner)
             yield SlotChanges(self._intents, runner)
 
-    def _must_allow_ddl(self, runner: Runner) -> None:
-        self._intents.recover(runner)
-        old = self._migrate(runner)
-        if old:
-            raise error("OLD_QUERY_NODES", ", ".join(old))
-
-    def _migrate(self, runner: Runner) -> Sequence[str]:
-        """Follow the old query nodes, or finish the migration if none is left.  Return their names."""
-        imported = self.cache.loaded.header.old_log
-        if imported is None:
-            return ()
-        old = self._old_nodes()
-        position = migration.old_log_position(self._ask)
-        # An old node that died during DDL has not logged it, so the last import follows the last old node.
-        is_due = migration.unlogged_state(self._ask) != self._imported_state if old else not self._imported_alone
-        if position is not None and (position > imported or is_due):
-            self._import(runner)
-        if not old:
-            loaded = self.cache.loaded
+    def _migrate(self, runner: Runner) -> None:
+        """Import MariaDB's definitions and remove its programs, unless another query node has done so."""
+        self.cache.refresh()
+        if not self.cache.loaded.header.format:
+            self._import()
+        if (loaded := self.cache.loaded).header.is_migrating:
             migration.finish(runner, self._ask, loaded.catalog)
-            self.stored.commit_import(loaded.header, (), loaded.header.next_id, None)
+            self.stored.commit_import(loaded.header, (), loaded.header.next_id, is_migrating=False)
             self.cache.refresh()
-        return old
 
-    def _import(self, runner: Runner) -> None:
+    def _import(self) -> None:
         began, (header, known) = time.monotonic(), self.cache.loaded
-        position, is_alone = migration.old_log_position(self._ask) or 0, not self._old_nodes()
-        state = None if is_alone else migration.unlogged_state(self._ask)
         with importer(self._instance, self._ask) as reader:
-            catalog = migration.Import(reader, self._ask, known if header.format else None, header.next_id).run(runner)
-        if header.format or len(self._shards.groups) > 1:
-            catalog = catalog.with_slots(known.slots if header.format else SlotMap.even(len(self._shards.groups)))
-        self.stored.commit_import(header, store.changed_entries(known, catalog), catalog.next_id, position)
-        self._imported_alone, self._imported_state = is_alone, state
+            catalog = migration.Import(reader, self._ask, header.next_id).run()
+        if len(self._shards.groups) > 1:
+            catalog = catalog.with_slots(SlotMap.even(len(self._shards.groups)))
+        self.stored.commit_import(header, store.changed_entries(known, catalog), catalog.next_id, is_migrating=True)
         self.cache.refresh()
         if catalog.databases:
             log.info("Imported %d tables into the stored catalog in %.1f s.", catalog.tables_count, time.monotonic() - began)

@@ -61,7 +61,7 @@ class Header(NamedTuple):
     changed   the version of the last change of definitions
     pruned    deletions up to this version are forgotten
     next_id   the id of the next table or sequence
-    old_log   the imported position in the schema log of the previous release; None once no query node of it can be running
+    is_migrating  the definitions are imported, but MariaDB still has its own programs; stored as `old_log`, not NULL
     intent    the id of the unfinished DDL statement, or 0
     changing  the names of the relations that it changes, as JSON
     """
@@ -71,7 +71,7 @@ class Header(NamedTuple):
     changed: int = 0
     pruned: int = 0
     next_id: int = FIRST_ID
-    old_log: int | None = None
+    is_migrating: bool = False
     intent: int = 0
     changing: str = "[]"
     reservations: tuple[Reservation, ...] = ()
@@ -110,7 +110,7 @@ class CatalogStore:
         old_log, intent, changing, reserved = rows[0][5:9]
         reservations = [Reservation(*map(int, each.split())) for each in reserved.split(",")] if reserved else []
         header = Header(
-            version, format_, changed, pruned, next_id, None if old_log is None else int(old_log), int(intent or 0),
+            version, format_, changed, pruned, next_id, old_log is not None, int(intent or 0),
             changing or "[]", tuple(reservations),
         )  # fmt: skip
         return header, [(kind, db or "", name or "", text) for *_, kind, db, name, text in rows if kind is not None]
@@ -155,14 +155,14 @@ class CatalogStore:
         """Store changes that MariaDB need not know of."""
         self._swap(_unchanged(seen), _changes(entries, next_id))
 
-    def commit_import(self, seen: Header, entries: Sequence[Entry], next_id: int, old_log: int | None) -> None:
+    def commit_import(self, seen: Header, entries: Sequence[Entry], next_id: int, *, is_migrating: bool) -> None:
         """Store imported definitions.  Those of the first import may exceed a packet; they are not read until it is complete."""
         if not seen.format:
             unread = "format = 0"
             self._swap(unread, [f"DELETE FROM {ENTRIES}"])
             for statement in _inserts(entries):
                 self._swap(unread, [statement])
-        state = f"UPDATE {VERSION} SET format = {FORMAT}, old_log = {'NULL' if old_log is None else old_log}"
+        state = f"UPDATE {VERSION} SET format = {FORMAT}, old_log = {0 if is_migrating else 'NULL'}"
         changes = (
             _changes(entries, next_id) if seen.format else [f"UPDATE {ENTRIES} SET version = following", *_changes((), next_id)]
         )

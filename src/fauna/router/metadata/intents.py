@@ -20,7 +20,6 @@ from fauna.catalog import difference
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store
-from fauna.ddl.mariadb.programs import OWN_TRIGGERS
 from fauna.ddl.mariadb.script import Name, Script, Step
 from fauna.ddl.mariadb.server_expressions import SETTINGS
 from fauna.ddl.mariadb.shards import Alteration
@@ -262,7 +261,7 @@ def run_main(runner: Runner, step: Step | None, settings: dict[str, str], stop: 
 def run_step(runner: Runner, step: Step, settings: dict[str, str], stop: Stop | None = None) -> int:
     """Run a step under these session variables, and return the number of affected rows."""
     assignments = [f"{name} = {value}" for name, value in (DEFAULTS | settings).items() if name in DEFAULTS]
-    runner.run(f"SET {', '.join([*assignments, f'{OWN_TRIGGERS} = 1', *filter(None, [step.settings])])}")
+    runner.run(f"SET {', '.join([*assignments, *filter(None, [step.settings])])}")
     if step.database:
         runner.run(f"USE {quote_name(step.database)}")
     is_timed = "timestamp" in settings and step.text.startswith(("ALTER", "UPDATE", "BEGIN NOT ATOMIC"))

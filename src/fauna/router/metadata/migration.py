@@ -1,9 +1,7 @@
 """Migration of a cluster whose query nodes read their catalog from MariaDB and followed a schema log.
 
-    import     The first query node of this release records all definitions before it serves.  MariaDB's triggers get a guard, so
-               that they fire only for the old query nodes, while the new ones fire their own.
-    follow     While old query nodes are registered, only they can run DDL, and each change in their log is imported.
-    finish     When none is left, MariaDB loses its triggers, routines and events, and the old tables are dropped.
+    import     The first query node records all definitions before it serves.
+    finish     MariaDB loses its triggers, routines and events, and the old tables are dropped. This is repeated after a crash.
 
 A new cluster takes the same path with nothing to import.  The caller holds the DDL lock.
 """
@@ -21,9 +19,9 @@ from fauna.access.acl import ROOT
 from fauna.catalog.events import Event
 from fauna.catalog.expressions import find_nondeterministic, names_in
 from fauna.catalog.literals import quote_name, quote_text
-from fauna.catalog.mariadb import MIGRATED_MARK, SHARED
+from fauna.catalog.mariadb import SHARED
 from fauna.catalog.outdated_policies import policy_advice
-from fauna.catalog.schema import Catalog, Parameter, Procedure, Sequence, Table, View
+from fauna.catalog.schema import Catalog, Parameter, Procedure, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import programs
 from fauna.ddl.mariadb.collations import unsupported_collations
@@ -59,36 +57,17 @@ _DISABLED: Final = (
 )
 # A syntax error, a duplicate or invalid ENUM member, or a damaged row of mysql.proc.  Other errors may be temporary.
 _INVALID_DEFINITION: Final = frozenset({1064, 1291, 1367, 1457})
-_WAITING: Final = {"lock_wait_timeout": "60"}
-
-
-def old_log_position(ask: Ask) -> int | None:
-    """Return the position of the last change that an old query node has logged; None without a log or after `finish`."""
-    if not ask(f"SHOW TABLES IN {SHARED} LIKE 'definitions'") or not ask(f"SHOW COLUMNS FROM {OLD_LOG} LIKE 'number'"):
-        return None
-    return int(ask(f"SELECT COALESCE(MAX(number), 0) FROM {OLD_LOG}")[0][0] or 0)
-
-
-def unlogged_state(ask: Ask) -> frozenset[object]:
-    """Return a value that changes with event DDL and DROP TRIGGER, which an old query node does not log."""
-    events = ask(
-        "SELECT db, name, MD5(body), execute_at, interval_value, interval_field, starts, ends, status, on_completion, modified "
-        "FROM mysql.event"
-    )
-    triggers = ask("SELECT TRIGGER_SCHEMA, TRIGGER_NAME FROM information_schema.TRIGGERS")
-    return frozenset(map(tuple, (*events, *triggers)))
 
 
 class Import:
-    """One import of all definitions.  `known` is the result of the previous import; None for the first."""
+    """The import of all definitions."""
 
-    def __init__(self, importer: Importer, ask: Ask, known: Catalog | None, next_id: int) -> None:
+    def __init__(self, importer: Importer, ask: Ask, next_id: int) -> None:
         self._importer = importer
         self._ask = ask
-        self._known = known
         self._catalog = Catalog(next_id=next_id)
 
-    def run(self, runner: Runner) -> Catalog:
+    def run(self) -> Catalog:
         databases = self._rows(f"SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN {_NOT_CLIENTS}")
         views: dict[Name, str] = {}
         for [database] in databases:
@@ -102,8 +81,7 @@ class Import:
             log.warning("%s", advice)
         self._check_passwords()
         self._check_defaults()
-        for table, trigger, following in self._triggers():
-            run_step(runner, programs.create_trigger(table, trigger, precedes=following), _WAITING)
+        self._triggers()
         for name in _only_for_mariadb(self._catalog):
             log.warning("Only MariaDB can use %s, which limits it; see docs/reference/cluster-catalog.md.", name)
         return self._catalog
@@ -144,18 +122,15 @@ class Import:
             except SqlError:
                 log.error("Cannot migrate %s; repair or drop it through a query node of the earlier release.", quote_name(*key))
                 raise
-            known = self._known.relation(*key) if self._known is not None else None
             if text is None:
                 continue
             if text.startswith("CREATE ALGORITHM="):
                 yield key, decoded(text.encode("utf-8", "surrogateescape"))
             elif text.startswith("CREATE SEQUENCE"):
                 self._catalog = self._importer.sequence(self._catalog, key, text)
-                self._amend(key, **({"id": known.id} if isinstance(known, Sequence) else {}))
             else:
-                previous = known if isinstance(known, Table) else None
-                self._catalog = self._importer.table(self._catalog, key, text, previous, self._options.get(key, ""))
-                self._amend(key, created=previous.created if previous is not None else created, triggers=())
+                self._catalog = self._importer.table(self._catalog, key, text, None, self._options.get(key, ""))
+                self._amend(key, created=created, triggers=())
                 self._forget_authors(key)
 
     def _forget_authors(self, name: Name) -> None:
@@ -285,35 +260,20 @@ class Import:
         changed = replace(database, procedures=routines) if routine.returns is None else replace(database, functions=routines)
         self._catalog = self._catalog.with_database(changed)
 
-    def _triggers(self) -> list[tuple[Table, Trigger, str]]:
-        """Record the triggers, and return those that need the guard, each with the name of the one that follows it.
-
-        A trigger that an old query node creates after the first import fires for all statements, so it stays native."""
+    def _triggers(self) -> None:
         rows = self._rows(
             "SELECT TRIGGER_SCHEMA, EVENT_OBJECT_TABLE, ACTION_TIMING, EVENT_MANIPULATION, TRIGGER_NAME, CREATED, "
             f"ACTION_STATEMENT FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA NOT IN {_NOT_CLIENTS} "
             "ORDER BY 1, 2, 3, 4, ACTION_ORDER"
         )
-        unguarded = []
-        for row, following in zip(rows, [*rows[1:], [""] * 5], strict=False):
-            table = self._catalog.relation(row[0], row[1])
-            if not isinstance(table, Table):  # an old query node has just created or renamed it, so another import follows
-                continue
-            is_guarded = row[6].startswith(programs.GUARD)
-            trigger = self._trigger(row, is_guarded=is_guarded)
-            if self._known is not None and not is_guarded:
-                trigger = replace(trigger, native=True)
-            self._amend((row[0], row[1]), triggers=(*table.triggers, trigger))
-            if not (is_guarded or trigger.native):
-                unguarded.append((table, trigger, following[4] if following[:4] == row[:4] else ""))
-        return unguarded
+        for row in rows:
+            if isinstance(table := self._catalog.relation(row[0], row[1]), Table):
+                self._amend((row[0], row[1]), triggers=(*table.triggers, self._trigger(row)))
 
-    def _trigger(self, row: list[str], *, is_guarded: bool) -> Trigger:
+    def _trigger(self, row: list[str]) -> Trigger:
         database, table, time, event, name, created, body = row
         _, mode, text, *collations = show_create_row(self._ask, "TRIGGER", quote_name(database, name))
         lead, tail = f"TRIGGER {quote_name(name)} {time} {event} ON ", " FOR EACH ROW "
-        if is_guarded:
-            text = f"CREATE {lead}{quote_name(table)}{tail}" + text.partition(programs.GUARD)[2].removesuffix("\n; END IF")
         try:
             found = self._planned(text, database, _ROOT, [mode, *collations[:3]], created).trigger(database, name)
         except SqlError:
@@ -354,14 +314,14 @@ def _only_for_mariadb(catalog: Catalog) -> Iterator[str]:
 
 
 def finish(runner: Runner, ask: Ask, catalog: Catalog) -> None:
-    """Remove from MariaDB what only the old query nodes used.  This can be repeated."""
+    """Remove from MariaDB what the query nodes now run or store themselves.  This can be repeated."""
     for step in _leftovers(ask, catalog):
         run_step(runner, step, {})
 
 
 def _leftovers(ask: Ask, catalog: Catalog) -> Iterator[Step]:
-    # An old query node cannot start with this table, and the proxies end its sessions.  It would skip policies and triggers.
-    yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} ({MIGRATED_MARK} INT PRIMARY KEY)")
+    # A query node without the stored catalog cannot start with this table.  It would skip policies and triggers.
+    yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} (upgrade_this_query_node INT PRIMARY KEY)")
     for table in catalog.tables():
         yield from [programs.drop_trigger(table.schema, trigger.name) for trigger in table.triggers if not trigger.native]
     for database in catalog.databases.values():

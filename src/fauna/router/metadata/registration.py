@@ -59,10 +59,3 @@ class Registration:
         """Remove the registration.  This blocks."""
         if self._lease is not None:
             self._coordinator.release_lease(self._lease)
-
-
-def old_query_nodes(coordinator: Coordinator, own: str) -> list[str]:
-    """Return the other registered query nodes that do not use the stored catalog.  This blocks."""
-    prefix = query_lease("")
-    values = {lease.name.removeprefix(prefix): coordinator.read(lease.name) for lease in coordinator.leases(prefix)}
-    return [name for name, stored in values.items() if name != own and stored and "catalog" not in json.loads(stored.value)]

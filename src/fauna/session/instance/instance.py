@@ -121,7 +121,6 @@ class Instance:
             wanted=settings.shards, chain=settings.chain, read_only=follows,
         )  # fmt: skip
         storage = self.storage
-        directory.mark_upgraded()
         try:
             if not follows:  # a follower gets them from its source
                 self.secrets.must_exist(storage.catalog)

@@ -52,8 +52,6 @@ _TYPES: Final[dict[object, SqlType]] = {
     list: _TEXT.with_(collation="utf8mb4_bin"),
 }
 ANY_COUNT: Final = 1 << 30
-# Earlier releases lacked these built-in functions, so programs may define their own.
-_REPLACEABLE: Final = frozenset({"CRC32C", "DECODE", "ENCODE", "EXTRACTVALUE", "UPDATEXML"})
 
 
 def defined(
@@ -67,7 +65,7 @@ def defined(
         raise ValueError(f"{name}: expected a function, not {call!r}")
     if not name.isidentifier():
         raise ValueError(f"{name!r} is not a valid function name")
-    if is_native(name.upper()) and name.upper() not in _REPLACEABLE:
+    if is_native(name.upper()):
         raise ValueError(f"{name} is a built-in function; choose another name")
     low, high, annotated = _signature(call)
     found = [_type(session, name, each) for each in (arguments if arguments is not None else annotated[:-1])]

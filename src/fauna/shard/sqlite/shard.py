@@ -127,7 +127,7 @@ class SqliteShard(ShardParts):
         self.queue = WriteQueue(timer=threads, waits=node.waits)
         self.row_locks = RowLocks(timer=threads, waits=node.waits)
         self._caches = PageCaches()
-        writer = self._open_writer(self.path, directory.is_from_earlier_version)
+        writer = self._open_writer(self.path)
         self._caches.add(writer.cache)
         log = Path(str(self.path) + "-wal")
         self._group = GroupCommit(log, sync, node.foundation, threads=threads)
@@ -430,7 +430,7 @@ class SqliteShard(ShardParts):
         self._caches.add(PageCache(connection, self.settings.inline_cache_kib))
         return connection
 
-    def _open_writer(self, path: Path, is_from_earlier_version: bool) -> Handle:
+    def _open_writer(self, path: Path) -> Handle:
         """Open the first connection, which recovers the log after a crash and checks that the file is usable."""
         try:
             versions = versions_file(path)
@@ -440,7 +440,7 @@ class SqliteShard(ShardParts):
         try:
             check_format(handle.connection, path)
             drop_left_shadows(handle.connection)
-            rebuild_outdated(handle.connection, path, always=is_from_earlier_version)
+            rebuild_outdated(handle.connection, path)
             return handle
         except apsw.Error as raised:
             handle.close()

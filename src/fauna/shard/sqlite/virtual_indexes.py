@@ -32,14 +32,12 @@ _CANDIDATES: Final = """
 """
 
 
-def rebuild_outdated(connection: apsw.Connection, path: Path, *, always: bool = False) -> None:
+def rebuild_outdated(connection: apsw.Connection, path: Path) -> None:
     """Rebuild the indexes on virtual columns, unless this revision of the functions computed them.
 
-    always: a version that does not record its revision may have written to the file.
     An index that cannot be rebuilt, for example on a full disk, is logged and tried again at the next start.
     """
-    is_recorded = connection.execute("PRAGMA user_version").get == FUNCTIONS_REVISION
-    if is_recorded and not always:
+    if connection.execute("PRAGMA user_version").get == FUNCTIONS_REVISION:
         return
     indexes = list(indexes_on_virtual_columns(connection))
     is_complete = True
@@ -50,9 +48,9 @@ def rebuild_outdated(connection: apsw.Connection, path: Path, *, always: bool = 
         except (apsw.Error, SqlError) as problem:
             is_complete = False
             log.warning("Index %s in '%s' cannot be rebuilt and may miss rows: %s. Run faunadb verify", name, path, problem)
-    if is_complete != is_recorded:
+    if is_complete:
         try:
-            connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION if is_complete else 0}")
+            connection.execute(f"PRAGMA user_version = {FUNCTIONS_REVISION}")
         except apsw.FullError, apsw.IOError:
             log.warning("The disk of '%s' is full; its indexes are checked again at the next start", path)
 
