@@ -205,7 +205,7 @@ def test_privileges_policies_and_ciphers_apply(cluster, client):
     begin = now(client)
     run(client, "INSERT INTO t VALUES (1, 'plain-4111', 'A@x'), (2, 'plain-4222', 'b@x')")
     then = f"FOR SYSTEM_TIME AS OF {now(client)}"
-    run(client, "DELETE FROM t", "ALTER TABLE t ENABLE ROW LEVEL SECURITY", "CREATE POLICY first ON t USING (id = 1)")
+    run(client, "ALTER TABLE t ENABLE ROW LEVEL SECURITY", "CREATE POLICY first ON t USING (id = 1)", "DELETE FROM t")
     assert run(client, f"SELECT card FROM t {then} WHERE mail = 'a@X'") == [("plain-4111",)]
     with cluster.connect(user="bob", password="secret", database="shop") as bob:
         assert run(bob, f"SELECT id, card FROM t {then}") == [(1, "<secret>")]

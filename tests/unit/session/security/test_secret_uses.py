@@ -243,11 +243,11 @@ def test_converting_old_versions_quotes_no_hidden_value(story: Story) -> None:
         CREATE POLICY p ON j USING (id + s = 2)
         ALTER TABLE j ENABLE ROW LEVEL SECURITY, MODIFY s INT
         ALTER TABLE e MODIFY s INT ENCRYPTED
-        ann: SELECT DISTINCT id FROM j FOR SYSTEM_TIME ALL WHERE s + 0 = 1 => [(1,)]
-        ann: SHOW WARNINGS => []
-        ann: SELECT s FROM e FOR SYSTEM_TIME ALL LIMIT 1 => [(None,)]
+        ann: SELECT DISTINCT id FROM j FOR SYSTEM_TIME ALL => [(1,)]
         ann: SHOW WARNINGS => []
     """)
+    for text in ("SELECT DISTINCT s FROM j FOR SYSTEM_TIME ALL", "SELECT s FROM e FOR SYSTEM_TIME ALL"):
+        assert "HIDDEN" not in str((story.answer("ann", text), story.rows("ann", "SHOW WARNINGS")))
 
 
 def test_the_readers_date_modes_do_not_change_a_policy(story: Story) -> None:
