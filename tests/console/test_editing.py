@@ -215,6 +215,7 @@ def test_a_timestamp_key_in_the_repeated_hour(visit: Callable[..., Tab], monkeyp
             "SELECT UNIX_TIMESTAMP(at), n, TIMESTAMPDIFF(MINUTE, touched, NOW()) BETWEEN 0 AND 29 FROM d.t ORDER BY 1"
         )
         assert rows == ((1761438600, 1, None), (1761442200, 9, 1))
+        tab.sees("· 1 row", tab.page.locator(".slider"))  # it has loaded the new commit
         tab.page.get_by_role("slider", name="Time").press("ArrowLeft")
         expect(tab.cell(1, 1)).to_have_text("2")
         tab.page.goto("about:blank")
