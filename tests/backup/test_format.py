@@ -5,11 +5,11 @@ from __future__ import annotations
 import hmac
 import json
 import random
+from compression import zstd
 from hashlib import sha256
 from pathlib import Path
 
 import pytest
-import zstandard
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
@@ -193,7 +193,7 @@ def test_the_page_tells_how_it_is_encrypted(tmp_path: Path) -> None:
     found = b""
     for number, chunk in enumerate(chunks):
         bound = sha256(start).digest() + number.to_bytes(8, "big") + chunk[:1]
-        found += zstandard.decompress(cipher.decrypt(number.to_bytes(12, "big"), chunk[5:], bound), CHUNK_BYTES)
+        found += zstd.decompress(cipher.decrypt(number.to_bytes(12, "big"), chunk[5:], bound))
     assert found == content
     manifest_key = derived(master, b"", b"fauna backup 1 manifest")
     assert key.authenticate(b"x") == hmac.digest(manifest_key, b"x", "sha256")

@@ -9,12 +9,12 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from compression import zstd
 from pathlib import Path
 
 import pymysql
 import pymysql.cursors
 import pytest
-import zstandard
 
 from tests.harness import Server, faunadb
 from tests.harness.server import PASSWORD
@@ -32,8 +32,8 @@ def contents(data: bytes) -> Iterator[bytes]:
     at = data.find(ZSTD)
     while at >= 0:
         try:
-            yield zstandard.ZstdDecompressor().decompressobj().decompress(data[at:])
-        except zstandard.ZstdError:
+            yield zstd.ZstdDecompressor().decompress(data[at:])
+        except zstd.ZstdError:
             pass
         at = data.find(ZSTD, at + 1)
 

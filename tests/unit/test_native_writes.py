@@ -11,7 +11,6 @@ from fauna import native
 from fauna.chain.encoding import DELETE, INSERT, UPDATE, Header, block_hash, encode_change, encode_row, split_payload, text
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.chain.packing import Packer, unpacked
-from fauna.chain.unpacking import ZstdUnpacker
 from fauna.shard.sqlite.chain.block_sealer import Stamp
 
 READERS = {"t": 'SELECT id, a FROM "t" WHERE rowid = ?', "unseen": "", "odd": None}
@@ -137,7 +136,7 @@ def test_commit_with_its_block(connection: apsw.Connection, count: int, size: in
     root = root_of([leaf_hash(change) for change in told])
     assert header == Header(3, 7, b"p" * 32, root, count, 123_456, "", (), "é@%", 0, 2).encode()
     assert (height, hash_) == (7, found) and found == block_hash(header)  # type: ignore[arg-type]
-    assert list(split_payload(unpacked(payload, ZstdUnpacker()))) == told  # type: ignore[arg-type]
+    assert list(split_payload(unpacked(payload))) == told  # type: ignore[arg-type]
     assert connection.execute("SELECT * FROM t").fetchall() == [*rows, (100, "as it is")]
 
 

@@ -6,16 +6,16 @@ import struct
 import tracemalloc
 import zlib
 from collections.abc import Callable
+from compression import zstd
 from pathlib import Path
 
 import pytest
-import zstandard
 
 from fauna.backup.container import MAGIC, FileReader
 from fauna.backup.errors import Damaged
 from fauna.chain.encoding import Malformed, split_payload, varint
 from fauna.chain.packing import ZSTD, Packer, unpacked
-from fauna.chain.unpacking import DecompressionError, TooLarge, ZstdUnpacker, unpack_zlib
+from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zlib, unpack_zstd
 from fauna.errors import SqlError
 from fauna.wire.framing import Compression
 
@@ -25,8 +25,8 @@ IN_MEMORY_MAX = 16 << 20
 
 def _bomb(*, sized: bool) -> bytes:
     if sized:
-        return zstandard.compress(bytes(MUCH))
-    packer = zstandard.ZstdCompressor(write_content_size=False).compressobj()
+        return zstd.compress(bytes(MUCH))
+    packer = zstd.ZstdCompressor()
     return packer.compress(bytes(MUCH)) + packer.flush()
 
 
@@ -43,9 +43,9 @@ def _in_little_memory(call: Callable[[], object], kind: type[Exception]) -> None
 @pytest.mark.parametrize("sized", [True, False])
 def test_frames(sized: bool) -> None:
     bomb = _bomb(sized=sized)
-    _in_little_memory(lambda: ZstdUnpacker().unpack(bomb, 1 << 20), DecompressionError)
-    _in_little_memory(lambda: unpacked(ZSTD + bomb, ZstdUnpacker()), Malformed)
-    assert ZstdUnpacker().unpack(zstandard.compress(b"x" * 100), 100) == b"x" * 100
+    _in_little_memory(lambda: unpack_zstd(bomb, 1 << 20), DecompressionError)
+    _in_little_memory(lambda: unpacked(ZSTD + bomb), Malformed)
+    assert unpack_zstd(zstd.compress(b"x" * 100), 100) == b"x" * 100
 
 
 @pytest.mark.parametrize("sized", [True, False])
@@ -60,14 +60,14 @@ def test_a_backup(tmp_path: Path, sized: bool) -> None:
 def test_the_last_change_of_a_block_may_be_large() -> None:
     changes = [b"small" * 100] * 500 + [b"large" * (1 << 20)]
     payload = Packer().pack([varint(len(change)) + change for change in changes])
-    assert payload[:1] == ZSTD and list(split_payload(unpacked(payload, ZstdUnpacker()))) == changes
+    assert payload[:1] == ZSTD and list(split_payload(unpacked(payload))) == changes
 
 
 @pytest.mark.parametrize("size", [6, 1000, 1 << 19, 3 << 20])
 @pytest.mark.parametrize("total", [1 << 20, 7 << 20, 9 << 20])
 def test_whatever_is_packed_can_be_unpacked(size: int, total: int) -> None:
     payload = (varint(size) + bytes(size)) * (total // size + 1)
-    assert unpacked(Packer().pack([payload]), ZstdUnpacker()) == payload
+    assert unpacked(Packer().pack([payload])) == payload
 
 
 def test_zlib() -> None:

@@ -16,17 +16,17 @@ import json
 import os
 import struct
 from collections.abc import Iterator
+from compression import zstd
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final
 
-import zstandard
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import SALT_BYTES, Key
-from fauna.chain.unpacking import DecompressionError, ZstdUnpacker
+from fauna.chain.unpacking import DecompressionError, unpack_zstd
 from fauna.directories import open_private
 from fauna.operating_system import sync_file
 
@@ -36,7 +36,7 @@ TEMPORARY: Final = ".tmp"
 CHUNK_BYTES: Final = 1 << 20
 _STORED_MAX: Final = CHUNK_BYTES + (CHUNK_BYTES >> 7) + 1024
 _HEADER_MAX: Final = 1 << 16
-_LEVEL: Final = 3
+_OPTIONS: Final[dict[int, int]] = {zstd.CompressionParameter.compression_level: 3, zstd.CompressionParameter.checksum_flag: 1}
 _LENGTH: Final = struct.Struct(">I")
 _CHUNK: Final = struct.Struct(">BI")
 _PLACE: Final = struct.Struct(">QB")
@@ -48,7 +48,7 @@ class FileWriter:
     def __init__(self, path: Path, header: dict[str, Any], key: Key | None) -> None:
         self._path = path
         self._temporary = path.with_name(path.name + TEMPORARY)
-        self._compressor = zstandard.ZstdCompressor(level=_LEVEL, write_checksum=True)
+        self._compressor = zstd.ZstdCompressor(options=_OPTIONS)
         self._cipher: AESGCM | None = None
         if key is not None:
             salt = os.urandom(SALT_BYTES)
@@ -85,7 +85,7 @@ class FileWriter:
         self._temporary.unlink(missing_ok=True)
 
     def _chunk(self, content: bytes, *, last: bool) -> None:
-        stored = self._compressor.compress(content)
+        stored = self._compressor.compress(content, zstd.ZstdCompressor.FLUSH_FRAME)
         if self._cipher is not None:
             stored = self._cipher.encrypt(_nonce(self._number), stored, self._binding + _PLACE.pack(self._number, last))
         self._put(_CHUNK.pack(last, len(stored)))
@@ -137,7 +137,6 @@ class FileReader:
 
     def chunks(self) -> Iterator[bytes]:
         """Yield the content of each chunk, in order."""
-        unpacker = ZstdUnpacker()
         number, last = 0, 0
         while not last:
             last, length = _CHUNK.unpack(self._take(_CHUNK.size))
@@ -150,7 +149,7 @@ class FileReader:
                 except InvalidTag:
                     raise Damaged(f"'{self.path}': chunk {number} has been altered or is in the wrong place") from None
             try:
-                yield unpacker.unpack(stored, CHUNK_BYTES)
+                yield unpack_zstd(stored, CHUNK_BYTES)
             except DecompressionError as failed:
                 raise Damaged(f"'{self.path}': chunk {number} cannot be decompressed: {failed}") from None
             number += 1

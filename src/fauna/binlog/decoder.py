@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+import io
 import struct
 import zlib
 from collections.abc import Iterator
+from compression import zstd
 from typing import Final
 from uuid import UUID
-
-import zstandard
 
 from fauna.binlog.cursor import DAMAGE, EVENT_BYTES_MAX, BinlogError, Cursor, inflate
 from fauna.binlog.events import Annotation, Begin, Commit, Event, Heartbeat, Operation, Prepare, Rows
@@ -68,7 +68,7 @@ class Decoder:
                 yield from self._decompress(Cursor(self._body(data)))
             elif code != _ROTATE and (event := self._event(time_s, code, server_id, flags, self._body(data))) is not None:
                 yield event
-        except (*DAMAGE, zstandard.ZstdError) as problem:
+        except (*DAMAGE, EOFError, zstd.ZstdError) as problem:
             raise BinlogError(f"a binlog event is damaged: {problem}") from None
 
     def _read_format(self, data: bytes) -> None:
@@ -134,7 +134,7 @@ class Decoder:
         while field := cursor.packed():
             if cursor.string() != _ZSTD and field == _COMPRESSION_FIELD:
                 raise BinlogError("a transaction is compressed with an unknown algorithm")
-        with zstandard.ZstdDecompressor().stream_reader(cursor.rest(), read_across_frames=True) as stream:
+        with zstd.open(io.BytesIO(cursor.rest())) as stream:
             while header := stream.read(HEADER.size):
                 time_s, code, server_id, size, flags = HEADER.unpack(header)
                 size -= HEADER.size

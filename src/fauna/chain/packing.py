@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from compression import zstd
 from typing import Final
 
-import zstandard
-
 from fauna.chain.encoding import Malformed, read_varint
-from fauna.chain.unpacking import DecompressionError, TooLarge, ZstdUnpacker
+from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zstd
 
 RAW: Final = b"\x00"
 ZSTD: Final = b"\x01"
@@ -15,6 +15,7 @@ IN_PARTS: Final = b"\x02"
 """The codec of a payload that is stored separately in parts, each with its own codec byte."""
 # Below this size compression is not worth it: it would take a tenth of a small commit's time.
 _PACKED_FROM_BYTES: Final = 4096
+_STEP_BYTES: Final = 1 << 18
 _PAYLOAD_BYTES_MAX: Final = 1 << 31
 _LENGTH_BYTES_MAX: Final = 10
 PART_BYTES: Final = 1 << 20
@@ -27,7 +28,7 @@ class Packer:
     __slots__ = ("_compressor",)
 
     def __init__(self) -> None:
-        self._compressor = zstandard.ZstdCompressor(level=1)
+        self._compressor = zstd.ZstdCompressor(level=1)
 
     def pack(self, pieces: list[bytes]) -> bytes:
         """Encode a payload from `pieces`, and empty the list.
@@ -47,13 +48,20 @@ class Packer:
         """
         size = len(raw) - 1
         if _PACKED_FROM_BYTES <= size and (size <= _START_BYTES or size <= _size_max(raw[1 : 1 + _START_BYTES])):
-            small: bytes = self._compressor.compress(memoryview(raw)[1:])
-            if len(small) < size:
-                return b"".join([ZSTD, small])
+            small = [ZSTD, *self._compressed(memoryview(raw)[1:])]
+            if sum(map(len, small)) <= size:
+                return b"".join(small)
         return raw
 
+    def _compressed(self, data: memoryview) -> Iterator[bytes]:
+        """Yield one frame in pieces, because the compressor holds each result twice."""
+        while len(data) > _STEP_BYTES:
+            yield self._compressor.compress(data[:_STEP_BYTES])
+            data = data[_STEP_BYTES:]
+        yield self._compressor.compress(data, zstd.ZstdCompressor.FLUSH_FRAME)
 
-def unpacked(payload: bytes, unpacker: ZstdUnpacker) -> bytes:
+
+def unpacked(payload: bytes) -> bytes:
     """Return the changes of a stored payload or part; raise Malformed if it is invalid.
 
     Only the last change can be large, so a payload that claims otherwise is refused after its first few megabytes.
@@ -65,9 +73,10 @@ def unpacked(payload: bytes, unpacker: ZstdUnpacker) -> bytes:
         raise Malformed(f"unknown compression codec {payload[:1].hex()!r}")
     try:
         try:
-            return unpacker.unpack(data, _START_BYTES)
-        except TooLarge:
-            return unpacker.unpack(data, _size_max(unpacker.start(data, _START_BYTES)))
+            return unpack_zstd(data, _START_BYTES)
+        except TooLarge as large:
+            size_max = _size_max(large.start[:_START_BYTES])
+        return unpack_zstd(data, size_max)
     except DecompressionError as failed:
         raise Malformed(f"cannot decompress the block's changes: {failed}") from None
 

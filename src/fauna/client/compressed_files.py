@@ -9,57 +9,25 @@ import lzma
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator
+from compression import zstd
 from contextlib import contextmanager
 from typing import IO, Any, BinaryIO, Final, cast
-
-import zstandard
 
 from fauna.link.exceptions import InterfaceError
 
 HEAD_BYTES: Final = 1 << 16
 LAYERS_MAX: Final = 3  # nested compression; a file that contains itself would never end
-# Input per step, which bounds memory: zstd can expand every four bytes to 128 KiB.
-_ZSTD_STEP_BYTES: Final = 1024
 _SUFFIXES: Final = (".gz", ".bz2", ".xz", ".zst", ".zip")
 _ZIP: Final = b"PK\x03\x04"
-_DAMAGED: Final = (OSError, EOFError, lzma.LZMAError, zlib.error, zstandard.ZstdError, zipfile.BadZipFile, NotImplementedError)
-
-
-class _ZstdFile(io.RawIOBase):
-    """A zstd reader that raises EOFError if the last frame is truncated, which zstandard's own reader ignores."""
-
-    def __init__(self, file: IO[bytes]) -> None:
-        self._file = file
-        self._frame: Any = None
-        self._packed = b""
-        self._ready = memoryview(b"")
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        while not self._ready:
-            self._packed = self._packed or self._file.read(_ZSTD_STEP_BYTES)
-            if not self._packed:
-                if self._frame is not None:
-                    raise EOFError("the compressed data is truncated")
-                return 0
-            if self._frame is None:
-                self._frame = zstandard.ZstdDecompressor().decompressobj()
-            self._ready = memoryview(self._frame.decompress(self._packed))
-            self._packed = b""
-            if self._frame.eof:
-                self._packed, self._frame = self._frame.unused_data, None
-        size = min(len(buffer), len(self._ready))
-        buffer[:size] = self._ready[:size]
-        self._ready = self._ready[size:]
-        return size
+_DAMAGED: Final = (OSError, EOFError, lzma.LZMAError, zlib.error, zstd.ZstdError, zipfile.BadZipFile, NotImplementedError)
 
 
 class _StreamsFile(io.RawIOBase):
-    """A reader of concatenated bzip2 or xz streams. Python's own readers take a damaged later stream for the end of the file."""
+    """A reader of concatenated streams. Python's own readers take a damaged later stream for the end of the file."""
 
-    def __init__(self, file: IO[bytes], decompressor: Callable[[], bz2.BZ2Decompressor | lzma.LZMADecompressor]) -> None:
+    def __init__(
+        self, file: IO[bytes], decompressor: Callable[[], bz2.BZ2Decompressor | lzma.LZMADecompressor | zstd.ZstdDecompressor]
+    ) -> None:
         self._file = file
         self._decompressor = decompressor
         self._stream = decompressor()
@@ -135,8 +103,8 @@ _FORMS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
     b"\x1f\x8b": lambda file: gzip.open(file, "rb"),
     **{b"BZh%d" % level: lambda file: _StreamsFile(file, bz2.BZ2Decompressor) for level in range(1, 10)},
     b"\xfd7zXZ\0": lambda file: _StreamsFile(file, lzma.LZMADecompressor),
-    b"\x28\xb5\x2f\xfd": _ZstdFile,
-    b"\x50\x2a\x4d\x18": _ZstdFile,  # a skippable frame, with which pzstd begins
+    b"\x28\xb5\x2f\xfd": lambda file: _StreamsFile(file, zstd.ZstdDecompressor),
+    b"\x50\x2a\x4d\x18": lambda file: _StreamsFile(file, zstd.ZstdDecompressor),  # a skippable frame, with which pzstd begins
     _ZIP: _zip_member,
 }  # fmt: skip
 

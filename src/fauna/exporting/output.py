@@ -9,18 +9,17 @@ import lzma
 import os
 import sys
 from collections.abc import Callable, Iterator
+from compression import zstd
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, BinaryIO, Final
-
-import zstandard
 
 from fauna.link.exceptions import InterfaceError
 from fauna.printable import printable_lines
 
 _PACKERS: Final[dict[str, Callable[..., Any]]] = {
     ".gz": lambda file: gzip.GzipFile("", "wb", fileobj=file, mtime=0), ".bz2": lambda file: bz2.open(file, "wb"),
-    ".xz": lambda file: lzma.open(file, "wb"), ".zst": lambda file: zstandard.open(file, "wb"),
+    ".xz": lambda file: lzma.open(file, "wb"), ".zst": lambda file: zstd.open(file, "wb"),
 }  # fmt: skip
 
 

@@ -7,7 +7,6 @@ from dataclasses import dataclass
 
 from fauna.chain.encoding import Header, decode_header, split_payload
 from fauna.chain.packing import IN_PARTS, unpacked
-from fauna.chain.unpacking import ZstdUnpacker
 
 Parts = Callable[[int, int], Iterator[bytes]]
 
@@ -35,9 +34,8 @@ class Block:
 
     def changes(self, parts: Parts) -> Iterator[bytes]:
         """Yield the encoded changes, or raise Malformed. `parts` reads a payload from the inbox by shard and height."""
-        unpacker = ZstdUnpacker()
         if not self.is_in_parts:
-            yield from split_payload(unpacked(self.payload, unpacker))
+            yield from split_payload(unpacked(self.payload))
             return
         for part in parts(self.shard, self.height):
-            yield from split_payload(unpacked(part, unpacker))
+            yield from split_payload(unpacked(part))

@@ -9,12 +9,12 @@ from __future__ import annotations
 import os
 import threading
 from collections.abc import Callable, Iterator
+from compression import zstd
 from hashlib import sha256
 from pathlib import Path
 from typing import IO, Final, Protocol
 
 import apsw
-import zstandard
 
 from fauna.errors import FaunaError
 from fauna.execute.engine import configure
@@ -81,13 +81,12 @@ class FileCopy:
 
     def parts(self) -> Iterator[tuple[int, int, bytes, str]]:
         """Yield (number, file size, zstd-compressed content, "") for each part, then (part count, file size, b"", SHA-256)."""
-        compressor = zstandard.ZstdCompressor(level=_LEVEL)
         digest, number, size = sha256(), 0, self._file.seek(0, os.SEEK_END)
         self._file.seek(0)
         try:
             while data := self._file.read(PART_BYTES):
                 digest.update(data)
-                yield number, size, compressor.compress(data), ""
+                yield number, size, zstd.compress(data, _LEVEL), ""
                 number += 1
             yield number, size, b"", digest.hexdigest()
         finally:

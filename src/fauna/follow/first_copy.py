@@ -13,7 +13,7 @@ from typing import IO, Final
 
 import apsw
 
-from fauna.chain.unpacking import DecompressionError, ZstdUnpacker
+from fauna.chain.unpacking import DecompressionError, unpack_zstd
 from fauna.clock import SystemClock
 from fauna.directories import remove_database, sync_directory
 from fauna.errors import StartError
@@ -71,14 +71,13 @@ def _fetch(source: Source, shard: int, path: Path, on_progress: Callable[[int, i
 
 def _receive(source: Source, shard: int, file: IO[bytes], on_progress: Callable[[int, int], None]) -> None:
     digest, done = sha256(), 0
-    unpacker = ZstdUnpacker()
     for part, size, content, whole in source.file(shard):
         if whole:
             if whole != digest.hexdigest():
                 raise unexpected(f"a file for shard {shard} whose checksum does not match")
             return
         try:
-            data = unpacker.unpack(content, PART_BYTES)
+            data = unpack_zstd(content, PART_BYTES)
         except DecompressionError as problem:
             raise unexpected(f"part {part} of shard {shard}, which cannot be decompressed: {problem}") from None
         digest.update(data)

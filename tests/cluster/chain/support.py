@@ -9,7 +9,6 @@ from contextlib import contextmanager
 import pymysql
 
 from fauna.chain.packing import unpacked
-from fauna.chain.unpacking import ZstdUnpacker
 from tests.router.shards.support import run
 
 
@@ -60,7 +59,7 @@ def payloads(client, blocks: int = 5) -> list[bytes]:
     stored = [
         run(client, f"CALL fauna.blocks({shard}, {max(height - blocks + 1, 1)}, 60000000, 0)") for shard, height, *_ in heads
     ]
-    return [b"".join([unpacked(row[4], ZstdUnpacker()) for row in each]) for each in stored]
+    return [b"".join([unpacked(row[4]) for row in each]) for each in stored]
 
 
 def problems(client) -> list[tuple]:

@@ -10,10 +10,10 @@ import os
 import tracemalloc
 import zipfile
 from collections.abc import Callable
+from compression import zstd
 from random import Random
 
 import pytest
-import zstandard
 
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import split
@@ -31,7 +31,7 @@ def _zipped(data: bytes) -> bytes:
 
 
 PACKERS: dict[str, Callable[[bytes], bytes]] = {
-    "gzip": gzip.compress, "bz2": bz2.compress, "xz": lzma.compress, "zstd": zstandard.compress, "zip": _zipped,
+    "gzip": gzip.compress, "bz2": bz2.compress, "xz": lzma.compress, "zstd": zstd.compress, "zip": _zipped,
 }  # fmt: skip
 
 
@@ -53,7 +53,7 @@ def test_cut_off(name: str) -> None:
 
 
 def test_frames_of_zstd_follow_each_other() -> None:
-    assert b"".join(lines(zstandard.compress(BYTES + b"\n") + zstandard.compress(BYTES))) == BYTES + b"\n" + BYTES
+    assert b"".join(lines(zstd.compress(BYTES + b"\n") + zstd.compress(BYTES))) == BYTES + b"\n" + BYTES
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from compression import zstd
 from hashlib import sha256
 from pathlib import Path
 from types import SimpleNamespace
 
 import apsw
 import pytest
-import zstandard
 
 from fauna.follow.file_copies import PART_BYTES, CannotCopy, FileCopies
 from fauna.shard.sqlite.file_format import CREATE_META
@@ -33,7 +33,7 @@ def test_what_is_read_is_the_file(shard: SimpleNamespace, tmp_path: Path) -> Non
     copy = FileCopies(tmp_path).make(shard, lambda done, total: told.append((done, total)))
     assert not list(tmp_path.glob("follower-copy-*")), "it has a name, though it is open"
     *parts, (count, size, nothing, digest) = copy.parts()
-    content = b"".join(zstandard.ZstdDecompressor().decompress(part[2]) for part in parts)
+    content = b"".join(zstd.ZstdDecompressor().decompress(part[2]) for part in parts)
     assert [part[0] for part in parts] == list(range(count)) and nothing == b""
     assert len(content) == size == told[-1][0] == told[-1][1] > 3 * PART_BYTES and sha256(content).hexdigest() == digest
     (tmp_path / "copy.db").write_bytes(content)

@@ -70,7 +70,7 @@ def test_what_does_not_get_smaller_is_packed_without_another_copy() -> None:
     tracemalloc.start()
     try:
         packed = Packer().pack([b"length", change])
-        # The payload as it is; what zstandard makes of it is not counted here.
+        # The payload, and its compressed form.
         assert tracemalloc.get_traced_memory()[1] < 2 * len(change) + 1_000_000
     finally:
         tracemalloc.stop()

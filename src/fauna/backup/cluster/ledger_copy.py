@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterator
+from compression import zstd
 from typing import Any
-
-import zstandard
 
 from fauna.backup.errors import BackupError
 from fauna.cluster.chain.requests import LedgerConnection
@@ -18,7 +17,7 @@ def ledger_file(ledger: LedgerConnection, working: Callable[[], None]) -> Iterat
     while not expected:
         _, _, packed, expected = ledger.exchange({"call": "file_part", "arguments": []}, working)["result"]
         if packed:
-            digest.update(data := zstandard.decompress(packed))
+            digest.update(data := zstd.decompress(packed))
             yield data
     if digest.hexdigest() != expected:
         raise BackupError("the copy of the ledger is damaged")

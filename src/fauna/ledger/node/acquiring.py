@@ -8,11 +8,10 @@ import os
 import re
 import shutil
 import time
+from compression import zstd
 from contextlib import closing
 from pathlib import Path
 from typing import Final
-
-import zstandard
 
 from fauna.cluster.chain import schema
 from fauna.cluster.chain.requests import AWAITS_COPY, LedgerConnection
@@ -131,7 +130,7 @@ def _receive(node: Node, peer: LedgerConnection) -> None:
             while not expected:
                 _, size, packed, expected = peer.call("file_part")
                 must_have_room(size - file.tell())
-                data = zstandard.decompress(packed) if packed else b""
+                data = zstd.decompress(packed) if packed else b""
                 digest.update(data)
                 file.write(data)
             file.flush()

@@ -17,7 +17,6 @@ from fauna.catalog.literals import sqlite_name
 from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, SCHEMA
 from fauna.chain.encoding import block_hash, split_payload
 from fauna.chain.packing import IN_PARTS, unpacked
-from fauna.chain.unpacking import ZstdUnpacker
 from fauna.cluster.chain.requests import SOCKET, WORKING, decoded, encoded
 from fauna.errors import FaunaError, SqlError
 from fauna.follow.file_copies import FileCopies
@@ -148,7 +147,7 @@ class _Connection:
 
     def call_part(self, height: int, part: int) -> list[bytes]:
         found = self._store.query("SELECT payload FROM fauna_block_parts WHERE height = ?1 AND part = ?2", height, part)
-        return list(split_payload(unpacked(found[0][0], ZstdUnpacker()))) if found else []
+        return list(split_payload(unpacked(found[0][0]))) if found else []
 
     def call_stored(self, first: int, first_part: int, last: int) -> list[tuple[int, int, int, bytes, bytes]]:
         """Return the first few stored parts of these blocks, from a part of the first one."""

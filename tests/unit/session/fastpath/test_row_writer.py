@@ -11,7 +11,6 @@ import pytest
 from fauna import native
 from fauna.chain.encoding import decode_change, split_payload
 from fauna.chain.packing import unpacked
-from fauna.chain.unpacking import ZstdUnpacker
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
@@ -79,7 +78,7 @@ def blocks_of(directory: Path) -> list[list[bytes]]:
             ):
                 run_on(session, text)
         rows = node.storage.shards[0].autocommit_query("SELECT payload FROM fauna_blocks ORDER BY height", (), inline=False)
-        blocks = [[*split_payload(unpacked(row[0], ZstdUnpacker()))] for row in rows]  # type: ignore[arg-type]
+        blocks = [[*split_payload(unpacked(row[0]))] for row in rows]  # type: ignore[arg-type]
         return [block for block in blocks if all(decode_change(change).table[0] == "t" for change in block)]
 
 

@@ -13,7 +13,6 @@ import apsw
 
 from fauna.chain.encoding import Header, Malformed, block_hash, decode_header, split_payload
 from fauna.chain.packing import IN_PARTS, unpacked
-from fauna.chain.unpacking import ZstdUnpacker
 from fauna.shard.sqlite.connection import LARGE_BYTES
 from fauna.shard.sqlite.errors import translate
 
@@ -60,7 +59,6 @@ class BlockReader:
 
     def __init__(self, connection: apsw.Connection) -> None:
         self._connection = connection
-        self._unpacker = ZstdUnpacker()
 
     def head(self) -> Header | None:
         """Return the header of the latest block, or None if the chain is empty."""
@@ -187,7 +185,7 @@ class BlockReader:
             first_part = 0
 
     def _unpacked(self, payload: bytes) -> bytes:
-        return unpacked(payload, self._unpacker)
+        return unpacked(payload)
 
     def _rows(self, sql: str, *params: Any) -> list[tuple[Any, ...]]:
         return self._connection.cursor().execute(sql, params).fetchall()
