@@ -49,8 +49,6 @@ test-quick: .venv/.tests .venv/.sources ## run the unit tests and golden scripts
 
 test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance suites, crashes, fuzzing, other server releases
 	tools/system_packages.sh containers
-	tools/system_packages.sh browser
-	$(PIP) --editable '.[browser]'
 	PATH="$$PATH:$$(tools/deploy_tools.sh)" FAUNA_TEST_FULL=1 FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" \
 		$(PYTEST) $(ARGS)
 
@@ -60,10 +58,12 @@ durations: .venv/.tests .venv/.compiled ## run the tests of `make test` and reco
 bench: .venv/.bench ## compare speed with MariaDB and write docs/benchmarks.md (ARGS=--quick: two minutes)
 	$(BIN)/python -m bench $(ARGS)
 
-check: .venv/.dev ## check formatting, lint and check types
+check: .venv/.dev .venv/.console ## check formatting, lint and check types
 	$(BIN)/ruff format --check src tests bench tools examples setup.py
 	$(BIN)/ruff check .
 	$(BIN)/mypy
+	clients/console/node_modules/.bin/oxlint
+	cd clients/console && npm run --silent check
 
 format: .venv/.dev ## format all Python code
 	$(BIN)/ruff format src tests bench tools examples setup.py
@@ -74,7 +74,7 @@ docs: .venv/.tests ## regenerate the reference pages that come from code
 
 clean: ## remove the files that these targets created
 	find src -name '*.so' -delete
-	rm -rf .venv build dist .pytest_cache .mypy_cache .ruff_cache tests/drivers/node/node_modules clients/node/node_modules clients/node/LICENSE
+	rm -rf .venv build dist .pytest_cache .mypy_cache .ruff_cache tests/drivers/node/node_modules clients/*/node_modules clients/node/LICENSE
 
 # --- stamp files: each records that a step ran after its inputs last changed ---------------------------------------
 
@@ -120,6 +120,10 @@ clean: ## remove the files that these targets created
 
 .venv/.bench: .venv/.compiled .venv/.native pyproject.toml tools/system_packages.sh
 	@PYTHON=$(BIN)/python tools/system_packages.sh bench
+	@touch $@
+
+.venv/.console: clients/console/package-lock.json | .venv/bin/python
+	@cd clients/console && npm ci --silent --ignore-scripts --no-audit --no-fund --prefer-offline
 	@touch $@
 
 .venv/.dev: .venv/.installed pyproject.toml

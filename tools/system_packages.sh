@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the system packages for a purpose: `compile` for tools/compile.py, `test`, `bench`, or `apps` for phpMyAdmin,
-# ZooKeeper and other programs that the tests use if they are installed, `containers` for podman, or `browser` for Chromium.
+# ZooKeeper and other programs that the tests use if they are installed, or `containers` for podman.
 #
 # As root on a machine with apt-get: installs what is missing (and updates the package lists only if that fails).
 # Otherwise: lists the missing packages; steps and tests that need them are skipped.  Never fails.
@@ -32,8 +32,6 @@ elif [ "$purpose" = containers ]; then
   need mmdebstrap have mmdebstrap
   need iproute2 have ip
   need iptables have iptables
-elif [ "$purpose" = browser ]; then
-  need chromium have chromium
 elif [ "$purpose" != bench ]; then
   need gcc have gcc
   need libc6-dev test -e /usr/include/stdlib.h
@@ -52,6 +50,7 @@ if [ "$purpose" = test ]; then
   need mariadb-backup have mariadb-backup
   need etcd-server have etcd
   need haproxy have haproxy
+  need chromium have chromium
   need default-libmysqlclient-dev eval 'have mariadb_config || have mysql_config'
   need pkg-config have pkg-config
 fi

@@ -12,7 +12,7 @@ import pytest
 
 from tests.harness.server import PASSWORD
 
-playwright = pytest.importorskip("playwright.sync_api", reason="the browser tests need `pip install .[browser]`")
+playwright = pytest.importorskip("playwright.sync_api", reason="the browser tests need `pip install .[test]`")
 expect = playwright.expect
 WAIT_MS = 60_000
 expect.set_options(timeout=WAIT_MS)

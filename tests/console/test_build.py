@@ -7,8 +7,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from fauna import database
 from tests.harness.faunadb import ROOT
 
@@ -30,11 +28,6 @@ def test_the_built_files_follow_from_the_lock_file(sources: Path, tmp_path: Path
 
 def test_the_unit_tests_pass(sources: Path) -> None:
     subprocess.run(["npm", "test"], cwd=sources, check=True)
-
-
-@pytest.mark.long
-def test_types_and_formatting(sources: Path) -> None:
-    subprocess.run(["npm", "run", "check"], cwd=sources, check=True)
 
 
 def test_every_package_is_pinned_without_a_host_and_has_its_notice() -> None:

@@ -27,7 +27,7 @@ Sql = Callable[..., Any]
 CSV = "id,name,balance\n1,Ada,9.50\n2,Bo,3.00\n3,Cy,7.25\n"
 
 
-def test_import_filter_edit_and_undo(tab: Tab, db: str, sql: Sql) -> None:
+def test_import_filter_edit_undo_and_visit_every_screen(tab: Tab, db: str, sql: Sql) -> None:
     tab.open("data", db=db).click("Import")
     tab.dialog.locator("input[type=file]").set_input_files({"name": "people.csv", "mimeType": "text/csv", "buffer": CSV.encode()})
     tab.click("Import", tab.dialog)
@@ -47,6 +47,14 @@ def test_import_filter_edit_and_undo(tab: Tab, db: str, sql: Sql) -> None:
     tab.sees("Puts back 1 row in 1 table")
     tab.click("Apply undo")
     expect(tab.cell(0, 2)).to_have_text("3.00")
+
+    links = tab.page.get_by_role("navigation", name="Screens").get_by_role("link").all()
+    assert len(links) == 9
+    for link in links:
+        link.click()
+        expect(link).to_have_attribute("aria-current", "page")
+        tab.settle()
+        expect(tab.page.locator("main .notice.wrong")).to_have_count(0)
 
 
 @pytest.mark.long
