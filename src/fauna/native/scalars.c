@@ -6,8 +6,7 @@
 enum { ARGUMENTS_MAX = 32, SMALL_BYTES = 256, REPORTED_BYTES = 16 * 1024 };
 typedef enum { DECLINED, ACCEPTED, GIVES_NULL } Match;
 
-static const Scalar *const lists[] = {conversion_scalars, date_scalars,  hash_scalars,   json_scalars,
-                                      number_scalars,     regex_scalars, string_scalars, NULL};
+static const Scalar *const lists[] = {conversion_scalars, date_scalars, hash_scalars, json_scalars, number_scalars, string_scalars, NULL};
 
 typedef struct {
   const Scalar *scalar;

@@ -46,8 +46,7 @@ typedef struct {
 } Scalar;
 
 /* Each list ends with an entry without a name. */
-extern const Scalar conversion_scalars[], date_scalars[], hash_scalars[], json_scalars[], number_scalars[], regex_scalars[],
-    string_scalars[];
+extern const Scalar conversion_scalars[], date_scalars[], hash_scalars[], json_scalars[], number_scalars[], string_scalars[];
 
 void find_hashes(void);
 

@@ -235,7 +235,7 @@ def twins(monkeypatch: pytest.MonkeyPatch) -> Iterator[Twins]:
 
 
 def test_every_function_in_c_is_compared() -> None:
-    assert {*ARGUMENTS, "cv", "f_regexp_like"} == native.compiled().SCALARS
+    assert {*ARGUMENTS, "cv"} == native.compiled().SCALARS
 
 
 @pytest.mark.parametrize("rounds", ROUNDS)
@@ -287,37 +287,6 @@ def test_conversions(twins: Twins, rounds: int) -> None:
     assert twins.declined["cv"] < 18 * rounds
     for end in range(10):
         twins.compare("SELECT cv(?, 1)", ("s;4,11,0,,,;4,11,0,,,"[: 2 * end],))
-
-
-@pytest.mark.parametrize("rounds", ROUNDS)
-def test_regular_expressions(twins: Twins, rounds: int) -> None:
-    dice = random.Random(2)
-    atoms = [
-        "a",
-        "b",
-        "B",
-        " ",
-        ".",
-        "[ab]",
-        "[^a]",
-        r"\d",
-        r"\W",
-        r"\.",
-        "[[:upper:]]",
-        "[A-b-]",
-        "(a|b1)",
-        "(?:a*|)",
-        "(a(b)?)",
-    ]
-    pieces = [atom + count for atom in atoms for count in ("", "", "", "*", "+", "?", "{2}", "{0,2}", "{2,}")]
-    body = joined([*pieces, *"||||^$()?+]", "$|^", r"\b", "(?i)", "[]a]", "[^]a]", "{,2}", "a{0}", r"\1", "é", "a{70}"], 4)
-    subject = one_of(*[joined("aabbAB1. ]", 6)] * 9, joined("ab\né", 3))
-    for _ in range(rounds):
-        pattern = dice.choice(("", "^")) + body(dice) + dice.choice(("", "$"))
-        subjects = json.dumps([subject(dice) for _ in range(128)])
-        twins.compare("SELECT f_regexp_like(value, ?, ?) FROM json_each(?)", (pattern, COLLATION(dice), subjects))
-    assert twins.declined["f_regexp_like"] < 110 * rounds
-    twins.compare("SELECT f_regexp_like('a', value, 'utf8mb4_bin') FROM json_each(?)", (json.dumps(["a"] * 99 + ["b"]),))
 
 
 @pytest.mark.parametrize("collation", SIMPLE_COLLATIONS)

@@ -258,17 +258,8 @@ def _unsigned_argument(*values: Any) -> Any:
     return values[0]
 
 
-def _automaton(pattern: str, collation: str) -> bytes | None:
-    from fauna.sql.functions.regex_automaton import automaton  # on first use, which keeps it out of an idle server's memory
-
-    return automaton(pattern, collation)
-
-
 _OFFSET: Final[Call] = partial(steady_offset_s, zone_of)
-_LOOKUPS: Final[dict[str, Call]] = {
-    **dict.fromkeys(("f_convert_tz", "f_unix_timestamp", "f_from_unixtime"), _OFFSET),
-    "f_regexp_like": _automaton,
-}
+_LOOKUPS: Final[dict[str, Call]] = dict.fromkeys(("f_convert_tz", "f_unix_timestamp", "f_from_unixtime"), _OFFSET)
 
 
 def register_all(connection: apsw.Connection) -> None:
