@@ -18,7 +18,6 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import pymysql  # type: ignore[import-untyped]
-import pymysql.connections  # type: ignore[import-untyped]
 from pymysql.constants import CLIENT, COMMAND, SERVER_STATUS  # type: ignore[import-untyped]
 from pymysql.protocol import FieldDescriptorPacket, MysqlPacket  # type: ignore[import-untyped]
 
@@ -28,6 +27,7 @@ from fauna.link.binary_protocol import Read, execute_payload, read_row, reader
 from fauna.link.exceptions import Error, InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.invalidation import first_keyword, keeps_prepared_valid, may_set_charset
+from fauna.link.mysql_connection import MysqlConnection
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.session_record import SessionRecord
 from fauna.link.surrogate_utf8 import ANY_BYTES
@@ -108,7 +108,7 @@ class ServerLink:
                 self._run(sql, params)
             self._connection.autocommit(commits)
         except BaseException:
-            self._connection._force_close()  # no statement may run with only some of the settings
+            self._connection.drop()  # no statement may run with only some of the settings
             self._connection.server_status = SERVER_STATUS.SERVER_STATUS_AUTOCOMMIT * commits
             raise
         self._record.restart()
@@ -132,7 +132,7 @@ class ServerLink:
             except pymysql.err.Error as problem:
                 raise self._lost(_translated(problem), sql, held=held) from None
             except UnicodeDecodeError as problem:  # in the middle of a result, whose rest is still unread
-                self._connection._force_close()
+                self._connection.drop()
                 raise error_of(_UNREADABLE, f"the server's reply is not valid UTF-8: {problem}", "HY000") from None
             finally:
                 if self._address.others and self.open:
@@ -215,9 +215,9 @@ class ServerLink:
         if connection is None:
             raise InterfaceError(0, "the connection is closed")
         try:
-            connection._execute_command(command, payload)
+            connection.send_command(command, payload)
             while True:
-                yield connection._read_packet()
+                yield connection.read_packet()
         except pymysql.err.Error as problem:
             raise _translated(problem) from None
 
@@ -232,10 +232,10 @@ class ServerLink:
         if self._prepared and not (isinstance(sql, str) and self._keeps_meanings(sql)):
             self._outdated = True
         connection.query(sql, unbuffered=stream)
-        result = connection._result
+        result = connection.result
         if stream and result.description is not None:
             return self._streamed(
-                _shape_of(result), lambda: _next_unbuffered(result), self._text_results(), lambda: self.warnings
+                _shape_of(result), lambda: connection.next_row(result), self._text_results(), lambda: self.warnings
             )
         answer = _text_answer(result).followed_by(self._text_results())
         if isinstance(sql, str) and may_set_charset(sql):
@@ -245,12 +245,12 @@ class ServerLink:
     def _text_results(self) -> Iterator[Answer]:
         """Yield the remaining results of the last text statement."""
         connection = self._connection
-        while connection._result is not None and connection._result.has_next:
+        while connection.result is not None and connection.result.has_next:
             try:
                 connection.next_result()
             except pymysql.err.Error as problem:
                 raise _translated(problem) from None
-            yield _text_answer(connection._result)
+            yield _text_answer(connection.result)
 
     def _keeps_meanings(self, sql: str) -> bool:
         """Return whether the statements prepared before `sql` keep their meaning after it."""
@@ -272,10 +272,10 @@ class ServerLink:
         if not prepared.keeps_prepared_valid:
             self._outdated = True
         connection = self._connection
-        connection._execute_command(COMMAND.COM_STMT_EXECUTE, execute_payload(prepared.statement_id, values))
+        connection.send_command(COMMAND.COM_STMT_EXECUTE, execute_payload(prepared.statement_id, values))
         # May be left over from a statement that ended in an error
         connection.server_status &= ~SERVER_STATUS.SERVER_MORE_RESULTS_EXISTS
-        packet = connection._read_packet()
+        packet = connection.read_packet()
         if packet.is_ok_packet() or packet.is_load_local_packet():
             answer = self._ok_answer(packet)
             return answer.followed_by(self._binary_results()) if self._more else answer
@@ -293,7 +293,7 @@ class ServerLink:
         """Yield the remaining results of the last prepared statement."""
         while self._more:
             try:
-                packet = self._connection._read_packet()
+                packet = self._connection.read_packet()
                 answer = self._ok_answer(packet) if packet.is_ok_packet() else self._rows_answer(self._read_form(packet, None))
             except pymysql.err.Error as problem:
                 raise _translated(problem) from None
@@ -305,13 +305,7 @@ class ServerLink:
         return Answer(form.shape, rows, len(rows), 0, self._warnings, out=out)
 
     def _ok_answer(self, packet: Any) -> Answer:
-        """Return the result of an OK packet, or of a LOAD DATA LOCAL after sending the file that the packet requests."""
-        result = pymysql.connections.MySQLResult(self._connection)
-        if packet.is_load_local_packet():
-            result._read_load_local_packet(packet)
-        else:
-            result._read_ok_packet(packet)
-        self._connection.server_status = result.server_status
+        result = self._connection.result_of(packet)
         return Answer(None, [], result.affected_rows or 0, result.insert_id or 0, result.warning_count, _text(result.message))
 
     def _statement(self, text: str) -> _Prepared:
@@ -338,23 +332,23 @@ class ServerLink:
     def _close_statement(self) -> None:
         """Close the least recently used prepared statement."""
         _, oldest = self._prepared.popitem(last=False)
-        self._connection._execute_command(COMMAND.COM_STMT_CLOSE, struct.pack("<I", oldest.statement_id))
+        self._connection.send_command(COMMAND.COM_STMT_CLOSE, struct.pack("<I", oldest.statement_id))
 
     def _prepare(self, text: str) -> _Prepared:
         connection = self._connection
-        connection._execute_command(COMMAND.COM_STMT_PREPARE, text.encode("utf-8", "surrogateescape"))
-        data = connection._read_packet().get_all_data()
+        connection.send_command(COMMAND.COM_STMT_PREPARE, text.encode("utf-8", "surrogateescape"))
+        data = connection.read_packet().get_all_data()
         statement_id, columns, params = struct.unpack_from("<IHH", data, 1)
         for count in (params, columns):
             for _ in range(count + 1 if count else 0):  # the definitions, and the EOF packet after them
-                connection._read_packet()
+                connection.read_packet()
         return _Prepared(statement_id, params, self._keeps_meanings(text))
 
     def _read_form(self, packet: Any, known: _Form | None) -> _Form:
         """Read the column definitions that begin with `packet`; return `known` if they are unchanged."""
         connection = self._connection
-        packets = [connection._read_packet() for _ in range(packet.read_length_encoded_integer())]
-        connection._read_packet()  # EOF
+        packets = [connection.read_packet() for _ in range(packet.read_length_encoded_integer())]
+        connection.read_packet()  # EOF
         definitions = b"".join(packet.get_all_data() for packet in packets)
         if known is not None and known.definitions == definitions:
             return known
@@ -363,7 +357,7 @@ class ServerLink:
         return _Form(definitions, shape, tuple(reader(f.type_code, f.flags, f.charsetnr, f.scale) for f in fields))
 
     def _binary_rows(self, form: _Form) -> Iterator[tuple[Any, ...]]:
-        read_packet: Callable[[], MysqlPacket] = self._connection._read_packet
+        read_packet: Callable[[], MysqlPacket] = self._connection.read_packet
         readers = form.readers
         while True:
             packet = read_packet()
@@ -427,7 +421,7 @@ class ServerLink:
     @property
     def warnings(self) -> int:
         """Return the warning count of the last text statement whose rows were read to the end."""
-        result = self._connection._result if self._connection is not None else None
+        result = self._connection.result if self._connection is not None else None
         return int(result.warning_count or 0) if result is not None else 0
 
     @property
@@ -470,7 +464,7 @@ class ServerLink:
         called.
         """
         connection = self._connection
-        sock = connection._sock if connection is not None else None
+        sock = connection.transport if connection is not None else None
         if sock is not None:
             with contextlib.suppress(OSError):
                 sock.shutdown(socket.SHUT_RDWR)
@@ -490,15 +484,6 @@ def _text_answer(result: Any) -> Answer:
     if result.description is None:
         return Answer(None, [], result.affected_rows, result.insert_id, result.warning_count, _text(result.message))
     return Answer(_shape_of(result), list(result.rows), len(result.rows), 0, result.warning_count)
-
-
-def _next_unbuffered(result: Any) -> tuple[Any, ...] | None:
-    try:
-        row: tuple[Any, ...] | None = result._read_rowdata_packet_unbuffered()
-    except BaseException:
-        result.unbuffered_active = False  # keep PyMySQL from draining the result when it is discarded
-        raise
-    return row
 
 
 def _next(read: Callable[[], tuple[Any, ...] | None]) -> tuple[Any, ...] | None:
@@ -560,7 +545,7 @@ def _connect_with(address: Address, tls: str, unix_socket: str | None = None) ->
         options.setdefault("ssl", {"verify_mode": "none"}).update(cert=address.tls_cert, key=address.tls_key)
     flags = CLIENT.PS_MULTI_RESULTS  # a CALL with parameters may answer several results
     flags |= (CLIENT.FOUND_ROWS if address.found_rows else 0) | (CLIENT.MULTI_STATEMENTS if address.multi_statements else 0)
-    connection = pymysql.connections.Connection(
+    connection = MysqlConnection(
         host=address.host, port=address.port, user=_bytes(address.user), password=_bytes(address.password),
         database=address.database and _bytes(address.database),
         auth_plugin_map=dict.fromkeys(_CLEARTEXT, _must_be_inside_tls),
@@ -568,7 +553,7 @@ def _connect_with(address: Address, tls: str, unix_socket: str | None = None) ->
         charset="utf8mb4", autocommit=True, local_infile=address.local_infile, client_flag=flags, program_name="fauna",
         unix_socket=unix_socket, **options,
     )  # fmt: skip
-    if tls in ("require", "verify") and not connection._secure:
+    if tls in ("require", "verify") and not connection.is_secure:
         connection.close()
         raise OperationalError(2026, "the server does not offer TLS, and this connection requires it")
     return connection
@@ -578,7 +563,7 @@ def _must_be_inside_tls(connection: Any) -> None:
     """Refuse the `_CLEARTEXT` methods outside TLS. PyMySQL calls this as a plugin handler, and uses its own when it returns
     None.
     """
-    if not connection._secure:
+    if not connection.is_secure:
         raise pymysql.err.OperationalError(
             _PLUGIN_FAILED,
             "the server requires the password in clear text, which is sent only over TLS: connect with tls='verify'",

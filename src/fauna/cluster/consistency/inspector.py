@@ -34,7 +34,7 @@ class _Connection:
         self.ask(f"SET wait_timeout = {idle_s}, lock_wait_timeout = 1, time_zone = '+00:00', sql_mode = ''")
 
     def ask(self, statement: str, answer_s_max: float = DEFINITIONS_S_MAX) -> list[dict[str, Any]]:
-        self._connection._read_timeout = answer_s_max + 1
+        self._connection.set_timeout(answer_s_max + 1)
         with self._connection.cursor() as cursor:
             cursor.execute(f"SET STATEMENT max_statement_time = {answer_s_max:.3f} FOR {statement}")
             return list(cursor.fetchall())

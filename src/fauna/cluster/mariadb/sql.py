@@ -21,6 +21,7 @@ from fauna.cluster.failover.gtid import first_of, furthest, position_of
 from fauna.cluster.proxy.server_login import USER
 from fauna.cluster.tls import CA, CERTIFICATE, KEY
 from fauna.errors import FaunaError
+from fauna.link.mysql_connection import MysqlConnection
 
 ANSWER_S_MAX: Final = 2.0
 THREADS_S_MAX: Final = 30.0  # replication threads finish their current work before they stop
@@ -70,7 +71,7 @@ class ServerSql:
             with contextlib.ExitStack() as closing:
                 connection = self._idle_connection() or self.connect()
                 closing.callback(connection.close)
-                connection._read_timeout = connection._write_timeout = answer_s_max
+                connection.set_timeout(answer_s_max)
                 with connection.cursor() as cursor:
                     for statement in statements:
                         cursor.execute(statement)
@@ -84,7 +85,7 @@ class ServerSql:
 
     def connect(self) -> Any:
         """Open a connection that the caller owns."""
-        return pymysql.connect(
+        return MysqlConnection(
             unix_socket=self._socket(), user="root", autocommit=True, connect_timeout=ANSWER_S_MAX, ssl_disabled=True,
             read_timeout=ANSWER_S_MAX, write_timeout=ANSWER_S_MAX, cursorclass=pymysql.cursors.DictCursor,
         )  # fmt: skip
@@ -97,7 +98,7 @@ class ServerSql:
             except IndexError:
                 return None
             pending = select.poll()
-            pending.register(connection._sock, select.POLLIN)
+            pending.register(connection.transport, select.POLLIN)
             if not pending.poll(0):
                 return connection
             connection.close()

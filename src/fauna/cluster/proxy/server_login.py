@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from typing import Final
 
 import pymysql  # type: ignore[import-untyped]
-import pymysql.connections  # type: ignore[import-untyped]
 from pymysql.constants import CLIENT  # type: ignore[import-untyped]
 
 from fauna.errors import SqlError
+from fauna.link.mysql_connection import MysqlConnection
 
 # The account for client statements. It cannot administer the server, its binlog or replication.
 USER: Final = "fauna_client"
@@ -23,7 +23,7 @@ _NOT_ASKED: Final = CLIENT.SSL | CLIENT.COMPRESS | CLIENT.CONNECT_WITH_DB | 1 <<
 _MARIADBS: Final = 1 << 2 | 1 << 3
 
 
-class _Connection(pymysql.connections.Connection):  # type: ignore[misc]
+class _Connection(MysqlConnection):
     """A PyMySQL connection that can also request MariaDB's extended capabilities (`mariadbs`)."""
 
     mariadbs = 0
@@ -58,9 +58,10 @@ def log_in(server_socket: str, capabilities: int) -> Login:
         number = problem.args[0] if problem.args and isinstance(problem.args[0], int) else 2002
         raise SqlError(number, "08S01", f"cannot log in to this node's MariaDB server: {problem.args[-1]}") from None
     try:
-        own = socket.socket(fileno=os.dup(connection._sock.fileno()))
+        assert connection.transport is not None
+        own = socket.socket(fileno=os.dup(connection.transport.fileno()))
         own.setblocking(False)
         agreed = connection.client_flag & connection.server_capabilities | connection.mariadbs << 32
         return Login(own, agreed, connection.thread_id(), connection.get_server_info())
     finally:
-        connection._force_close()  # closes only PyMySQL's descriptor; nothing is sent to the server
+        connection.drop()  # closes only PyMySQL's descriptor; nothing is sent to the server

@@ -1,0 +1,53 @@
+"""PyMySQL's connection with its packet level made public.  No other module uses a private member of PyMySQL."""
+
+from __future__ import annotations
+
+import socket
+from typing import Any
+
+import pymysql.connections  # type: ignore[import-untyped]
+
+
+class MysqlConnection(pymysql.connections.Connection):  # type: ignore[misc]
+    send_command = pymysql.connections.Connection._execute_command
+    read_packet = pymysql.connections.Connection._read_packet
+    drop = pymysql.connections.Connection._force_close
+    """Close the socket without sending anything to the server."""
+
+    @property
+    def result(self) -> Any:
+        """The current result of the last text statement, or None."""
+        return self._result
+
+    @property
+    def transport(self) -> socket.socket | None:
+        found: socket.socket | None = self._sock
+        return found
+
+    @property
+    def is_secure(self) -> bool:
+        return bool(self._secure)
+
+    def set_timeout(self, seconds: float) -> None:
+        """Limit each later read and write."""
+        self._read_timeout = self._write_timeout = seconds
+
+    def result_of(self, packet: Any) -> Any:
+        """Return the result of an OK packet, or of a LOAD DATA LOCAL after sending the file that the packet requests."""
+        result = pymysql.connections.MySQLResult(self)
+        if packet.is_load_local_packet():
+            result._read_load_local_packet(packet)
+        else:
+            result._read_ok_packet(packet)
+        self.server_status = result.server_status
+        return result
+
+    @staticmethod
+    def next_row(result: Any) -> tuple[Any, ...] | None:
+        """Read a row of an unbuffered result; return None at its end."""
+        try:
+            row: tuple[Any, ...] | None = result._read_rowdata_packet_unbuffered()
+        except BaseException:
+            result.unbuffered_active = False  # keep PyMySQL from draining the result when it is discarded
+            raise
+        return row
