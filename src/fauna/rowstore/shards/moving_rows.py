@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from hashlib import blake2b
 from typing import Final
 
+from fauna.catalog.schema import Column
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.shards.schema import MOVING_ROWS
 
@@ -24,8 +25,17 @@ _MARSHAL_VERSION: Final = 2
 def tag_of(layout: Layout) -> int:
     """Return a number that changes when DDL may have changed the keys or slots of the table's rows."""
     columns = [layout.codecs[at].column for at in (*layout.key, *layout.shard_key)]
-    described = repr((layout.table.id, len(layout.key), [(column.number, column.sql_type) for column in columns]))
+    described = f"({layout.table.id}, {len(layout.key)}, [{', '.join(map(_described, columns))}])"
     return int.from_bytes(blake2b(described.encode(), digest_size=7).digest(), "big")
+
+
+def _described(column: Column) -> str:
+    """Return a column's part of a tag. Tags are stored during a move, so this text must not change."""
+    it = column.sql_type
+    return (
+        f"({column.number}, SqlType(kind=<Kind.{it.kind.name}: {it.kind.value}>, length={it.length}, scale={it.scale}, "
+        f"unsigned={it.unsigned}, zerofill={it.zerofill}, collation={it.collation!r}, members={it.members!r}, wide={it.wide}))"
+    )
 
 
 def inserts(entries: Sequence[tuple[int, Key]], layout: Layout) -> Iterator[str]:
