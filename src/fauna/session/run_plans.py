@@ -682,12 +682,14 @@ def _as_reported(session: State, problem: EngineError) -> SqlError:
 
 
 def _hides_key(session: State, table: Table, columns: list[str]) -> bool:
-    """Tell whether a duplicate key of a table with row policies may hold values that the session cannot read."""
-    subject = session.security.subject()
-    if policies_for(subject, table, "UPDATE") is None:
-        return False
-    names = tuple([table.by_name[name.lower()].name for name in columns])
-    return updates_hidden_rows(subject, table) or lacks(session, RequiredPrivilege("SELECT", table.schema, table.name, names))
+    """Tell whether a duplicate key may hold values that the session, or the caller of a trigger or function, cannot read."""
+    security, key = session.security, [table.by_name[name.lower()] for name in columns]
+    reading = RequiredPrivilege("SELECT", table.schema, table.name, tuple([column.name for column in key]))
+    if security.definer and session.transactions.within and (caller := security.of_statement) is not None:
+        if caller.lacks(reading) or table.row_security.enabled or any(column.is_encrypted for column in key):
+            return True
+    subject = security.subject()
+    return policies_for(subject, table, "UPDATE") is not None and (updates_hidden_rows(subject, table) or lacks(session, reading))
 
 
 def _shown(session: State, table: Table, column: Column, value: Stored) -> Stored:

@@ -175,6 +175,22 @@ def test_a_check_quotes_no_hidden_value(story: Story) -> None:
         assert "4711" not in str((story.answer("ann", text), story.rows("ann", "SHOW WARNINGS"))), text
 
 
+def test_a_duplicate_in_a_trigger_quotes_only_what_the_caller_may_read(story: Story) -> None:
+    story.tell("""
+        CREATE DATABASE vault
+        CREATE TABLE vault.seen (pin VARCHAR(9) PRIMARY KEY)
+        CREATE TABLE ids (id INT PRIMARY KEY)
+        CREATE TABLE c (id INT PRIMARY KEY, n INT)
+        INSERT INTO c VALUES (7, 0)
+        CREATE TRIGGER kept AFTER UPDATE ON c FOR EACH ROW INSERT INTO vault.seen VALUES ('4711')
+        CREATE TRIGGER gone AFTER DELETE ON c FOR EACH ROW INSERT INTO ids VALUES (OLD.id), (OLD.id)
+        ann: UPDATE c SET n = 1
+    """)
+    for text, value in (("UPDATE c SET n = 2", "<hidden>"), ("DELETE FROM c", "7")):
+        story.answer("ann", text)
+        assert story.rows("ann", "SHOW WARNINGS") == [("Error", 1062, f"Duplicate entry '{value}' for key 'PRIMARY'")]
+
+
 def test_masks_are_not_stored_through_variables(story: Story) -> None:
     story.tell(MASKS)
 
