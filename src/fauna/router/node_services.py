@@ -38,6 +38,9 @@ class NodeServices:
         self._settings = settings
         self._engines = Engines(instance.configure, lambda: shards.count > 1, VersionTables(self.chain.past).declare)
 
+    def cluster_id(self) -> str:
+        return self._shards.cluster_id()
+
     def open_store(self, session: State) -> RowStore:
         assert session.instance.cluster is not None
         view = SessionView(

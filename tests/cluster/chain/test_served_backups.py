@@ -6,12 +6,13 @@ import json
 import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 import pymysql
 import pytest
 
-from fauna.backup.cluster.manifest import read
+from fauna.backup.cluster.manifest import read, write
 from fauna.backup.cluster.restore import restore
 from fauna.backup.cluster.served import ServedCluster
 from fauna.backup.directory_lock import locked
@@ -88,6 +89,10 @@ def test_a_query_node_takes_and_lists_backups(cluster, client, tmp_path, monkeyp
     (lost := next(target.glob(f"changes-{second['number']}/*"))).unlink()
     assert lost.name in run(client, f"CALL fauna.backup_runs('{target}')")[1][5]
     assert status(client, "archive_status")["state"] == "none"
+    found, key = read(target, None)
+    write(target, replace(found, cluster="another"), key)
+    with pytest.raises(pymysql.MySQLError, match="is a backup of cluster another"):
+        run(client, f"CALL fauna.backup_runs('{target}')")
 
 
 def test_a_backup_needs_a_privilege_and_is_audited(cluster, client):

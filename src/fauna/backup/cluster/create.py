@@ -129,11 +129,7 @@ class Backup:
         with locked(self._target):
             if manifests.exists(self._target):
                 backup, key = read(self._target, secret)
-                if backup.cluster != group.cluster:
-                    raise BackupError(
-                        f"'{self._target}' is a backup of cluster {backup.cluster}, not of this cluster "
-                        f"({group.cluster}): use a separate backup directory for each cluster"
-                    )
+                backup.must_be_of(group.cluster, self._target)
             else:
                 self._must_be_free()
                 backup, key = begin(group.cluster, secret)

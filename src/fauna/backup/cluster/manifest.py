@@ -106,6 +106,13 @@ class GroupBackup:
     keeps_chain: bool = False
     histories: tuple[History, ...] = ()
 
+    def must_be_of(self, cluster: str, directory: Path) -> None:
+        if self.cluster != cluster:
+            raise BackupError(
+                f"'{directory}' is a backup of cluster {self.cluster}, not of this cluster "
+                f"({cluster}): use a separate backup directory for each cluster"
+            )
+
     def runs_of(self, group: str) -> list[Taken]:
         return [taken for taken in self.taken if taken.group == group]
 

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fauna import background
 from fauna.catalog.mariadb import SHARED
+from fauna.cluster.admin import group_of
 from fauna.cluster.topology import SHARDS_MAX, shard_count
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import NO_SUCH_TABLE, FaunaError, SqlError, error
@@ -103,6 +104,10 @@ class ShardGroups:
         self._connecting = asyncio.Lock()
         self._threads = ThreadPoolExecutor(2 * SHARDS_MAX + 1, "fauna-shards")  # created on demand
         self._in_use = 1
+
+    def cluster_id(self) -> str:
+        """Return the id that the cluster got when it was founded.  This blocks."""
+        return group_of(self._coordinator).cluster
 
     def available(self) -> int:
         """Return the number of replica groups that the cluster has, whether or not they have rows.  This blocks."""

@@ -96,7 +96,7 @@ def _listing(session: State, directory: Path) -> _Listing:
         secret = secret or directory_secret(instance.storage.directory.path)
         if instance.node is None:
             return _listing_of_server(directory, secret, instance.storage.database)
-        return _listing_of_cluster(directory, secret)
+        return _listing_of_cluster(directory, secret, instance.node.cluster_id())
     except (BackupError, ValueError) as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
 
@@ -109,11 +109,12 @@ def _listing_of_server(directory: Path, secret: Secret | None, database: str) ->
     return _Listing(listed, restorable(found, manifest.presence(directory)))
 
 
-def _listing_of_cluster(directory: Path, secret: Secret | None) -> _Listing:
+def _listing_of_cluster(directory: Path, secret: Secret | None, cluster: str) -> _Listing:
     from fauna.backup.cluster import periods  # a standalone server does not load the cluster's modules
     from fauna.backup.cluster.manifest import read
 
     found, _ = read(directory, secret)
+    found.must_be_of(cluster, directory)
     return _Listing(periods.periods(found), periods.restorable(found, directory))
 
 
