@@ -9,6 +9,7 @@ MAY_IMPORT_IT = {
     "shard.sqlite": "it is the engine",
     "execute.engine": "opens it, with the functions and collations of ours that SQLite calls back",
     "backup": "copies its files, and rebuilds them",
+    "upgrade.virtual_indexes": "rebuilds indexes in its files",
     "rekeying": "rewrites its files",
     "verification": "reads its files as they are, at rest too",
     "follow.file_copies": "copies a shard's file for a follower",

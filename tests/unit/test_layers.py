@@ -23,24 +23,24 @@ LAYERS = """
     server
     web ledger
     importing exporting
-    router
+    router upgrade.cluster_catalog upgrade.query_cache upgrade.directory_check
     wire
     client
     serving
-    session
+    session upgrade.definitions
     follow resharding backup verification changes
     cluster rowstore binlog
     execute
-    txn coordinator
+    txn coordinator upgrade.decision_log
     ddl
     sql
     plan
     access
-    shard
+    shard upgrade.virtual_indexes
     ir
     link
     chain
-    catalog
+    catalog upgrade
     parser
     parser.ast native
     result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings

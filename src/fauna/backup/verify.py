@@ -24,7 +24,7 @@ from fauna.shard.sealed_images import remove_image, write_image
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.connection import Configure, open_connection
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.virtual_indexes import integrity_problems
+from fauna.upgrade.virtual_indexes import integrity_problems
 
 PROBLEMS_MAX: Final = 100
 _CHECK_EVERY: Final = 512

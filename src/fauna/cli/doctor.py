@@ -149,6 +149,7 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
     from fauna.encryption import keyring
     from fauna.execute.engine import configure as configure_connection
     from fauna.progress import Progress
+    from fauna.upgrade.directory_check import outdated_definitions
     from fauna.verification.broken_keys import find_broken_keys
     from fauna.verification.findings import CannotVerify
 
@@ -160,6 +161,9 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
         keyring.unlock_to_read(settings.data, settings.key)
         broken = find_broken_keys(settings.data, configure_connection, progress)
         findings = list(_clock(settings.data))
+        for advice in outdated_definitions(settings.data):
+            detail, _, step = advice.partition("; ")
+            findings.append(Finding("upgrade", "warning", detail, step))
     except StartError as problem:
         return [Finding("keys", "warning", f"not checked: {problem.message}", problem.hint)]
     except CannotVerify as problem:

@@ -19,6 +19,7 @@ from fauna.errors import CONDITIONS, SqlError, StartError, error
 from fauna.operating_system import SQLITE_FULL_SYNC, sync_data
 from fauna.shard.sqlite_files import connect
 from fauna.sqltypes import Stored
+from fauna.upgrade.decision_log import add_checksums
 
 _BUSY_TIMEOUT_MS: Final = 10_000
 
@@ -188,9 +189,7 @@ def _prepare_file(connection: apsw.Connection, path: Path) -> None:
 def _check_format(connection: apsw.Connection, path: Path) -> None:
     version = connection.execute("SELECT value FROM coordinator_meta WHERE key = 'format'").get
     if version == 1:
-        for table in (local_rows.ENTRIES, local_rows.LEASES, local_rows.DECISIONS):
-            local_rows.renew(connection, table)
-        connection.execute("UPDATE coordinator_meta SET value = ? WHERE key = 'format'", (local_rows.FORMAT,))
+        add_checksums(connection)
     elif version != local_rows.FORMAT:
         known = local_rows.FORMAT
         raise StartError(

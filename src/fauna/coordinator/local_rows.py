@@ -78,15 +78,6 @@ def decision(verdict: str, participants: str) -> Decision | None:
         return None
 
 
-def renew(connection: apsw.Connection, table: str) -> None:
-    """Upgrade a table from format 1 by adding the checksums."""
-    rows = _rows(connection, table)
-    connection.execute(f"DROP TABLE {table}")
-    connection.execute(TABLES[table])
-    for row in rows:
-        put(connection, table, *row)
-
-
 def _rows(connection: apsw.Connection, table: str) -> list[tuple[Any, ...]]:
     return connection.execute(f"SELECT * FROM {table}").fetchall()
 

@@ -11,6 +11,7 @@ import signal
 import ssl
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 import uvloop
 
@@ -19,6 +20,8 @@ from fauna.backup.cluster.served import ServedCluster
 from fauna.catalog import inet6
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
+from fauna.directories.occupied import holds_database, must_be_writable, must_hold_no_other_database
+from fauna.directories.roles import mark_cache
 from fauna.errors import FaunaError
 from fauna.router.audit_table import ClusterAuditTable
 from fauna.router.backend.connection import BackendClosed
@@ -28,7 +31,7 @@ from fauna.router.backend.replicas import Replicas
 from fauna.router.commands import RouterCommands
 from fauna.router.http_session import CAPABILITIES, RouterHttpSession
 from fauna.router.metadata.accounts import GroupAccounts
-from fauna.router.metadata.catalog import GroupCatalog, drop_local_copies
+from fauna.router.metadata.catalog import GroupCatalog
 from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import IDS_PER_NODE
@@ -44,7 +47,6 @@ from fauna.rowstore.direct_writes import DirectPlans
 from fauna.server.initial_sql import InitialSql, scripts_in
 from fauna.server.initial_sql_mark import ClusterMark
 from fauna.server.monitors import QueryNodeMonitor
-from fauna.server.query_cache import claim_existing, claim_if_new
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process
 from fauna.server.web_front_end import Membership, start_web
 from fauna.serving.ports import Ports, advertised_address
@@ -58,6 +60,7 @@ from fauna.session.session import Session
 from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.settings import Settings
 from fauna.sql.functions.information import number_short_uuids
+from fauna.upgrade.query_cache import claim_existing, drop_local_copies
 from fauna.wire.connection import Connection
 from fauna.wire.protocol import (
     CLIENT_DEPRECATE_EOF,
@@ -112,7 +115,7 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     supervise_planning()
     inet6.follow_mariadb()
     with contextlib.closing(Ports.take(settings)) as ports:
-        claim_if_new(settings.data)
+        _claim_if_new(settings.data)
         # Checkpoints, auditing and archiving concern the cluster, not the node's own database, so they start later.
         own = replace(settings, checkpoint_target="", server_audit_logging=False, archive_target="")
         instance = Instance.open(settings.data, own, as_cache=True)
@@ -215,3 +218,11 @@ async def _serve(
     await shards.close()
     with contextlib.suppress(FaunaError):  # on failure the lease expires by itself
         await asyncio.to_thread(presence.end)
+
+
+def _claim_if_new(path: Path) -> None:
+    """Mark a directory that has no database yet."""
+    if not holds_database(path):
+        must_be_writable(path)
+        must_hold_no_other_database(path)
+        mark_cache(path)

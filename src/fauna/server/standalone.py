@@ -27,7 +27,6 @@ from fauna.access.denied_errors import Who, must_hold
 from fauna.access.hosts import LOCALHOST
 from fauna.access.login_delays import LoginDelays
 from fauna.access.password_cache import PasswordCache
-from fauna.catalog.outdated_policies import policy_advice
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
@@ -39,7 +38,6 @@ from fauna.server.secret_files import check_secret_files, environment_warnings
 from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
-from fauna.session.ddl.outdated_expressions import partition_advice, rebuild_advice
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
 from fauna.session.lifecycle import OBSERVERS
@@ -54,6 +52,7 @@ from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.settings import Settings
 from fauna.shard.data_directory import LOCK_FILE
 from fauna.shard.full_disk import report_full_disk
+from fauna.upgrade.definitions import advice
 
 if TYPE_CHECKING:
     from fauna.ledger.ledger import Options
@@ -178,13 +177,9 @@ def serve(settings: Settings) -> int:
 
 
 def _log_outdated_tables(instance: Instance) -> None:
-    for advice in (*policy_advice(instance.storage.catalog.tables()), *partition_advice(instance.storage.catalog.tables())):
-        log.warning("%s", advice)
-    tables = [each for each in instance.storage.catalog.tables() if each.checks or any(c.generated for c in each.columns)]
-    if tables:
-        with contextlib.closing(Session(instance, ClientInfo(0, "root", "localhost", None))) as session:
-            for advice in rebuild_advice(session, tables):
-                log.warning("%s", advice)
+    with contextlib.closing(Session(instance, ClientInfo(0, "root", "localhost", None))) as session:
+        for each in advice(session, list(instance.storage.catalog.tables())):
+            log.warning("%s", each)
 
 
 def follow(settings: Settings, address: Address) -> int:

@@ -20,7 +20,6 @@ from typing import Literal as OneOf
 
 from fauna.catalog import difference, events, partitioning, policies, triggers
 from fauna.catalog.events import Event
-from fauna.catalog.expressions import expression_default_text, with_bare_columns
 from fauna.catalog.schema import (
     Catalog,
     Check,
@@ -41,9 +40,8 @@ from fauna.catalog.schema import (
 )
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.errors import StartError
-from fauna.parser import parse_expression
-from fauna.parser.deparse import deparse
 from fauna.sqltypes import Kind, SqlType, Stored
+from fauna.upgrade.catalog_text import forget_table_names
 
 FORMAT: Final = 2
 """The newest format, that of a table with `dropped_columns`.  All other definitions are written in format 1."""
@@ -388,7 +386,7 @@ def _relation(kind: str, schema: str, name: str, saved: dict[str, Any]) -> Relat
 
 def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
     for each in (*saved["columns"], *saved["checks"]):
-        _forget_table_names(each)
+        forget_table_names(each)
     return Table(
         schema,
         name,
@@ -404,16 +402,6 @@ def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
         partitioning=partitioning.loaded(saved),
         **{key: value for key, value in saved.items() if key not in ("columns", "checks")},
     )
-
-
-def _forget_table_names(saved: dict[str, Any]) -> None:
-    """Remove the table and database qualifiers that older releases stored in column and check expressions."""
-    for key in ("generated", "default_expr", "text"):
-        if "`.`" in saved.get(key, ""):
-            expr = with_bare_columns(parse_expression(saved[key]))
-            saved[key] = deparse(expr)
-            if key == "default_expr":
-                saved["default_text"] = expression_default_text(expr, saved[key])
 
 
 def _procedure(schema: str, saved: dict[str, Any]) -> Procedure:

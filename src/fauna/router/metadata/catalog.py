@@ -10,10 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from fauna.catalog.literals import quote_name
-from fauna.catalog.schema import Catalog, is_reserved
-from fauna.catalog.slot_map import SlotMap
-from fauna.catalog.sqlite import store
+from fauna.catalog.schema import Catalog
 from fauna.ddl.mariadb.script import Name
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import FaunaError, SqlError, error
@@ -21,14 +18,13 @@ from fauna.parser import ast
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
 from fauna.router.chain.publisher import Publisher
-from fauna.router.metadata import migration
 from fauna.router.metadata.accounts import GroupAccounts
 from fauna.router.metadata.catalog_cache import CatalogCache
 from fauna.router.metadata.catalog_store import CatalogStore, Conflict
 from fauna.router.metadata.column_keys import GroupKeys
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.ddl import ClusterDdl
-from fauna.router.metadata.ddl_connection import DdlConnection, Runner
+from fauna.router.metadata.ddl_connection import DdlConnection
 from fauna.router.metadata.event_runs import claim_run
 from fauna.router.metadata.importing import importer
 from fauna.router.metadata.native_ddl import Planner
@@ -38,11 +34,10 @@ from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.intents import ShardedIntents, SlotChanges
 from fauna.router.shards.table_statistics import ShardedFacts
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
-from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.instance.instance import Instance
-from fauna.session.session import Session
 from fauna.session.state import State
+from fauna.upgrade.cluster_catalog import migrate
 
 log = logging.getLogger("fauna")
 _IMPORT_WAIT_S: Final = 3600.0  # for another query node's import
@@ -127,7 +122,7 @@ class GroupCatalog:
         self.cache.refresh()
         if not self.cache.loaded.header.format or self.cache.loaded.header.is_migrating:
             with self._connection.locked(_IMPORT_WAIT_S) as runner:
-                self._migrate(runner)
+                migrate(self._instance, runner, self._ask, self.stored, self.cache, len(self._shards.groups))
         self._maintain()
         self._instance.cluster = self
         self._instance.event_runs.claim = partial(claim_run, self.cache, self._ask)
@@ -172,27 +167,6 @@ class GroupCatalog:
             self._intents.recover(runner)
             yield SlotChanges(self._intents, runner)
 
-    def _migrate(self, runner: Runner) -> None:
-        """Import MariaDB's definitions and remove its programs, unless another query node has done so."""
-        self.cache.refresh()
-        if not self.cache.loaded.header.format:
-            self._import()
-        if (loaded := self.cache.loaded).header.is_migrating:
-            migration.finish(runner, self._ask, loaded.catalog)
-            self.stored.commit_import(loaded.header, (), loaded.header.next_id, is_migrating=False)
-            self.cache.refresh()
-
-    def _import(self) -> None:
-        began, (header, known) = time.monotonic(), self.cache.loaded
-        with importer(self._instance, self._ask) as reader:
-            catalog = migration.Import(reader, self._ask, header.next_id).run()
-        if len(self._shards.groups) > 1:
-            catalog = catalog.with_slots(SlotMap.even(len(self._shards.groups)))
-        self.stored.commit_import(header, store.changed_entries(known, catalog), catalog.next_id, is_migrating=True)
-        self.cache.refresh()
-        if catalog.databases:
-            log.info("Imported %d tables into the stored catalog in %.1f s.", catalog.tables_count, time.monotonic() - began)
-
     def _adopt(self, catalog: Catalog, names: Sequence[Name]) -> Catalog:
         with importer(self._instance, self._ask) as reader:
             return reader.adopt(catalog, names)
@@ -201,15 +175,3 @@ class GroupCatalog:
         self._control.close()
         self._for_statistics.close()
         self._for_keys.close()
-
-
-def drop_local_copies(instance: Instance) -> None:
-    """Drop the empty tables that the previous release kept in the node's own database, and stop measuring tables there."""
-    instance.statistics.close()
-    session = Session(instance, ClientInfo(0, "root", "localhost", None))
-    try:
-        session.execute("SET foreign_key_checks = 0", inline=False)
-        for name in [name for name in instance.storage.catalog.databases if not is_reserved(name)]:
-            session.execute(f"DROP DATABASE {quote_name(name)}", inline=False)
-    finally:
-        session.close()

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from fauna.access.acl import AclSnapshot
-from fauna.catalog.outdated_policies import policy_advice
 from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error
@@ -15,7 +14,6 @@ from fauna.parser.deparse import quote_name
 from fauna.result import Result
 from fauna.rowstore.store import RowStore
 from fauna.session.accounts.changed_accounts import change
-from fauna.session.ddl.outdated_expressions import partition_advice, rebuild_advice
 from fauna.session.ddl.view_columns import present_columns
 from fauna.session.state import State
 from fauna.session.statements import check_table
@@ -25,6 +23,7 @@ from fauna.session.statements.table_checksum import checksum_tables
 from fauna.sql.bind.query import find_relation
 from fauna.sqltypes import Row
 from fauna.txn.statistics import analyze
+from fauna.upgrade.definitions import advice
 
 _LOCK_WAIT_S: Final = 50.0
 
@@ -96,8 +95,7 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         if by is None and statement.partitions is not None:
             raise error("PARTITION_MGMT_ON_NONPARTITIONED")
         if "UPGRADE" in statement.options and isinstance(relation, Table):
-            rebuilds = (*rebuild_advice(session, [relation]), *partition_advice([relation])) if session.remote is None else ()
-            rows += [(label, verb, "warning", advice) for advice in (*rebuilds, *policy_advice([relation]))]
+            rows += [(label, verb, "warning", each) for each in advice(session, [relation])]
         if by is not None and (found := _of_partitions(by, statement)):
             rows += [(label, verb, *each) for each in found]
         else:

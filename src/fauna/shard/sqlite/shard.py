@@ -52,7 +52,6 @@ from fauna.shard.sqlite.shard_parts import ShardParts
 from fauna.shard.sqlite.statements import SqliteStatements
 from fauna.shard.sqlite.statistics import SqliteStatistics
 from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranches
-from fauna.shard.sqlite.virtual_indexes import rebuild_outdated
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
 from fauna.shard.sqlite.wal.group_commit import CommitDependency, GroupCommit
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
@@ -60,6 +59,7 @@ from fauna.shard.sqlite.writer import Writer
 from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import WriteQueue
 from fauna.sqltypes import Row
+from fauna.upgrade.virtual_indexes import rebuild_outdated
 
 _READ_META: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"

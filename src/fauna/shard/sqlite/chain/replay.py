@@ -40,9 +40,9 @@ from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
 from fauna.shard.sqlite.schema_edits import without_expressions, writable_schema
 from fauna.shard.sqlite.shard_parts import ShardParts
-from fauna.shard.sqlite.virtual_indexes import indexes_on_virtual_columns, without_uniqueness
 from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import Stored, Ticket
+from fauna.upgrade.virtual_indexes import indexes_on_virtual_columns, without_uniqueness
 
 _BLOCK: Final = "fauna_block"
 _SAVEPOINT: Final = "fauna_replay"

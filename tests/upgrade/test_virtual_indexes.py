@@ -11,7 +11,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance import instance
 from fauna.session.session import Session
 from fauna.settings import Settings
-from fauna.shard.sqlite.virtual_indexes import FUNCTIONS_REVISION, integrity_problems
+from fauna.upgrade.virtual_indexes import FUNCTIONS_REVISION, integrity_problems
 from fauna.verification.broken_keys import find_broken_keys
 from tests.unit.session.running import run_on
 

@@ -6,6 +6,7 @@ from fauna import database
 from fauna.catalog.policies import Policy
 from fauna.ddl import partitions, policies
 from fauna.ddl.sqlite import tables
+from fauna.upgrade.directory_check import outdated_definitions
 from tests.harness import faunadb
 
 TABLE = (
@@ -20,12 +21,14 @@ def test_an_outdated_table_is_reported(tmp_path, monkeypatch):
         patch.setattr(tables, "stored_expression", lambda *arguments: "7")
         db.execute("CREATE TABLE t (a INT, g INT AS (a + 1))")
         db.execute("INSERT INTO t (a) VALUES (1)")
+    assert ["ALTER TABLE `d`.`t` FORCE" in each for each in outdated_definitions(tmp_path)] == [True]
     with faunadb.start(data=tmp_path) as server:
         assert "ALTER TABLE `d`.`t` FORCE" in "".join(server.output)
         assert [row[2] for row in server.query("CHECK TABLE d.t FOR UPGRADE")] == ["warning", "status"]
         server.query("ALTER TABLE d.t FORCE")
         assert [row[2] for row in server.query("CHECK TABLE d.t FOR UPGRADE")] == ["status"]
         assert server.query("SELECT g FROM d.t") == ((2,),)
+        assert outdated_definitions(tmp_path) == []
 
 
 @pytest.mark.parametrize(

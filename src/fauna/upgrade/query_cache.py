@@ -1,13 +1,11 @@
-"""Claims a directory as a query node's cache. The node overwrites its accounts and drops its databases."""
+"""A query node's directory of an earlier release. The node overwrites its accounts and drops its databases."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Collection
-from pathlib import Path
 
 from fauna.catalog.schema import is_reserved
-from fauna.directories.occupied import holds_database, must_be_writable, must_hold_no_other_database
 from fauna.directories.roles import is_cache, mark_cache, standalone_refusal
 from fauna.parser.deparse import quote_name
 from fauna.result import LocalInfile
@@ -16,14 +14,6 @@ from fauna.router.metadata.connection import ControlConnection
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
-
-
-def claim_if_new(path: Path) -> None:
-    """Mark a directory that has no database yet."""
-    if not holds_database(path):
-        must_be_writable(path)
-        must_hold_no_other_database(path)
-        mark_cache(path)
 
 
 async def claim_existing(instance: Instance, control: ControlConnection, accounts: GroupAccounts) -> None:
@@ -60,3 +50,15 @@ def _has_rows(session: Session, table: str) -> bool:
     result = session.execute(f"SELECT 1 FROM {table} LIMIT 1", inline=False)
     assert not isinstance(result, LocalInfile)
     return bool(list(result.rows))
+
+
+def drop_local_copies(instance: Instance) -> None:
+    """Drop the empty tables that the previous release kept in the node's own database, and stop measuring tables there."""
+    instance.statistics.close()
+    session = Session(instance, ClientInfo(0, "root", "localhost", None))
+    try:
+        session.execute("SET foreign_key_checks = 0", inline=False)
+        for name in [name for name in instance.storage.catalog.databases if not is_reserved(name)]:
+            session.execute(f"DROP DATABASE {quote_name(name)}", inline=False)
+    finally:
+        session.close()

@@ -7,8 +7,9 @@ the operator, because it can change stored values or refuse existing rows.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Table
@@ -17,12 +18,23 @@ from fauna.ddl.sqlite.stored_expressions import compiled_expressions
 from fauna.errors import SqlError
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.state import State
+from fauna.upgrade.policies import policy_advice
+
+STORED_TEXTS: Final = "SELECT tbl_name, group_concat(sql, ';') FROM sqlite_schema WHERE type IN ('table', 'trigger') GROUP BY 1"
 
 
-def rebuild_advice(session: State, tables: Iterable[Table]) -> Iterator[str]:
-    """Yield a message for each of the embedded tables whose stored expressions are outdated."""
-    query = "SELECT tbl_name, group_concat(sql, ';') FROM sqlite_schema WHERE type IN ('table', 'trigger') GROUP BY tbl_name"
-    definitions = {name: str(sql) for name, sql in session.storage.shards[0].autocommit_query(query, (), inline=False)}
+def advice(session: State, tables: Sequence[Table], stored: Iterable[Sequence[object]] | None = None) -> Iterator[str]:
+    """Yield a message for each outdated definition.  `stored` is the result of `STORED_TEXTS`; by default, the session's."""
+    if session.remote is None:
+        if computing := [each for each in tables if each.checks or any(column.generated for column in each.columns)]:
+            if stored is None:
+                stored = session.storage.shards[0].autocommit_query(STORED_TEXTS, (), inline=False)
+            yield from _rebuild_advice(session, computing, {name: str(sql) for name, sql in stored})
+        yield from _partition_advice(tables)
+    yield from policy_advice(tables)
+
+
+def _rebuild_advice(session: State, tables: Iterable[Table], definitions: Mapping[object, str]) -> Iterator[str]:
     context = ddl_context(session)
     for table in tables:
         enforced = replace(table, checks=tuple(check for check in table.checks if check.enforced))
@@ -37,7 +49,7 @@ def rebuild_advice(session: State, tables: Iterable[Table]) -> Iterator[str]:
             )
 
 
-def partition_advice(tables: Iterable[Table]) -> Iterator[str]:
+def _partition_advice(tables: Iterable[Table]) -> Iterator[str]:
     """Yield a message for each of the embedded tables that an earlier release partitioned by the text of UUID or INET values."""
     for table in tables:
         by = table.partitioning

@@ -9,6 +9,7 @@ A new cluster takes the same path with nothing to import.  The caller holds the 
 from __future__ import annotations
 
 import logging
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -20,8 +21,9 @@ from fauna.catalog.events import Event
 from fauna.catalog.expressions import find_nondeterministic, names_in
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.mariadb import SHARED
-from fauna.catalog.outdated_policies import policy_advice
 from fauna.catalog.schema import Catalog, Parameter, Procedure, Table, View
+from fauna.catalog.slot_map import SlotMap
+from fauna.catalog.sqlite.store import changed_entries
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import programs
 from fauna.ddl.mariadb.collations import unsupported_collations
@@ -30,8 +32,10 @@ from fauna.errors import SqlError
 from fauna.link.exact_definition import decoded
 from fauna.parser import ast, parse, parse_expression, parse_flags_of
 from fauna.parser.ast.triggers import CreateTrigger
+from fauna.router.metadata.catalog_cache import CatalogCache
+from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.ddl_connection import Runner
-from fauna.router.metadata.importing import Importer
+from fauna.router.metadata.importing import Importer, importer
 from fauna.router.metadata.intents import Ask, run_step, show_create, show_create_row
 from fauna.router.metadata.native_ddl import (
     declares_server_collation,
@@ -40,9 +44,11 @@ from fauna.router.metadata.native_ddl import (
     plan_program,
     refused_settings,
 )
+from fauna.session.instance.instance import Instance
 from fauna.session.privileges.definers import definer_of
 from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
 from fauna.sqltypes import Kind, SqlType
+from fauna.upgrade.policies import policy_advice
 
 log = logging.getLogger("fauna")
 OLD_LOG: Final = f"{SHARED}.definitions"
@@ -59,7 +65,28 @@ _DISABLED: Final = (
 _INVALID_DEFINITION: Final = frozenset({1064, 1291, 1367, 1457})
 
 
-class Import:
+def migrate(instance: Instance, runner: Runner, ask: Ask, stored: CatalogStore, cache: CatalogCache, shards: int) -> None:
+    """Import MariaDB's definitions and remove its programs, unless another query node has done so."""
+    cache.refresh()
+    began, (header, known) = time.monotonic(), cache.loaded
+    if not header.format:
+        with importer(instance, ask) as reader:
+            catalog = _Import(reader, ask, header.next_id).run()
+        if shards > 1:
+            catalog = catalog.with_slots(SlotMap.even(shards))
+        stored.commit_import(header, changed_entries(known, catalog), catalog.next_id, is_migrating=True)
+        cache.refresh()
+        if catalog.databases:
+            log.info("Imported %d tables into the stored catalog in %.1f s.", catalog.tables_count, time.monotonic() - began)
+    header, catalog = cache.loaded
+    if header.is_migrating:
+        for step in _leftovers(ask, catalog):
+            run_step(runner, step, {})
+        stored.commit_import(header, (), header.next_id, is_migrating=False)
+        cache.refresh()
+
+
+class _Import:
     """The import of all definitions."""
 
     def __init__(self, importer: Importer, ask: Ask, next_id: int) -> None:
@@ -313,13 +340,8 @@ def _only_for_mariadb(catalog: Catalog) -> Iterator[str]:
     yield from [f"the routine {quote_name(each.schema, each.name)}" for each in programs.routines(catalog) if each.native]
 
 
-def finish(runner: Runner, ask: Ask, catalog: Catalog) -> None:
-    """Remove from MariaDB what the query nodes now run or store themselves.  This can be repeated."""
-    for step in _leftovers(ask, catalog):
-        run_step(runner, step, {})
-
-
 def _leftovers(ask: Ask, catalog: Catalog) -> Iterator[Step]:
+    """Yield the steps that remove from MariaDB what the query nodes run or store themselves.  They can be repeated."""
     # A query node without the stored catalog cannot start with this table.  It would skip policies and triggers.
     yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} (upgrade_this_query_node INT PRIMARY KEY)")
     for table in catalog.tables():
