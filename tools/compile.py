@@ -50,7 +50,8 @@ MODULES = [
     for name in """
     access/secrets/column_secrets bounded_cache chain/encoding chain/merkle chain/packing client/embedded_statements clock
     cluster/failover/fence cluster/proxy/listener cluster/proxy/tls_connection coordinator/decision_records
-    coordinator/local_decisions coordinator/local_file coordinator/local_rows execute/auto_increment execute/executor
+    txn/decision_log/decisions txn/decision_log/file txn/decision_log/local_rows
+    execute/auto_increment execute/executor
     execute/autocommit_writes shard/sqlite/autocommit
     execute/inserting execute/point_writes execute/row_numbering execute/run execute/scatter_gather execute/short_sort
     execute/triggered_inserting execute/writing link/interface link/placeholders link/stored_values parser/multi_statements

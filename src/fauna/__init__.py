@@ -54,10 +54,10 @@ __all__ = [
 ]
 
 if TYPE_CHECKING:
+    from fauna import aio, database
     from fauna.chain.consistency import verify_consistency
     from fauna.chain.document import ProofError
     from fauna.chain.proof import VerifiedProof, verify_proof
-    from fauna.client import aio, database
     from fauna.client.dbapi import (
         BINARY,
         DATETIME,
@@ -105,12 +105,10 @@ _ELSEWHERE: Final = {
 
 
 def __getattr__(name: str) -> Any:
-    if name in ("errors", "settings"):
+    if name in ("aio", "database", "errors", "settings"):
         return importlib.import_module(f"fauna.{name}")
     if name not in __all__:
         raise AttributeError(f"module 'fauna' has no attribute {name!r}")
-    if name in ("aio", "database"):
-        return importlib.import_module(f"fauna.client.{name}")
     if name == "__version__":
         return importlib.import_module("fauna.settings").VERSION
     is_exception = name.endswith("Error") or name == "Warning"

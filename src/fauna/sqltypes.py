@@ -220,7 +220,7 @@ Row = tuple[Stored, ...]
 
 
 OWN_FORMS: Final = frozenset({"long", "hashed", "hash"})
-"""Column forms that are internal and not reported to clients; see `sql.bind.forms`."""
+"""Column forms that are internal and not reported to clients; see `sql.bind.expressions.forms`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from fauna import database
 from fauna.access.secrets.shredded_keys import FILE
 from fauna.backup.create import take
 from fauna.backup.errors import BackupError
 from fauna.backup.restore import Restored, restore
 from fauna.backup.verify import verify as verify_backup
-from fauna.client import database
 from fauna.errors import FaunaError, StartError
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance

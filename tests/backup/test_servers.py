@@ -21,8 +21,8 @@ from fauna.backup.create import take
 from fauna.backup.errors import BackupError
 from fauna.backup.restore import AtTime
 from fauna.backup.verify import verify
-from fauna.client.database import Database
 from fauna.clock import HybridClock, ManualClock
+from fauna.database import Database
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings

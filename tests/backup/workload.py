@@ -13,7 +13,7 @@ from typing import Any
 
 from fauna import database
 from fauna.backup.restore import LATEST, Restored, Until, restore
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.link.exceptions import Error
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.client import database
+from fauna import database
 from fauna.demo.runner import SCENARIOS, run_all
 from tests.harness import Server
 from tests.harness.faunadb import environment

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.client import database
+from fauna import database
 
 pytestmark = pytest.mark.configurations("run")
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from fauna.cli import main
-from fauna.client.database import Database
+from fauna.database import Database
 
 
 @dataclass

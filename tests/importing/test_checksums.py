@@ -3,7 +3,7 @@
 import pytest
 
 from fauna.exporting.snapshot import Column
-from fauna.importing.checksums import Checksums
+from fauna.importing.server.checksums import Checksums
 
 
 def checksums(rows):

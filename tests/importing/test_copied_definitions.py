@@ -14,8 +14,8 @@ import pytest
 from fauna import database
 from fauna.cli import main
 from fauna.exporting.portable import portable_table
-from fauna.importing import server_views
 from fauna.importing.renaming import with_database_renamed
+from fauna.importing.server import views as server_views
 from fauna.link.exceptions import Error
 from tests.harness import Server, faunadb, other_releases
 from tests.importing.importer import Importer

@@ -12,7 +12,7 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
-from fauna.client.database import open_link
+from fauna.database import open_link
 from fauna.importing.table import TableOptions, import_table
 from fauna.link.exceptions import InterfaceError
 from fauna.progress import Progress

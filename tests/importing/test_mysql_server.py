@@ -13,7 +13,7 @@ from fauna import database
 from fauna.cli import main
 from fauna.exporting.snapshot import Snapshot
 from fauna.exporting.visibility import hidden_objects
-from fauna.importing import mysql_server
+from fauna.importing.server import snapshot as mysql_server
 from fauna.link.exceptions import Error
 from tests.harness import Server
 from tests.importing import sample

@@ -16,8 +16,9 @@ from openpyxl import Workbook
 from openpyxl.comments import Comment
 from openpyxl.utils.datetime import CALENDAR_MAC_1904
 
-from fauna.importing import literals, numbers
-from fauna.importing.number_formats import code_text, unit_of
+from fauna.importing import literals
+from fauna.importing.files import numbers
+from fauna.importing.files.number_formats import code_text, unit_of
 from tests.importing.importer import Importer
 
 

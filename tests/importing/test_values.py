@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.importing import dates, encodings, numbers
+from fauna.importing.files import dates, encodings, numbers
 
 
 @pytest.mark.parametrize(

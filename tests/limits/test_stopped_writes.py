@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from fauna import database, native
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.settings import Settings
 
 pytestmark = pytest.mark.configurations("db")

@@ -14,7 +14,7 @@ import pytest
 
 import fauna.database
 from fauna.parser.columns import HASH_CHECK
-from fauna.sql.bind.functions import NOT_IN_MARIADB
+from fauna.sql.bind.expressions.functions import NOT_IN_MARIADB
 from tests.extent import extent
 from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import Cluster, cluster

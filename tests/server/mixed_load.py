@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from fauna.client import embedded_link
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.link.exceptions import Error
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings

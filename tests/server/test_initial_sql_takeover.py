@@ -10,13 +10,13 @@ from types import SimpleNamespace
 import pytest
 
 from fauna.cluster.topology import query_lease
-from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import StartError
 from fauna.server.initial_sql import InitialSql
 from fauna.server.initial_sql_mark import NAME, ClusterMark
 from fauna.server.standalone import Backend
 from fauna.session.instance.instance import Instance
 from fauna.settings import load
+from fauna.txn.decision_log.log import LocalCoordinator
 
 
 class Nodes:

@@ -12,15 +12,15 @@ from pathlib import Path
 import apsw
 import pytest
 
-from fauna.client.database import Database
 from fauna.client.embedded_link import open_link
-from fauna.coordinator import local_rows
-from fauna.coordinator.local import FILE_NAME, LocalCoordinator
 from fauna.coordinator.protocol import Decision, Verdict
+from fauna.database import Database
 from fauna.errors import StartError
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
+from fauna.txn.decision_log import local_rows
+from fauna.txn.decision_log.log import FILE_NAME, LocalCoordinator
 from fauna.verification.verify import verify
 from tests.extent import extent
 from tests.server.test_tampering import assert_clean, flip, opened

@@ -24,7 +24,6 @@ import apsw
 from fauna.catalog.slot_map import SlotMap
 from fauna.chain.encoding import decode_header
 from fauna.clock import HybridClock
-from fauna.coordinator.local import FILE_NAME, LocalCoordinator
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.interrupt import Watch
@@ -34,6 +33,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
+from fauna.txn.decision_log.log import FILE_NAME, LocalCoordinator
 from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 from tests.simulation.clients import ACCOUNTS, ITEMS, START_AMOUNT, SUM, Client, Fate, Record, Torn, read
 from tests.simulation.disk import Crash, Disk

@@ -6,7 +6,7 @@ import tempfile
 from types import TracebackType
 from typing import Any
 
-from fauna.client import database
+from fauna import database
 
 
 class Embedded:

@@ -16,7 +16,7 @@ MAY_IMPORT_IT = {
     "follow.first_copy": "completes a file that was copied",
     "rowstore.engines": "opens the in-memory SQLite connections that evaluate a query node's statements",
     "rowstore.statements": "runs statements on those connections and translates their errors",
-    "ledger.node": "keeps a data node's chain in one shard's file, and verifies that file",
+    "cluster_ledger": "keeps a data node's chain in one shard's file, and verifies that file",
     "cli.doctor": "says whether this version of SQLite can hold a database",
     "session.ddl.ddl_context": "writes the text of conversions for ALTER TABLE",
 }

@@ -18,14 +18,15 @@ SOURCE = Path(fauna.__file__).parent
 LAYERS = """
     __main__
     cli
-    dialects database aio
+    dialects
     demo
     server
+    cluster_ledger
     web ledger
     importing exporting
     router upgrade.cluster_catalog upgrade.query_cache upgrade.directory_check
     wire
-    client
+    client database aio
     serving
     session upgrade.definitions
     follow resharding backup verification changes

@@ -19,6 +19,7 @@ from fauna.backup import container, manifest
 from fauna.backup.cluster import manifest as cluster_manifest
 from fauna.catalog import events, partitioning, policies, schema, slot_map, triggers
 from fauna.catalog.sqlite import store
+from fauna.catalog.stored_fields import as_stored
 from fauna.cluster import identity, peer_client, peer_handlers, role_changes, topology
 from fauna.cluster.consistency import inspector
 from fauna.cluster.local import local_cluster
@@ -29,6 +30,7 @@ from fauna.resharding import goal
 from fauna.router.backend import connection as backend_connection
 from fauna.router.metadata import registration
 from fauna.sqltypes import Kind, SqlType
+from fauna.upgrade import catalog_text
 
 SNAPSHOT = Path(__file__).with_name("stored_names.txt")
 SOURCE = Path(fauna.__file__).parent
@@ -47,7 +49,7 @@ SERIALIZED_CLASSES: dict[str, Any] = {
 }
 # Modules that spell out the keys of a JSON document.
 SERIALIZING_MODULES: dict[str, tuple[ModuleType, ...]] = {
-    "stored catalog": (store, policies, triggers, partitioning, slot_map),
+    "stored catalog": (store, catalog_text, policies, triggers, partitioning, slot_map),
     "stored account": (acl_json, stored_documents),
     "stored backup manifest": (manifest, container),
     "stored cluster backup manifest": (cluster_manifest,),
@@ -63,14 +65,15 @@ CATALOG_CLASSES = (schema.Table, schema.View, schema.Sequence, schema.Procedure,
 
 def names_in_use() -> Iterator[str]:
     for label, cls in SERIALIZED_CLASSES.items():
-        yield from (f"{label} {name}" for name in field_names(cls))
+        yield from (f"{label} {name}" for name in as_stored(dict.fromkeys(field_names(cls))))
     for label, modules in SERIALIZING_MODULES.items():
         yield from (f"{label} key {key}" for module in modules for key in literal_keys(module))
     yield from (f"coordinator state {state.value}" for state in topology.State)
     yield from (f"coordinator name {name}" for name in (topology.GROUP, topology.node_lease("N"), topology.query_lease("N")))
     named = {node.value for node in ast.walk(tree_of(store)) if isinstance(node, ast.Constant)}
     for cls in CATALOG_CLASSES:
-        yield from (f"stored catalog {cls.__name__}.{name}" for name in field_names(cls) if name in named)
+        fields = dict.fromkeys(name for name in field_names(cls) if name in named)
+        yield from (f"stored catalog {cls.__name__}.{name}" for name in as_stored(fields))
 
 
 def field_names(cls: Any) -> Iterable[str]:

@@ -72,7 +72,9 @@ def is_on_server(catalog: Catalog, view: View) -> bool:
         view = waiting.pop()
         if not view.on_server:
             return False
-        names = set() if view.native else {(schema or view.schema, name) for schema, name in _relations_in(view.text)} - seen
+        names = (
+            set() if view.mariadb_only else {(schema or view.schema, name) for schema, name in _relations_in(view.text)} - seen
+        )
         seen |= names
         waiting += [each for name in names if isinstance(each := catalog.without_temporaries().relation(*name), View)]
     return True

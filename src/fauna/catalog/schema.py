@@ -197,7 +197,7 @@ class Table:
                           columns of PARTITION BY KEY, and is empty for the default (the primary key).
     dropped_columns       the columns that SQLite's table with this id still has, in the order in which they were dropped
     row_key               on a cluster, MariaDB's table has the hidden key column `mariadb.ROW_KEY`
-    native                on a cluster, MariaDB's SHOW CREATE TABLE if only MariaDB understands it; the rest is an approximation
+    mariadb_only          on a cluster, MariaDB's SHOW CREATE TABLE if only MariaDB understands it; the rest is an approximation
     """
 
     schema: str
@@ -223,7 +223,7 @@ class Table:
     triggers: Triggers = ()
     partitioning: Partitioning | None = None
     row_key: bool = False
-    native: str = ""
+    mariadb_only: str = ""
     time_zone: str = ""  # in which generated columns and checks convert TIMESTAMPs; '' if none does, or an old release made them
     dropped_columns: tuple[DroppedColumn, ...] = ()
     by_name: Mapping[str, Column] = field(default_factory=dict, compare=False, repr=False)
@@ -300,7 +300,7 @@ class View:
     character_set_client: str = ""  # the creator's setting; '' in older catalogs
     collation_connection: str = ""  # the collation of its literals
     on_server: bool = False  # on a cluster, MariaDB has it too; see `mariadb.is_on_server`
-    native: str = ""  # on a cluster, MariaDB's text of the query if only MariaDB understands it
+    mariadb_only: str = ""  # on a cluster, MariaDB's text of the query if only MariaDB understands it
 
 
 @dataclass(frozen=True, slots=True)
@@ -370,7 +370,7 @@ class Procedure:
     database_collation: str = ""  # at creation time
     returns: Parameter | None = None
     altered: str = ""  # UTC; '': never
-    native: bool = False  # on a cluster, only MariaDB understands the body, and runs it
+    mariadb_only: bool = False  # on a cluster, only MariaDB understands the body, and runs it
     hides_builtin: bool = False  # a migrated function that takes precedence over the built-in of the same name
 
     @property

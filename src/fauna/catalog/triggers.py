@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+from fauna.catalog.stored_fields import as_fields, as_stored
 from fauna.parser.ast.triggers import RowEvent, Time
 
 
@@ -16,7 +17,7 @@ class Trigger:
     lead, table, tail  the definition as written: from TRIGGER to the table's name, that name, and from there to the body
     body               the body text, parsed at each run under the sql_mode of its creation
     created            in UTC, with hundredths of a second
-    native             on a cluster, MariaDB fires it and sessions do not
+    mariadb_only       on a cluster, MariaDB fires it and sessions do not
     """
 
     name: str
@@ -32,7 +33,7 @@ class Trigger:
     character_set_client: str = ""
     collation_connection: str = ""
     database_collation: str = ""
-    native: bool = False
+    mariadb_only: bool = False
 
     @property
     def definition(self) -> str:
@@ -46,7 +47,7 @@ Triggers = tuple[Trigger, ...]
 
 def of(triggers: Triggers, time: Time, event: RowEvent) -> Triggers:
     """Return the triggers that a session fires at this time and event."""
-    return tuple([each for each in triggers if each.time == time and each.event == event and not each.native])
+    return tuple([each for each in triggers if each.time == time and each.event == event and not each.mariadb_only])
 
 
 def in_turn(triggers: Triggers) -> Iterator[tuple[int, Trigger]]:
@@ -63,10 +64,10 @@ def on_table(triggers: Iterable[Trigger], name: str) -> Triggers:
 
 def saved(triggers: Triggers) -> dict[str, Any]:
     """Return the triggers as a field of the stored table definition."""
-    found = [{name: value for name, value in asdict(each).items() if value} for each in triggers]
+    found = [as_stored({name: value for name, value in asdict(each).items() if value}) for each in triggers]
     return {"triggers": found} if found else {}
 
 
 def loaded(table: dict[str, Any]) -> Triggers:
     """Remove the triggers field from a stored table definition, and decode it."""
-    return tuple([Trigger(**{"tail": "", "body": "", **each}) for each in table.pop("triggers", ())])
+    return tuple([Trigger(**{"tail": "", "body": "", **as_fields(each)}) for each in table.pop("triggers", ())])

@@ -141,7 +141,9 @@ def _id(table: Table) -> str:
 def _definition(change: TableChange) -> dict[str, Any]:
     table, before = change.table, change.before
     key, names = table.primary_key, {column.number: column.name for column in before.columns} if before else {}
-    if before is not None and (before.native or table.native or not continues(before, table)):  # the numbers are unrelated
+    if before is not None and (
+        before.mariadb_only or table.mariadb_only or not continues(before, table)
+    ):  # the numbers are unrelated
         names = {column.number: column.name for column in table.columns if before.column(column.name)}
     columns = enumerate(table.declared_columns, 1)
     return {

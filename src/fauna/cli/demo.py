@@ -36,7 +36,7 @@ def run(args: argparse.Namespace) -> int:
     if args.port is not None or args.no_browser:
         print("faunadb demo: --port and --no-browser apply only with --console", file=sys.stderr)
         return 2
-    from fauna.client import database
+    from fauna import database
     from fauna.demo.runner import SCENARIOS, fresh_server, run_all
 
     known = [name for name, _, _ in SCENARIOS]

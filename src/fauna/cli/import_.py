@@ -30,16 +30,19 @@ from typing import Final
 from fauna.cli.connection_options import linked
 from fauna.cli.sql import ACCESS_DENIED, add_connection
 from fauna.cli.sql import words as words
-from fauna.client.database import open_link
+from fauna.database import open_link
 from fauna.errors import StartError
 from fauna.exporting.visibility import refuse_masks
-from fauna.importing import directory, dump, mysql_server, sqlite_file
-from fauna.importing.column_plans import SKIP
-from fauna.importing.columns import Conventions
-from fauna.importing.dates import FIRST_YEAR, ORDERS
-from fauna.importing.delimited import BACKSLASHES
-from fauna.importing.file_type import kind_of
+from fauna.importing import dump
+from fauna.importing.files import directory
+from fauna.importing.files.column_plans import SKIP
+from fauna.importing.files.columns import Conventions
+from fauna.importing.files.dates import FIRST_YEAR, ORDERS
+from fauna.importing.files.delimited import BACKSLASHES
+from fauna.importing.files.file_type import kind_of
 from fauna.importing.report import Report
+from fauna.importing.server import snapshot as mysql_server
+from fauna.importing.sqlite import snapshot as sqlite_file
 from fauna.importing.table import TableOptions, import_table
 from fauna.link.address import options_of
 from fauna.link.exceptions import Error

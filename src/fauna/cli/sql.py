@@ -22,8 +22,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.cli.option_files import take_options
 from fauna.cli.serve import add_key
-from fauna.client.database import open_link
 from fauna.client.sql_lines import sql_lines
+from fauna.database import open_link
 from fauna.directories.occupied import holds_database
 from fauna.errors import StartError
 from fauna.link.address import flag, options_of

@@ -1,4 +1,4 @@
-"""The Python clients: the SDK (`database`, `aio`), a PEP 249 module (`dbapi`) and the SQL shell (`shell`).
+"""The Python clients: the SDK (`fauna.database`, `fauna.aio`), a PEP 249 module (`dbapi`) and the shell (`shell`).
 
 They offer one API over two kinds of link. A *link* is one connection: to a server over the MySQL protocol
 (`fauna.link.server_link`), or to a session in this process (`embedded_link`). The clients do not parse or plan SQL; a

@@ -20,9 +20,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Final
 
-from fauna.client.database import open_link
 from fauna.client.executemany import run_many
 from fauna.client.procedures import call
+from fauna.database import open_link
 from fauna.errors import StartError
 from fauna.link import exceptions
 from fauna.link.exceptions import InterfaceError, OperationalError, ProgrammingError

@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 if TYPE_CHECKING:
-    from fauna.client.database import Database
+    from fauna.database import Database
 
 
 @pytest.fixture(scope="session")
@@ -38,7 +38,7 @@ def faunadb_schema() -> str | Callable[[Database], object] | None:
 @pytest.fixture(scope="session")
 def _faunadb_copies(faunadb_schema: str | Callable[[Database], object] | None) -> Iterator[Iterator[Path]]:
     """Provide an iterator of new directories, each with the schema."""
-    from fauna.client import database
+    from fauna import database
     from fauna.client.memory import MemoryDirectory
 
     with MemoryDirectory() as root:
@@ -71,7 +71,7 @@ def faunadb_url(faunadb_path: Path) -> str:
 @pytest.fixture
 def faunadb(faunadb_path: Path) -> Iterator[Database]:
     """Provide a connection to this test's own database."""
-    from fauna.client import database
+    from fauna import database
 
     with database.connect(path=faunadb_path, database=database.MAIN) as db:
         yield db

@@ -5,9 +5,10 @@ the coordinator, except that a cross-shard commit waits for its decision.
 
     protocol.py   `Coordinator`, the interface of every implementation, and its value types
     addresses.py  `zookeeper://host:port,…/name` and `etcd://…` addresses; access.py: TLS and login
-    local.py      for a standalone server: a SQLite file in its data directory
     zookeeper.py  for a cluster: ZooKeeper, through kazoo
     etcd.py       for a cluster: etcd, through its JSON gateway
+
+A standalone server uses `txn.decision_log` instead.
 
 Invariants (tests/compliance/coordinator checks them for every implementation)
     - A decision that was reported or can be read is durable. The first one written for a gtrid is final.
@@ -15,10 +16,7 @@ Invariants (tests/compliance/coordinator checks them for every implementation)
     - A lease's epoch only increases, even across restarts. Two holders never have the same epoch.
 
 Known limits
-    - `local` is used only with several shards.
     - Decisions are written one after another, each with a sync: a few hundred per second.
-    - The file of `local` is not covered by any block. Each row has a checksum, and a mismatch prevents startup. A file of
-      format 1 gets its checksums when it is opened.
 
 Example
     ticket = coordinator.decide("7-1042", Decision(Verdict.COMMIT, (0, 2)))

@@ -26,7 +26,7 @@ from fauna.ir.expressions import RANDOM_FUNCTIONS
 from fauna.parser import ast, parse_expression
 from fauna.parser.ast.partitions import PartitionBy
 from fauna.parser.trees import walk
-from fauna.sql.bind.forms import HASH, HASHED
+from fauna.sql.bind.expressions.forms import HASH, HASHED
 from fauna.sql.collation_clause import resolve
 from fauna.sql.column_types import sized_text
 from fauna.sql.convert.timestamp import canonical_zone_name, lasting_name
@@ -302,7 +302,7 @@ def with_implicit_default(column: Column) -> Column:
 
 
 def selected_column(name: str, number: int, sql_type: SqlType, nullable: bool, form: str) -> Column:
-    """Return a column that holds an expression's values.  For `form`, see `sql.bind.forms`."""
+    """Return a column that holds an expression's values.  For `form`, see `sql.bind.expressions.forms`."""
     if len(name) > NAME_MAX:
         raise error("WRONG_COLUMN_NAME", name)
     if form in (HASHED, HASH):

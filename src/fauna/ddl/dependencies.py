@@ -12,7 +12,7 @@ from fauna.errors import SqlError
 from fauna.parser import ast, parse, parse_body, parse_flags_of
 from fauna.parser.cte_scope import table_references
 from fauna.parser.trees import walk
-from fauna.sql.bind.functions import is_always_native
+from fauna.sql.bind.expressions.functions import is_always_built_in
 
 
 class Use(NamedTuple):
@@ -66,7 +66,7 @@ def _written(node: object) -> list[ast.TableName]:
 def _routine(work: DdlWork, text: _Text, node: object) -> Procedure | None:
     if isinstance(node, ast.CallProcedure):
         return work.catalog.procedure(*(text.schema, *node.name)[-2:])
-    if isinstance(node, ast.Call) and not is_always_native(node):
+    if isinstance(node, ast.Call) and not is_always_built_in(node):
         return work.catalog.routine("FUNCTION", node.schema or text.schema, node.name)
     return None
 

@@ -25,7 +25,7 @@ from fauna.ddl.sqlite import fulltext_keys
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.trees import walk
-from fauna.sql.bind.functions import must_be_native
+from fauna.sql.bind.expressions.functions import must_be_built_in
 from fauna.sql.fulltext.words import Rules
 
 COLUMNS_MAX: Final = 1017  # InnoDB's
@@ -201,7 +201,7 @@ def _check_expressions(draft: Draft, checks: list[Check], columns: Mapping[str, 
 def _check_functions(expr: ast.Expr, clause: str, name: str) -> None:
     for node in walk(expr):
         if isinstance(node, ast.Call):
-            must_be_native(node, clause, name)
+            must_be_built_in(node, clause, name)
 
 
 def _check_unchanging(expr: ast.Expr, clause: str, name: str, context: DdlContext) -> None:

@@ -23,7 +23,7 @@ STRICT_MODES = frozenset({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"})
 class SelectedColumn(NamedTuple):
     """A result column of the query in CREATE TABLE … SELECT or CREATE VIEW.
 
-    form    see `sql.bind.forms`
+    form    see `sql.bind.expressions.forms`
     secret  the encryption of the selected column, so that a copy does not store its values in plain text
     origin  the table column, if the item is a plain column reference
     """

@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import os
 
-from fauna.client.database import Database, IntegrityError
+from fauna.database import Database, IntegrityError
 from fauna.demo.story import Story
 
 TABLES = (

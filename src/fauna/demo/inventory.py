@@ -9,7 +9,7 @@ from __future__ import annotations
 import threading
 from decimal import Decimal
 
-from fauna.client.database import Database, Transaction
+from fauna.database import Database, Transaction
 from fauna.demo.story import Story
 
 TABLES = (

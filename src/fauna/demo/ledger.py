@@ -10,7 +10,7 @@ import json
 from decimal import Decimal
 
 from fauna.chain.proof import verify_proof
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.demo.story import Story
 
 TABLE = "CREATE TABLE loans (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(40) NOT NULL, owed DECIMAL(10,2) NOT NULL)"

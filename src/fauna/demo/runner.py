@@ -16,8 +16,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
-from fauna.client import database
-from fauna.client.database import Database
+from fauna import database
+from fauna.database import Database
 from fauna.demo import blog, inventory, ledger, shop
 from fauna.demo.story import DemoError, Story
 

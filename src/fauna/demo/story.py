@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.errors import FaunaError
 
 

@@ -19,10 +19,10 @@ from sqlalchemy.dialects.mysql.base import MySQLCompiler, MySQLDialect, MySQLExe
 from sqlalchemy.engine import URL, Engine
 from sqlalchemy.pool import AsyncAdaptedQueuePool, Pool
 
-from fauna.client.database import MAIN
 from fauna.client.dbapi import Connection, connect
 from fauna.client.memory import NAME, is_memory, new_name
 from fauna.client.stream_cursor import StreamCursor
+from fauna.database import MAIN
 
 _CHARSETS: Final = ("utf8mb4", "utf8")  # accepted from URLs written for other drivers; no other is supported
 _CLOSED: Final = "the connection is closed"

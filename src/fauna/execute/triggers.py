@@ -15,7 +15,7 @@ from fauna.errors import error
 from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Supply
-from fauna.sql.bind.assignment import cut_to
+from fauna.sql.bind.expressions.assignment import cut_to
 from fauna.sqltypes import Kind, Stored
 
 RowValues = MutableMapping[str, Stored]

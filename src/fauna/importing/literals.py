@@ -18,9 +18,9 @@ from typing import Final
 from fauna.catalog.literals import quote_plain
 from fauna.exporting.delimited import single_precision, text_of
 from fauna.exporting.snapshot import short_float
-from fauna.importing import dates, numbers
-from fauna.importing.cells import Code, JsonString, Number, Text
-from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
+from fauna.importing.files import dates, numbers
+from fauna.importing.files.cells import Code, JsonString, Number, Text
+from fauna.importing.files.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
 from fauna.link.exact_definition import unescaped
 from fauna.sqltypes import FLOAT_MAX
 

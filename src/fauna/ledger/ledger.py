@@ -18,7 +18,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.errors import FaunaError, StartError
 from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
-from fauna.importing.system_zone import is_same_zone, zone_here
+from fauna.importing.server.system_zone import is_same_zone, zone_here
 from fauna.ledger.applier import Applier, fingerprint
 from fauna.ledger.drift import differing
 from fauna.ledger.errors import CannotFollow, ChangesLost, Closing, OtherGeneratedValue, RowsRefused

@@ -13,7 +13,7 @@ from fauna.exporting.definers import Definer, definer
 from fauna.exporting.programs import Program, programs
 from fauna.importing import stand_ins
 from fauna.importing.definitions import make, run_in_dependency_order
-from fauna.importing.system_zone import zone_here
+from fauna.importing.server.system_zone import zone_here
 from fauna.ledger.definitions import qualified
 from fauna.ledger.dialects import VIEW, adapted_program
 from fauna.ledger.source import Source

@@ -110,7 +110,7 @@ IGNORING: Final = "ignoring"
 
 READ: Final = "rows_read"
 LEFT: Final = "rows_left"
-"""The key, with a table's SQL alias, of ANALYZE's row counts in `StatementContext.scratch`: see `sql.bind.analyze`."""
+"""The key, with a table's SQL alias, of ANALYZE's row counts in `StatementContext.scratch`: see `sql.bind.queries.analyze`."""
 
 
 @dataclass(frozen=True, slots=True)

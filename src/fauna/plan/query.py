@@ -98,13 +98,13 @@ class QueryPlan:
 
     locking  for FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or a number of seconds; shared: FOR SHARE
     match    the rows to lock, by table; match_distribution finds those of all tables on several shards
-    searched  with `match_distribution`, the conditions that it leaves behind: see `sql.bind.search_conditions`
+    searched  with `match_distribution`, the conditions that it leaves behind: see `sql.bind.queries.search_conditions`
     locks    the locks of its subqueries, innermost first; `locking` is `INSIDE` if there are no others
     count    SQL_CALC_FOUND_ROWS
     past     it reads only history, which is the same in every transaction
     notes    warnings issued on each run
     offset   computes its OFFSET, if it has one
-    in_c     it may run in the C extension: see `sql.bind.fastpath_eligibility`
+    in_c     it may run in the C extension: see `sql.bind.queries.fastpath_eligibility`
     has_from one of its SELECTs has a row source
     unique_row    for FOR UPDATE of one row by a unique key, `statement` with the rowid as a further column
     all_locked    its `locks` cover every table that it reads

@@ -96,7 +96,7 @@ class RowQuery:
 
 @dataclass(frozen=True, slots=True)
 class InTurn:
-    """The values and conditions of a write that are computed just before each row is written: see `sql.bind.in_turn`.
+    """The values and conditions of a write that are computed just before each row is written: see `sql.bind.writes.in_turn`.
 
     query     takes the values of a found row from position `first` on; it returns no row if the row fails a condition
     limit_at  the position of the LIMIT, which counts only the rows that pass; -1 if the search for the rows applies it
@@ -358,7 +358,7 @@ class RowwiseUpdatePlan:
                  unless `found_alone`
     found_alone  only the rows that `select` finds need locks.  With `reads_others` this holds only for a worker, which waits
                  for no other worker's rows
-    searched     with `found_alone`, the conditions that it leaves behind: see `sql.bind.search_conditions`
+    searched     with `found_alone`, the conditions that it leaves behind: see `sql.bind.queries.search_conditions`
     is_pure      `select` has no effects beyond user variables, so it may run twice
     """
 

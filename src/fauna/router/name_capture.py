@@ -37,7 +37,7 @@ def may_capture(statement: ast.Statement, catalog: Catalog, database: str, lacks
             if schema is None and name.lower() in used.with_names:
                 return True
             unreadable.update(_unreadable_columns(relation, partial(_definer_lacks, acl, definer) if definer else lacks))
-            if isinstance(relation, View) and not relation.native:
+            if isinstance(relation, View) and not relation.mariadb_only:
                 whose = definer if relation.security == "INVOKER" else relation.definer
                 if (relation.schema, relation.name, whose) not in seen:
                     seen.add((relation.schema, relation.name, whose))

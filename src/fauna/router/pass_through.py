@@ -119,18 +119,18 @@ class PassThrough:
         catalog, database = session.storage.catalog, session.database or ""
         known_for, has_functions = self._has_functions
         if known_for is not catalog:
-            has_functions = any(each.native for found in catalog.databases.values() for each in found.functions.values())
+            has_functions = any(each.mariadb_only for found in catalog.databases.values() for each in found.functions.values())
             self._has_functions = catalog, has_functions
         if not has_functions:
             return False
         if any(catalog.routine("FUNCTION", schema or database, name) for schema, name in route.functions):
             return True
         below = [key for schema, name in route.relations for key in self._verdict(catalog, (schema or database, name)).below]
-        return any(isinstance(view := catalog.relation(*key), View) and view.native for key in below)
+        return any(isinstance(view := catalog.relation(*key), View) and view.mariadb_only for key in below)
 
     def reads_bits(self, session: State, route: Route) -> bool:
         """Tell whether the statement reads a table that has a BIT column and can be planned."""
-        tables = [each for each in self._tables(session, route) if not each.native]
+        tables = [each for each in self._tables(session, route) if not each.mariadb_only]
         return any(column.sql_type.kind is Kind.BIT for table in tables for column in table.columns)
 
     def _tables(self, session: State, route: Route) -> list[Table]:
@@ -157,7 +157,7 @@ class PassThrough:
         own = frozenset([(view.schema, view.name)])
         if not is_on_server(catalog, view):
             return _Verdict()
-        if view.native and not (catalog.is_secured or any(c.secret for table in catalog.tables() for c in table.columns)):
+        if view.mariadb_only and not (catalog.is_secured or any(c.secret for table in catalog.tables() for c in table.columns)):
             return _Verdict(True, True, below=own)
         if view.text == UNREADABLE_VIEW:  # its tables are unknown
             return _Verdict()
@@ -171,7 +171,7 @@ class PassThrough:
         verdicts = [self._verdict(catalog, key) for key in keys]
         reads = all(each.reads and each.secured is None for each in verdicts)
         below = own.union(*[each.below for each in verdicts])
-        if view.native:
+        if view.mariadb_only:
             reads = reads and not any(catalog.routine("FUNCTION", schema or view.schema, name) for schema, name in used.functions)
             return _Verdict(reads, reads and all(each.writes for each in verdicts), below=below)
         reads = reads and not (used.uses_session or used.functions)
@@ -187,12 +187,12 @@ class PassThrough:
 
 def _of_table(table: Table) -> _Verdict:
     reads = not any(column.secret for column in table.columns)
-    writes = reads and all(trigger.native for trigger in table.triggers)
+    writes = reads and all(trigger.mariadb_only for trigger in table.triggers)
     writes = writes and _have_same_defaults([table])
-    needs_server = bool(table.native) or any(trigger.native for trigger in table.triggers)
+    needs_server = bool(table.mariadb_only) or any(trigger.mariadb_only for trigger in table.triggers)
     zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
     secured = table if table.row_security.enabled else None
-    types = [] if table.native else [column.sql_type for column in table.columns]
+    types = [] if table.mariadb_only else [column.sql_type for column in table.columns]
     collations = frozenset([public_name(each.collation) for each in types if each.collation])
     return _Verdict(reads, writes, secured, frozenset([(table.schema, table.name)]), zoned, collations=collations)
 
@@ -201,11 +201,11 @@ def _depends_on(settings: list[str], table: Table) -> bool:
     """Tell whether a table can be planned, and has an expression that depends on one of the settings."""
     texts = [*[column.generated or column.default_expr for column in table.columns], *[check.text for check in table.checks]]
     words = {token.key for token in tokenize(" ".join(texts))}
-    return not table.native and any(SETTINGS[name] & words for name in settings)
+    return not table.mariadb_only and any(SETTINGS[name] & words for name in settings)
 
 
 def _have_same_defaults(tables: list[Table]) -> bool:
-    return all(_has_same_default(table, column) for table in tables if not table.native for column in table.columns)
+    return all(_has_same_default(table, column) for table in tables if not table.mariadb_only for column in table.columns)
 
 
 def _has_same_default(table: Table, column: Column) -> bool:
@@ -225,7 +225,7 @@ def _server_can_search(catalog: Catalog, searches: Set[frozenset[str]], tables: 
     """Tell whether MATCH is left to the data nodes, which need a FULLTEXT index and know only the default stop words."""
     if catalog.slots.shards > 1 and any(placement_of(table).kind == "HASH" for table in tables):
         return False  # a shard would rank by its own word statistics
-    if not tables or any(table.native for table in tables):
+    if not tables or any(table.mariadb_only for table in tables):
         return True
     indexes = [index for table in tables for index in table.indexes if index.kind == "FULLTEXT"]
     indexed = {frozenset([part.column.lower() for part in index.parts]) for index in indexes}
@@ -273,7 +273,7 @@ def _are_only_on_server(session: State, route: Route) -> bool:
 
 def _runs_on_server(catalog: Catalog, routine: Procedure) -> bool:
     """Tell whether MariaDB may run a routine. One of its tables may have got an ENCRYPTED column since it was created."""
-    if not routine.native:
+    if not routine.mariadb_only:
         return False
     encrypted = {table.name for table in catalog.tables() if any(column.is_encrypted for column in table.columns)}
     tokens = tokenize(routine.body, parse_flags_of(routine.sql_mode)) if encrypted else ()

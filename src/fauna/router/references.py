@@ -8,7 +8,7 @@ from fauna.catalog.mariadb import ROW_KEY
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.router.hazards import Hazard, hazard_of
-from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
+from fauna.sql.bind.expressions.functions import NOT_IN_MARIADB, is_built_in
 
 Name = tuple[str | None, str]
 """A database, or None for the session's, and a name in it."""
@@ -73,7 +73,7 @@ class StatementReferences:
         elif isinstance(node, ast.Call):
             if node.schema is None and node.name.upper() in _OF_THE_SERVER:
                 self.refused = node.name.upper()
-            elif node.schema is None and (is_native(node.name) or node.name in _OF_THE_SESSION):
+            elif node.schema is None and (is_built_in(node.name) or node.name in _OF_THE_SESSION):
                 self.calls.add(node.name)
                 self.reads_local_time |= node.name == "UNIX_TIMESTAMP" and bool(node.args)
                 self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1

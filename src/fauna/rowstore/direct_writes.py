@@ -117,7 +117,7 @@ class DirectPlans:
 def _is_plain(plan: WritePlan) -> bool:
     """Tell whether the plan does nothing but write rows of one ordinary table."""
     table, needed = plan.table, plan.requirements
-    if table.temporary or table.native or table.row_security.enabled or is_reserved(table.schema):
+    if table.temporary or table.mariadb_only or table.row_security.enabled or is_reserved(table.schema):
         return False
     if table.placement == "BROADCAST" or any(column.secret for column in table.columns):
         return False

@@ -93,7 +93,7 @@ class Engine:
     def layout(self, table: Table) -> Layout:
         layout = self._layouts.get(table.id)
         if layout is None or layout.table is not table or table.row_key and layout.stores_rowid != self._is_sharded():
-            if table.native:
+            if table.mariadb_only:
                 raise unsupported(
                     f"this statement on the table {table.name}, whose definition only MariaDB understands "
                     "(it uses a feature that FaunaDB lacks)"

@@ -76,7 +76,7 @@ class Layout:
         self.has_generated = any(column.generated for column in table.columns)
         self.has_expressions = bool(table.checks) or self.has_generated
         self.has_default_expressions = any(column.default_expr for column in table.columns)
-        self.zoned = has_zoned_expressions(table) or any(trigger.native for trigger in table.triggers)
+        self.zoned = has_zoned_expressions(table) or any(trigger.mariadb_only for trigger in table.triggers)
         self.codecs = [Codec(column, zoned=self.zoned) for column in (*table.columns, *[_ROW_KEY] * table.row_key)]
         self._positions = {column.name.lower(): position for position, column in enumerate(table.columns)}
         indexes = [each for each in table.indexes if each.kind in ("PRIMARY", "UNIQUE", "INDEX") and not each.ignored]

@@ -81,7 +81,7 @@ class RowWriter:
             return 0
         key = tuple([values[at] if at < len(values) else None for at in layout.identity])
         # MariaDB computes the hidden row key and generated columns, and its own triggers may change the key.
-        asked = layout.key if None in key or any(trigger.native for trigger in layout.table.triggers) else ()
+        asked = layout.key if None in key or any(trigger.mariadb_only for trigger in layout.table.triggers) else ()
         try:
             (reply,) = self._send(
                 layout, [layout.insert([row], asked, locks_duplicate=self.locks_duplicate)], self._has_enum_error

@@ -19,8 +19,8 @@ from fauna.session.system_tables import SYSTEM_TABLES
 from fauna.session.table_readers import estimated_rows
 from fauna.shard.supervisor import shielded
 from fauna.sql.bind.context import BindContext, RebindOptions, RowPolicies, SlotTypes
+from fauna.sql.bind.queries.times import Times
 from fauna.sql.bind.statement import bind_statement
-from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
 from fauna.sql.user_variables import UNDEFINED, type_in_variable
 from fauna.sqltypes import SqlType, Stored

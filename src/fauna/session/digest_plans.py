@@ -16,7 +16,7 @@ from fauna.session.binding import bind_context, planned
 from fauna.session.long_planning import bound, scanned
 from fauna.session.plan_cache import with_variables
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
-from fauna.sql.bind.literal_widths import exposed_literals
+from fauna.sql.bind.expressions.literal_widths import exposed_literals
 from fauna.sql.bind.used_variables import VariableRead
 from fauna.sqltypes import Stored
 

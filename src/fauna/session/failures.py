@@ -18,7 +18,7 @@ from fauna.plan.hidden_values import IN_POLICY, without_value
 from fauna.session.audit import hooks
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.full_disk import means_full
-from fauna.sql.bind.expression_text import with_arguments
+from fauna.sql.bind.expressions.expression_text import with_arguments
 from fauna.sqltypes import SqlType, Stored
 
 if TYPE_CHECKING:

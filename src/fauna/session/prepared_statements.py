@@ -17,7 +17,7 @@ from fauna.session.long_planning import scanned
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.session.state import State
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.target_table import SystemTableWritten
+from fauna.sql.bind.writes.target_table import SystemTableWritten
 from fauna.sql.parameter_substitution import deciding, filled
 from fauna.sqltypes import NULL_TYPE, ResultColumn
 

@@ -46,8 +46,8 @@ from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import LATEST, Rows, Transaction
 from fauna.sql import user_variables
-from fauna.sql.bind.expression_text import with_arguments
-from fauna.sql.bind.row_policies import policies_for, updates_hidden_rows
+from fauna.sql.bind.expressions.expression_text import with_arguments
+from fauna.sql.bind.security.row_policies import policies_for, updates_hidden_rows
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import CHARS, MustMove, ResultColumn, Row, Stored

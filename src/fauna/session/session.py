@@ -63,7 +63,7 @@ from fauna.session.variables import Saved
 from fauna.shard.engine_errors import InterruptedByDdl, NoSuchObject, Overflow
 from fauna.shard.postponed import Postponed
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
-from fauna.sql.bind.target_table import SystemTableWritten
+from fauna.sql.bind.writes.target_table import SystemTableWritten
 from fauna.sql.functions import user_locks
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sqltypes import MustMove, MustWait, ResultColumn, SqlType, Stored

@@ -23,8 +23,8 @@ from fauna.session.privileges.definers import must_exist
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, RoutineEnvironment
 from fauna.session.routines.nested_calls import run_within
-from fauna.sql.bind.forms import column_form
-from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.bind.expressions.forms import column_form
+from fauna.sql.bind.expressions.stored_functions import variable_type
 from fauna.sql.routines.triggers import Body, body_of, check_columns, columns_set
 from fauna.sqltypes import BYTES_MAX, NULL_TYPE, Kind, SqlType, Stored
 

@@ -3,6 +3,7 @@
     storage.py                  the open shards and their catalog
     distributed_transaction.py  a transaction with a branch on each shard
     two_phase.py                two-phase commit as a pure state machine; committer.py carries it out
+    decision_log/               the decisions of two-phase commit on a standalone server
     recorded_commits.py         the shorter commit path of small transactions
     commit_gate.py              the lock between commits and snapshots; commit_notifier.py: waiting for commits
     xid.py, xids.py             the names and the registry of XA transactions

@@ -13,7 +13,6 @@ from fauna.catalog.schema import Catalog
 from fauna.catalog.slot_map import SlotMap
 from fauna.catalog.sqlite import store
 from fauna.clock import HybridClock
-from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import StartError
 from fauna.shard import atomic_ddl
 from fauna.shard.chained import ChainedShard
@@ -26,6 +25,7 @@ from fauna.txn.clock_readings import ClockReadings
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.committer import Committer
+from fauna.txn.decision_log.log import LocalCoordinator
 from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 from fauna.txn.row_ownership import CatalogRowOwnership
 

@@ -37,7 +37,7 @@ from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.importing import Importer, importer
 from fauna.router.metadata.intents import Ask, run_step, show_create, show_create_row
-from fauna.router.metadata.native_ddl import (
+from fauna.router.metadata.mariadb_only import (
     declares_server_collation,
     is_self_contained,
     needs_server,
@@ -46,7 +46,7 @@ from fauna.router.metadata.native_ddl import (
 )
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.definers import definer_of
-from fauna.sql.bind.functions import NOT_IN_MARIADB, is_native
+from fauna.sql.bind.expressions.functions import NOT_IN_MARIADB, is_built_in
 from fauna.sqltypes import Kind, SqlType
 from fauna.upgrade.policies import policy_advice
 
@@ -222,7 +222,7 @@ class _Import:
     # ── routines, triggers and events ──
 
     def _planned(self, text: str, database: str, user: tuple[str, str], session: list[str], created: str) -> Catalog:
-        """Plan a routine or trigger; it is native if its body cannot run here.
+        """Plan a routine or trigger; it is MariaDB-only if its body cannot run here.
 
         session  the sql_mode, the character set, the connection's collation and the database's collation at its creation"""
         then = self._catalog.with_database(replace(self._catalog.databases[database], collation=session[3]))
@@ -263,9 +263,9 @@ class _Import:
             if routine is None:
                 result = Parameter("", SqlType(Kind.LONGBLOB), returns) if kind == "FUNCTION" else None
                 routine = Procedure(database, name, (), body, session[0], definer="@".join(user), created=created)
-                routine = replace(routine, parameter_list=parameters, returns=result, native=True)
+                routine = replace(routine, parameter_list=parameters, returns=result, mariadb_only=True)
             routine = replace(routine, comment=comment)  # SHOW CREATE escapes it even under NO_BACKSLASH_ESCAPES
-            if kind == "FUNCTION" and is_native(name.upper()):
+            if kind == "FUNCTION" and is_built_in(name.upper()):
                 routine = replace(routine, hides_builtin=name.upper() in NOT_IN_MARIADB - self._importer.server_functions)
                 log.warning("The function %s has a built-in's name; call it with its database.", quote_name(database, name))
             self._put(routine if header.definer is not None else replace(routine, security="INVOKER"))
@@ -308,7 +308,9 @@ class _Import:
         if found is not None:
             return found[1]
         when: Any = time, event
-        return Trigger(name, when[0], when[1], body, lead, quote_name(table), tail, created=created, sql_mode=mode, native=True)
+        return Trigger(
+            name, when[0], when[1], body, lead, quote_name(table), tail, created=created, sql_mode=mode, mariadb_only=True
+        )
 
     def _events(self) -> None:
         """Record the events.  A former replica has both enabled and disabled ones as SLAVESIDE_DISABLED, so those stay off."""
@@ -331,13 +333,13 @@ class _Import:
 
 def _only_for_mariadb(catalog: Catalog) -> Iterator[str]:
     for table in catalog.tables():
-        if table.native or unsupported_collations(table):
+        if table.mariadb_only or unsupported_collations(table):
             yield f"the table {quote_name(table.schema, table.name)}"
-        yield from [f"the trigger {quote_name(table.schema, each.name)}" for each in table.triggers if each.native]
+        yield from [f"the trigger {quote_name(table.schema, each.name)}" for each in table.triggers if each.mariadb_only]
     for database in catalog.databases.values():
-        views = [each for each in database.relations.values() if isinstance(each, View) and each.native]
+        views = [each for each in database.relations.values() if isinstance(each, View) and each.mariadb_only]
         yield from [f"the view {quote_name(each.schema, each.name)}" for each in views]
-    yield from [f"the routine {quote_name(each.schema, each.name)}" for each in programs.routines(catalog) if each.native]
+    yield from [f"the routine {quote_name(each.schema, each.name)}" for each in programs.routines(catalog) if each.mariadb_only]
 
 
 def _leftovers(ask: Ask, catalog: Catalog) -> Iterator[Step]:
@@ -345,12 +347,12 @@ def _leftovers(ask: Ask, catalog: Catalog) -> Iterator[Step]:
     # A query node without the stored catalog cannot start with this table.  It would skip policies and triggers.
     yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} (upgrade_this_query_node INT PRIMARY KEY)")
     for table in catalog.tables():
-        yield from [programs.drop_trigger(table.schema, trigger.name) for trigger in table.triggers if not trigger.native]
+        yield from [programs.drop_trigger(table.schema, trigger.name) for trigger in table.triggers if not trigger.mariadb_only]
     for database in catalog.databases.values():
         yield from [Step(f"DROP EVENT IF EXISTS {quote_name(database.name, each.name)}") for each in database.events.values()]
         views = [each for each in database.relations.values() if isinstance(each, View) and not each.on_server]
         yield from [Step(f"DROP VIEW IF EXISTS {quote_name(view.schema, view.name)}") for view in views]
-    if not programs.has_native_programs(catalog):
+    if not programs.has_mariadb_only_programs(catalog):
         yield from [programs.drop_routine(routine) for routine in programs.routines(catalog)]
     yield from [Step(f"DROP VIEW IF EXISTS {SHARED}.{name}") for [name] in ask(f"SHOW TABLES IN {SHARED} LIKE 'rows\\_%'")]
     yield Step(f"DROP FUNCTION IF EXISTS {SHARED}.forbidden")

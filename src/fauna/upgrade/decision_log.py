@@ -6,7 +6,7 @@ from typing import Any
 
 import apsw
 
-from fauna.coordinator import local_rows
+from fauna.txn.decision_log import local_rows
 
 
 def add_checksums(connection: apsw.Connection) -> None:

@@ -23,7 +23,7 @@ from fauna.catalog.sqlite.columns import column_class, column_collation, key_par
 from fauna.encryption import keyring
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite_files import connect
-from fauna.sql.bind.functions import is_native
+from fauna.sql.bind.expressions.functions import is_built_in
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import Stored
 from fauna.verification.files import hold_offline, open_to_read, register, shard_files
@@ -81,7 +81,7 @@ def _hidden_functions(catalog: Catalog) -> Iterator[BrokenKey]:
     """Yield the stored functions that a built-in hides, because a release can add built-ins.  `table` is the database."""
     for database in catalog.databases.values():
         for function in database.functions.values():
-            if is_native(function.name.upper()) and not function.hides_builtin:
+            if is_built_in(function.name.upper()) and not function.hides_builtin:
                 yield BrokenKey("hidden", quote_name(database.name), quote_name(function.name))
 
 

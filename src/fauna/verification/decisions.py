@@ -20,13 +20,13 @@ from typing import Final
 import apsw
 
 from fauna.chain.encoding import Header, decode_header
-from fauna.coordinator import local_rows
 from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import FaunaError
 from fauna.shard.sqlite.chain.blocks import HEADERS_OF
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.two_phase.prepared_records import SELECT as SELECT_PREPARED
 from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
+from fauna.txn.decision_log import local_rows
 from fauna.verification import wal_check
 from fauna.verification.files import log_of, open_to_read
 

@@ -26,7 +26,7 @@ from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.enrollment import Restored
 from fauna.cluster.local.local_cluster import AUTHORITY, LocalCluster
 from fauna.cluster.tls import client_context
-from fauna.ledger.node.store import Store
+from fauna.cluster_ledger.store import Store
 from tests.cluster.chain.support import behind_the_back, now, rows
 from tests.harness import faunadb
 from tests.harness.local_cluster import running, until

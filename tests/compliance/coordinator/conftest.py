@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from fauna.clock import ManualClock
-from fauna.coordinator.local import LocalCoordinator
 from fauna.coordinator.protocol import Coordinator
+from fauna.txn.decision_log.log import LocalCoordinator
 from tests.harness.coordinators import CoordinatorServers
 from tests.harness.server import NotAvailable
 

@@ -13,7 +13,7 @@ import pytest
 
 from fauna import database
 from fauna.changes import chain_rows
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.settings import Settings
 from fauna.shard.sqlite.chain.blocks import BlockReader
 

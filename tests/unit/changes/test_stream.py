@@ -13,7 +13,7 @@ import pytest
 
 from fauna import database
 from fauna.changes.reader import ChangeReader
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.link.exceptions import Error
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from fauna.client import database
+from fauna import database
 from tests.harness import Server
 
 _names = (f"client_{number}" for number in itertools.count())

@@ -14,7 +14,7 @@ from urllib.parse import quote
 import pytest
 
 import fauna
-from fauna.client import database
+from fauna import database
 from fauna.link.address import Address, address_of, options_of
 from fauna.wire.auth import auth_switch_request
 from fauna.wire.framing import frame

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 import fauna
-from fauna.client import database
+from fauna import database
 from fauna.errors import StartError
 from tests.harness import Server, faunadb
 from tests.harness.faunadb import environment

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.client import database
+from fauna import database
 
 ADD = "UPDATE t SET n = n + 1 WHERE id = 1"
 

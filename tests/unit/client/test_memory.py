@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 import fauna
-from fauna.client import database, memory
+from fauna import database
+from fauna.client import memory
 
 
 @pytest.fixture

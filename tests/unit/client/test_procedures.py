@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 import fauna
-from fauna.client import database
+from fauna import database
 
 # The same call with a bound value and as a text: two protocols on a server, two ways into a session.
 bound_and_text = pytest.mark.parametrize(

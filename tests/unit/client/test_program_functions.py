@@ -10,7 +10,7 @@ import pytest
 
 import fauna
 from fauna import database
-from fauna.client.database import Database
+from fauna.database import Database
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from fauna.client import database
+from fauna import database
 from fauna.link.exceptions import Error
 
 TEXT = st.text(st.characters(exclude_categories=("Cs",)), max_size=40)

@@ -8,7 +8,7 @@ from fauna.backup.cluster.create import Backup
 from fauna.backup.cluster.manifest import FULL, GroupBackup, RestorePoint, Taken, write
 from fauna.backup.errors import BackupError
 from fauna.cluster.topology import GROUP, Group
-from fauna.coordinator.local import LocalCoordinator
+from fauna.txn.decision_log.log import LocalCoordinator
 
 
 def test_a_single_shard_run_is_refused_after_a_restore_point(tmp_path):

@@ -14,8 +14,8 @@ import pytest
 from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.chain.supervisor import LedgerSupervisor
 from fauna.cluster.failover.fence import FenceState
-from fauna.ledger.node import service
-from fauna.ledger.node.node import Node
+from fauna.cluster_ledger import service
+from fauna.cluster_ledger.node import Node
 
 
 def test_it_needs_one_connection_and_no_worker_thread(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

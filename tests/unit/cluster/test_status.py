@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from fauna.cli import cluster, main
 from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.topology import SHARDS, count_to_json
-from fauna.coordinator.local import LocalCoordinator
+from fauna.txn.decision_log.log import LocalCoordinator
 
 
 def test_a_shard_that_no_node_has_joined_is_named(tmp_path, monkeypatch, capsys):

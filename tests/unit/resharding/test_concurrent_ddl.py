@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.client import database
+from fauna import database
 from fauna.settings import Settings
 
 ROWS = ",".join(f"({n},{n})" for n in range(200))

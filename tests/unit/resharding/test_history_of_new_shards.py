@@ -2,7 +2,7 @@
 
 import apsw
 
-from fauna.client import database
+from fauna import database
 
 
 def test_only_empty_version_tables_of_earlier_layouts_are_accepted(tmp_path):

@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from fauna.client import database
+from fauna import database
 
 WAIT = "NEXTVAL(runs) + GET_LOCK('own', 0) + GET_LOCK('held', 60)"
 

@@ -1,7 +1,7 @@
 """The migration finds the settings that a stored program can no longer make."""
 
 from fauna.parser import parse
-from fauna.router.metadata.native_ddl import refused_settings
+from fauna.router.metadata.mariadb_only import refused_settings
 
 
 def test_only_unsupported_constants_are_listed():

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from fauna import database
 from fauna.backup.create import take
 from fauna.backup.restore import Latest
-from fauna.client import database
 from fauna.settings import Settings
 from tests.backup.workload import restored
 

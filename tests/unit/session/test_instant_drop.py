@@ -13,7 +13,7 @@ import pytest
 import fauna
 from fauna import database
 from fauna.catalog.schema import Table
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.ddl.sqlite.instant_drop import DROPPED_COLUMNS_MAX
 from fauna.link.exceptions import Error
 from fauna.settings import Settings

@@ -10,7 +10,7 @@ import pytest
 
 import fauna
 from fauna import database
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.settings import Settings
 
 MONTHS = ", ".join(f"PARTITION m{m} VALUES LESS THAN (TO_DAYS('2026-{m + 1:02}-01'))" for m in range(1, 7))

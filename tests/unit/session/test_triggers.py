@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fauna import database
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.link.exceptions import OperationalError
 from fauna.settings import Settings
 

@@ -16,7 +16,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.query import QueryBinder
+from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sqltypes import Kind, SqlType, scaled_of
 
 TABLES = (

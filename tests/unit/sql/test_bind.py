@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from fauna.errors import SqlError
 from fauna.ir.expressions import Const
 from fauna.session.instance.instance import Instance
-from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.queries.access import access_rules
 from fauna.sqltypes import Kind
 from tests.unit.sql.bound import Bench
 

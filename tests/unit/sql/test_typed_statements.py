@@ -13,8 +13,8 @@ from fauna.ir.expressions import BoundSelect, Typed
 from fauna.parser import ast, parse
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
+from fauna.sql.bind.queries.times import Times
 from fauna.sql.bind.statement import bind_statement
-from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
 from fauna.sql.user_variables import UNDEFINED
 from fauna.sqltypes import Kind, SqlType, varchar

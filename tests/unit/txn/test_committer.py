@@ -13,7 +13,6 @@ import pytest
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import HybridClock
-from fauna.coordinator.local import LocalCoordinator
 from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError, StartError
 from fauna.shard import atomic_ddl
@@ -25,6 +24,7 @@ from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.sqltypes import MustWait, Ticket
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
+from fauna.txn.decision_log.log import LocalCoordinator
 from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 from fauna.txn.recorded_commits import RecordedCommit
 

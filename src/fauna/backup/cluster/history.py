@@ -1,6 +1,6 @@
 """The restore of a shard's history: a copy of a ledger, extended by exactly the transactions that the server has restored.
 
-The ledger belongs to a higher layer and changes process-wide settings, so `fauna.ledger.node.restoring` runs as a process.
+The ledger belongs to a higher layer and changes process-wide settings, so `fauna.cluster_ledger.restoring` runs as a process.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from fauna.cluster.failover.gtid import position_of
 
 LEDGER_DIRECTORY: Final = "ledger"
 _BINLOGS: Final = "history-binlogs"
-_PROCESS: Final = "fauna.ledger.node.restoring"
+_PROCESS: Final = "fauna.cluster_ledger.restoring"
 
 
 class Handover(NamedTuple):

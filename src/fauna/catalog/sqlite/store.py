@@ -39,6 +39,7 @@ from fauna.catalog.schema import (
     View,
 )
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
+from fauna.catalog.stored_fields import as_fields, as_stored
 from fauna.errors import StartError
 from fauna.sqltypes import Kind, SqlType, Stored
 from fauna.upgrade.catalog_text import forget_table_names
@@ -155,7 +156,7 @@ def _relation_json(relation: Relation) -> dict[str, Any]:
     if isinstance(relation, View):
         return {
             **_fields(relation, ("text", "check_option", "algorithm", "security", "definer", "updatable")),
-            **_brief(relation, ("character_set_client", "collation_connection", "on_server", "native")),
+            **_brief(relation, ("character_set_client", "collation_connection", "on_server", "mariadb_only")),
             "columns": list(relation.columns),
             "result_columns": [_column_json(column) for column in relation.result_columns],
         }
@@ -192,7 +193,7 @@ _PROCEDURE_SURROUNDINGS: Final = (
     "collation_connection",
     "database_collation",
     "altered",
-    "native",
+    "mariadb_only",
     "hides_builtin",
 )
 _TABLE_FIELDS: Final = ("id", "collation", "comment", "engine", "placement", "next_column", "created", "row_format")
@@ -222,14 +223,14 @@ def _fields(value: object, names: Iterable[str]) -> dict[str, Any]:
 
 def _brief(value: object, names: Iterable[str]) -> dict[str, Any]:
     """Return the fields that differ from the default, which is empty, zero or false."""
-    return {name: field for name, field in _fields(value, names).items() if field}
+    return as_stored({name: field for name, field in _fields(value, names).items() if field})
 
 
 def _table_json(table: Table) -> dict[str, Any]:
     dropped = [_brief(column, ("number", "required")) for column in table.dropped_columns]
     return {
         **_fields(table, _TABLE_FIELDS),
-        **_brief(table, ("retention", "origin", "dropped_secrets", "row_key", "native", "time_zone")),
+        **_brief(table, ("retention", "origin", "dropped_secrets", "row_key", "mariadb_only", "time_zone")),
         **({"dropped_columns": dropped} if dropped else {}),
         **policies.saved(table.row_security),
         **triggers.saved(table.triggers),
@@ -380,7 +381,7 @@ def _relation(kind: str, schema: str, name: str, saved: dict[str, Any]) -> Relat
     if kind == "view":
         columns = tuple(saved.pop("columns"))
         results = tuple(_column(column) for column in saved.pop("result_columns"))
-        return View(schema, name, columns=columns, result_columns=results, **saved)
+        return View(schema, name, columns=columns, result_columns=results, **as_fields(saved))
     return Sequence(schema, name, **saved)
 
 
@@ -400,14 +401,14 @@ def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
         row_security=policies.loaded(saved),
         triggers=triggers.loaded(saved),
         partitioning=partitioning.loaded(saved),
-        **{key: value for key, value in saved.items() if key not in ("columns", "checks")},
+        **{key: value for key, value in as_fields(saved).items() if key not in ("columns", "checks")},
     )
 
 
 def _procedure(schema: str, saved: dict[str, Any]) -> Procedure:
     parameters = tuple([_parameter(each) for each in saved.pop("parameters")])
     returns = _parameter(saved.pop("returns")) if "returns" in saved else None
-    return Procedure(schema, parameters=parameters, returns=returns, **saved)
+    return Procedure(schema, parameters=parameters, returns=returns, **as_fields(saved))
 
 
 def _parameter(saved: list[Any]) -> Parameter:

@@ -1,1 +1,1 @@
-"""The parts of a cluster's chain that agents, ledgers (`ledger.node`) and query nodes (`router.chain`) share, and the agent's."""
+"""The agent's part of a cluster's chain, and what it shares with `cluster_ledger` and `router.chain`."""

@@ -94,7 +94,7 @@ class LedgerSupervisor:
         place = self._place
         assert place.certificates is not None
         self._process = subprocess.Popen(
-            [must_find("setpriv"), "--pdeathsig", "KILL", sys.executable, "-P", "-m", "fauna.ledger.node.process",
+            [must_find("setpriv"), "--pdeathsig", "KILL", sys.executable, "-P", "-m", "fauna.cluster_ledger.process",
              str(place.directory), self._name, group.chain_id, str(place.domain), str(place.certificates.absolute())],
             stdin=subprocess.DEVNULL, start_new_session=True,
         )  # fmt: skip

@@ -220,7 +220,7 @@ class _Change:
 
     def _add_filled(self, name: str, column_type: str, fill: Fill, *, strict: bool = True) -> None:
         """Add an invisible column.  Its default serves the rows that clients insert while the others are filled."""
-        if any(trigger.native and trigger.event == "UPDATE" for trigger in self._old.triggers):
+        if any(trigger.mariadb_only and trigger.event == "UPDATE" for trigger in self._old.triggers):
             raise unsupported(
                 "filling a new column while the table has an UPDATE trigger that only MariaDB understands "
                 "(it uses a feature that FaunaDB lacks)"

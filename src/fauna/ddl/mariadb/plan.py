@@ -91,9 +91,9 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     if not isinstance(statement, _WITH_PROGRAMS):
         return script
     copies = programs.routine_copies(change.before, change.after)
-    native = next((step for step in copies if step.settings and not step.optional), None)
-    if script.main is None and native is not None:
-        return Script(native, finish=tuple([step for step in copies if step is not native]), repeats=True)
+    program = next((step for step in copies if step.settings and not step.optional), None)
+    if script.main is None and program is not None:
+        return Script(program, finish=tuple([step for step in copies if step is not program]), repeats=True)
     return replace(script, finish=(*script.finish, *copies))
 
 
@@ -122,7 +122,7 @@ def _create_table(statement: ast.CreateTable, change: Change) -> Script:
     must_not_need_plaintext(table)
     name = table.schema, table.name
     replaces = change.before.relation(*name) is not None
-    if table.native and statement.like is not None:
+    if table.mariadb_only and statement.like is not None:
         create = f"CREATE TABLE {'IF NOT EXISTS ' * replaces}{name_of(table)} LIKE {quote_name(*change.resolve(statement.like))}"
     else:
         table = replace(table, row_key=needs_row_key(table, sharded=change.is_sharded))
@@ -132,7 +132,7 @@ def _create_table(statement: ast.CreateTable, change: Change) -> Script:
         return Script(Step(create), watched=(name,))
     trial = replace(table, schema=SHARED, name="trial", foreign_keys=())
     drop_trial = f"DROP TABLE IF EXISTS {name_of(trial)}"
-    tried = () if table.native else (Step(definitions.create_table(trial, statement.options), drop_trial), Step(drop_trial))
+    tried = () if table.mariadb_only else (Step(definitions.create_table(trial, statement.options), drop_trial), Step(drop_trial))
     return replace(_replacing(f"DROP TABLE IF EXISTS {name_of(table)}", create, name), prepare=tried)
 
 
@@ -152,7 +152,7 @@ def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
     # A table that was migrated without any key keeps that form, because replicas would need hours to fill the column.
     row_key = needs_row_key(new) and (old.row_key or not needs_row_key(old) and old.column(ROW_KEY) is None)
     row_key = needs_row_key(new, sharded=True) if change.is_sharded else row_key
-    if row_key != new.row_key and not new.native:
+    if row_key != new.row_key and not new.mariadb_only:
         new = replace(new, row_key=row_key)
         change.after = change.after.with_relation(new)
     if (refusal := rename_refusal(statement, change)) is not None:
@@ -230,7 +230,7 @@ def _create_view(statement: ast.CreateView, change: Change) -> Script:
     if not isinstance(view, View):
         return Script()
     name = view.schema, view.name
-    if view.native or change.copies_view and programs.may_copy(view):
+    if view.mariadb_only or change.copies_view and programs.may_copy(view):
         change.after = change.after.with_relation(replace(view, on_server=True))
         return Script(programs.create_view(view), watched=(name,))
     if not _exists_on_server(change.before.relation(*name)):
@@ -271,17 +271,17 @@ def _database(statement: ast.CreateDatabase | ast.AlterDatabase | ast.DropDataba
 
 
 def _trigger(statement: CreateTrigger | DropTrigger, change: Change) -> Script:
-    """Create or drop a native trigger."""
+    """Create or drop a MariaDB-only trigger."""
     name = statement.trigger.name
     schema = next((table.schema for table in difference.made_tables(change.before, change.after)), "")
     old, new = change.before.trigger(schema, name), change.after.trigger(schema, name)
-    if new is not None and _is_native(new):
+    if new is not None and _is_mariadb_only(new):
         return Script(programs.create_trigger(*new), repeats=True)
-    return Script(programs.drop_trigger(schema, name), repeats=True) if _is_native(old) else Script()
+    return Script(programs.drop_trigger(schema, name), repeats=True) if _is_mariadb_only(old) else Script()
 
 
-def _is_native(found: tuple[Table, Trigger] | None) -> bool:
-    return found is not None and found[1].native
+def _is_mariadb_only(found: tuple[Table, Trigger] | None) -> bool:
+    return found is not None and found[1].mariadb_only
 
 
 _PLANNERS: Final[dict[type[ast.Statement], Callable[[Any, Change], Script]]] = {

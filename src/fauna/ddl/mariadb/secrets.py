@@ -26,7 +26,7 @@ def must_keep_secrets(old: Table, new: Table, has_rows: Callable[[str, str], boo
 
 def must_not_need_plaintext(table: Table) -> None:
     """Raise error 1235 for a constraint that MariaDB could enforce only with the keys of ENCRYPTED columns."""
-    if any(trigger.native for trigger in table.triggers) and any(column.is_encrypted for column in table.columns):
+    if any(trigger.mariadb_only for trigger in table.triggers) and any(column.is_encrypted for column in table.columns):
         raise unsupported(
             "an ENCRYPTED column in a table with a trigger that only MariaDB understands (it uses a feature that FaunaDB lacks)"
         )

@@ -13,7 +13,7 @@ from fauna.parser import ast, parse_expression
 from fauna.parser.deparse import deparse
 from fauna.parser.lexer import tokenize
 from fauna.parser.trees import replaced, walk
-from fauna.sql.bind.functions import NOT_IN_MARIADB
+from fauna.sql.bind.expressions.functions import NOT_IN_MARIADB
 from fauna.sql.parameter_substitution import literal
 from fauna.sqltypes import CHARS, INTEGERS, SqlType, Stored
 

@@ -189,7 +189,7 @@ def must_understand_all(catalog: Catalog, feature: str) -> None:
         relations = [each for each in database.relations.values() if isinstance(each, (Table, View))]
         triggers = [trigger for each in relations if isinstance(each, Table) for trigger in each.triggers]
         objects: list[Table | View | Procedure | Trigger] = [*relations, *programs, *triggers]
-        for name in [each.name for each in objects if each.native]:
+        for name in [each.name for each in objects if each.mariadb_only]:
             raise unsupported(
                 f"{feature} while {quote_name(database.name, name)} exists, which only MariaDB understands "
                 "(it uses a feature that FaunaDB lacks); change or drop it first"

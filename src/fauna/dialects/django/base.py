@@ -9,9 +9,9 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db.backends.base.operations import BaseDatabaseOperations
 from django.utils.asyncio import async_unsafe
 
-from fauna.client.database import MAIN
 from fauna.client.dbapi import Connection, connect
 from fauna.client.memory import NAME
+from fauna.database import MAIN
 from fauna.dialects.django import mysql_backend
 from fauna.dialects.django.client import DatabaseClient
 from fauna.dialects.django.creation import DirectoryCreation

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from fauna.client.database import MAIN
+from fauna.database import MAIN
 from fauna.dialects.django import mysql_backend
 
 

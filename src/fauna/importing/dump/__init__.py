@@ -24,13 +24,13 @@ from fauna.importing.dump.options import Options
 from fauna.importing.dump.script import Script
 from fauna.importing.dump.server_warnings import list_all_warnings
 from fauna.importing.empty_database import Databases
+from fauna.importing.files.text_file import doubts_about_encoding
 from fauna.importing.mysql_expressions import (
     dialect_notes,
     listed,
 )
 from fauna.importing.report import Report, Table
 from fauna.importing.target import value_of
-from fauna.importing.text_file import doubts_about_encoding
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 from fauna.link.server_kind import is_faunadb

@@ -20,7 +20,7 @@ from fauna.importing.dump import syntax
 from fauna.importing.dump.losses import DumpOrigin
 from fauna.importing.dump.options import Options
 from fauna.importing.dump.syntax import name_in, summary
-from fauna.importing.encodings import SAMPLE_BYTES, recognised
+from fauna.importing.files.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.report import Report
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link

@@ -15,11 +15,11 @@ from typing import Final
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.catalog.schema import is_reserved
 from fauna.exporting.snapshot import Column, Snapshot, definer_clause
-from fauna.importing import mysql_server
 from fauna.importing.definitions import run_in_dependency_order
 from fauna.importing.live.accounts import AccountCopy, must_hold_everything
 from fauna.importing.live.changed_keys import ChangedKeys, Name, condition
 from fauna.importing.report import Report
+from fauna.importing.server import snapshot as mysql_server
 from fauna.importing.target import RefusedRow, insert, set_modes, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link

@@ -1,1 +1,1 @@
-"""Reading of SQLite files and translation of their schemas, for `fauna.importing.sqlite_file`."""
+"""Reading of SQLite files and translation of their schemas, for `fauna.importing.sqlite.snapshot`."""

@@ -15,8 +15,8 @@ from typing import Any, Final, Literal
 import apsw
 
 from fauna.catalog.literals import NAME_MAX
-from fauna.importing import dates, layout
-from fauna.importing.inference import SECOND_DIGITS
+from fauna.importing.files import dates, layout
+from fauna.importing.files.inference import SECOND_DIGITS
 from fauna.importing.sqlite.types import SCALES, ColumnStatistics, is_temporal
 from fauna.link.exceptions import InterfaceError
 

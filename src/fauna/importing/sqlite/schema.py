@@ -9,8 +9,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from fauna.catalog.literals import NAME_MAX, quote_name, quote_plain
-from fauna.importing import keys
 from fauna.importing.definitions import make
+from fauna.importing.files import keys
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
 from fauna.importing.sqlite import expressions

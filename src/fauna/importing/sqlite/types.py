@@ -9,8 +9,8 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
-from fauna.importing.inference import SECOND_DIGITS
-from fauna.importing.keys import KEY_CHARS
+from fauna.importing.files.inference import SECOND_DIGITS
+from fauna.importing.files.keys import KEY_CHARS
 from fauna.importing.literals import family
 
 INT_BITS: Final = {"tinyint": 8, "smallint": 16, "mediumint": 24, "int": 32, "bigint": 64}

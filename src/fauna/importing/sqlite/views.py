@@ -10,11 +10,11 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name
-from fauna.importing import dates
-from fauna.importing.checksums import row_hash
 from fauna.importing.definitions import run_in_dependency_order
+from fauna.importing.files import dates
 from fauna.importing.literals import family
 from fauna.importing.report import Report
+from fauna.importing.server.checksums import row_hash
 from fauna.importing.sqlite import expressions
 from fauna.importing.sqlite.reader import SqliteFile, quoted
 from fauna.importing.sqlite.schema import run_in_dialect

@@ -8,10 +8,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from fauna.catalog.literals import quote_name
-from fauna.client.database import MAIN
-from fauna.importing.cells import Notices
-from fauna.importing.column_plans import ColumnPlan
-from fauna.importing.json_rows import NoRows
+from fauna.database import MAIN
+from fauna.importing.files.cells import Notices
+from fauna.importing.files.column_plans import ColumnPlan
+from fauna.importing.files.json_rows import NoRows
+from fauna.importing.files.table_source import TableSource, opened
 from fauna.importing.literals import family
 from fauna.importing.report import Report, Table
 from fauna.importing.session_zone import UTC_ZONE, SessionZone, set_zone, zone_of
@@ -20,7 +21,6 @@ from fauna.importing.table.planning import adapt_to_created, name_columns, plan_
 from fauna.importing.table.rows import BadRows, ConvertedRows, write_rows
 from fauna.importing.table.scan import scan_rows
 from fauna.importing.table.staging import existing_columns, new_table
-from fauna.importing.table_source import TableSource, opened
 from fauna.importing.target import (
     has_transactions,
     set_modes,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from fauna.importing import column_plans
-from fauna.importing.columns import Conventions
-from fauna.importing.table_source import SourceOptions
+from fauna.importing.files import column_plans
+from fauna.importing.files.columns import Conventions
+from fauna.importing.files.table_source import SourceOptions
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,12 +6,12 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
-from fauna.importing import column_plans, keys
-from fauna.importing.column_plans import ColumnPlan
-from fauna.importing.columns import AmbiguousInput, Column, Conventions
+from fauna.importing.files import column_plans, keys
+from fauna.importing.files.column_plans import ColumnPlan
+from fauna.importing.files.columns import AmbiguousInput, Column, Conventions
+from fauna.importing.files.table_source import TableSource
 from fauna.importing.table.options import TableOptions
 from fauna.importing.table.scan import unescaped_name
-from fauna.importing.table_source import TableSource
 from fauna.link.exceptions import InterfaceError
 
 

@@ -8,13 +8,13 @@ from operator import itemgetter
 from typing import Final
 
 from fauna.catalog.literals import quote_name
-from fauna.importing import column_plans
-from fauna.importing.cells import Cells, LineRange, Notices
-from fauna.importing.column_plans import ColumnPlan
+from fauna.importing.files import column_plans
+from fauna.importing.files.cells import Cells, LineRange, Notices
+from fauna.importing.files.column_plans import ColumnPlan
+from fauna.importing.files.table_source import TableSource
 from fauna.importing.literals import Inexact, family
 from fauna.importing.session_zone import SessionZone, set_zone
 from fauna.importing.table.options import TableOptions
-from fauna.importing.table_source import TableSource
 from fauna.importing.target import (
     RefusedRow,
     Row,

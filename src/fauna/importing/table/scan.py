@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from itertools import zip_longest
 from typing import Final
 
-from fauna.importing.cells import Notices
-from fauna.importing.columns import FORMULA_TEXT, Column, only_dashes
+from fauna.importing.files.cells import Notices
+from fauna.importing.files.columns import FORMULA_TEXT, Column, only_dashes
+from fauna.importing.files.table_source import TableSource
 from fauna.importing.table.options import TableOptions
-from fauna.importing.table_source import TableSource
 from fauna.link.exceptions import InterfaceError
 
 _SUM: Final = re.compile(

@@ -9,8 +9,8 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.exporting.snapshot import is_generated, is_json_column
-from fauna.importing import column_plans
-from fauna.importing.column_plans import ColumnPlan
+from fauna.importing.files import column_plans
+from fauna.importing.files.column_plans import ColumnPlan
 from fauna.importing.target import (
     make_database,
     value_of,

@@ -1,4 +1,4 @@
-"""A query node's use of the chain that the data nodes' ledgers keep (`ledger.node`).
+"""A query node's use of the chain that the data nodes' ledgers keep (`cluster_ledger`).
 
     ledgers.py         requests to each shard's ledgers, and the wait until a time is sealed
     remote_shard.py    a ledger behind the reading interfaces of an embedded shard; past.py: what may be read

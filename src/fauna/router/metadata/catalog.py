@@ -27,7 +27,7 @@ from fauna.router.metadata.ddl import ClusterDdl
 from fauna.router.metadata.ddl_connection import DdlConnection
 from fauna.router.metadata.event_runs import claim_run
 from fauna.router.metadata.importing import importer
-from fauna.router.metadata.native_ddl import Planner
+from fauna.router.metadata.mariadb_only import Planner
 from fauna.router.metadata.reservations import Reservations
 from fauna.router.metadata.table_statistics import TableFacts
 from fauna.router.shards.groups import ShardGroups

@@ -27,13 +27,13 @@ from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.backend.connection import BackendClosed
-from fauna.router.metadata import native_ddl
+from fauna.router.metadata import mariadb_only
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import Conflict, Reservation
 from fauna.router.metadata.ddl_connection import DdlConnection, Runner, locked_by_client
 from fauna.router.metadata.importing import server_functions
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
-from fauna.router.metadata.native_ddl import Planner
+from fauna.router.metadata.mariadb_only import Planner
 from fauna.router.metadata.waiting_statements import evict_waiting
 from fauna.router.shards.intents import closed_tables
 from fauna.session.ddl import cross_shard_keys
@@ -151,7 +151,7 @@ class ClusterDdl:
         )
         is_trusted = session.security.granted_privileges is None and not change.is_sharded  # only then may MariaDB alone decide
         try:
-            if native_ddl.alters_native_table(statement, change):
+            if mariadb_only.alters_mariadb_only_table(statement, change):
                 raise unsupported(
                     "this ALTER TABLE of a table that only MariaDB understands (it uses a feature that FaunaDB lacks)"
                 )
@@ -159,11 +159,11 @@ class ClusterDdl:
             if is_trusted and self._needs_server(statement):
                 raise unsupported("a function or collation that only MariaDB has")
         except SqlError as problem:
-            if not is_trusted or problem.errno not in native_ddl.UNSUPPORTED_LOCALLY:
+            if not is_trusted or problem.errno not in mariadb_only.UNSUPPORTED_LOCALLY:
                 raise
-            return self._native(session, statement, plan, change, problem)._replace(seen=seen)
+            return self._mariadb_only(session, statement, plan, change, problem)._replace(seen=seen)
         change.after = planned.catalog
-        native_ddl.must_be_readable(change)
+        mariadb_only.must_be_readable(change)
         locked: Sequence[Name] = ()
         if planned.commits:
             server_expressions.check_zones(
@@ -209,15 +209,15 @@ class ClusterDdl:
         if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
             return False
         self._server_functions = self._server_functions or server_functions(self._ask)
-        return native_ddl.needs_server(statement, self._server_functions)
+        return mariadb_only.needs_server(statement, self._server_functions)
 
-    def _native(self, session: State, statement: ast.Statement, plan: Planner, change: Change, refusal: SqlError) -> _Work:
+    def _mariadb_only(self, session: State, statement: ast.Statement, plan: Planner, change: Change, refusal: SqlError) -> _Work:
         """Plan a statement that only MariaDB may understand; raise `refusal` if it cannot go there."""
         draft = change.before
-        if native_ddl.needs_client_session(statement) or _has_limited_definer(session, statement):
+        if mariadb_only.needs_client_session(statement) or _has_limited_definer(session, statement):
             raise refusal
         if isinstance(statement, (ast.CreateTable, ast.AlterTable)):
-            found = native_ddl.as_written(statement, session.statement.text, str(session.variables.values["sql_mode"]), change)
+            found = mariadb_only.as_written(statement, session.statement.text, str(session.variables.values["sql_mode"]), change)
             if found is None:
                 raise refusal
             if isinstance(statement, ast.AlterTable) and adds_varying_default(statement) and self._intents.has_rows(*found.name):
@@ -227,12 +227,12 @@ class ClusterDdl:
                 )
             planned = DdlPlan(draft, temporaries=change.temporaries, database=change.database)
             return _Work(Loaded(), planned, Intent(found.script, (), draft.next_id, (found.name,)), refusal)
-        if native_ddl.would_see_secrets(statement, change):
+        if mariadb_only.would_see_secrets(statement, change):
             raise refusal
         if isinstance(statement, ast.CreateView):
-            planned = native_ddl.plan_view(statement, change, plan)
+            planned = mariadb_only.plan_view(statement, change, plan)
         elif isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
-            planned = native_ddl.plan_program(statement, draft, plan)
+            planned = mariadb_only.plan_program(statement, draft, plan)
         else:
             raise refusal
         change.after = planned.catalog

@@ -26,7 +26,7 @@ from fauna.parser.deparse import deparse_query
 from fauna.parser.lexer import AS_SENT
 from fauna.parser.trees import rebuilt
 from fauna.router.metadata.intents import Ask, show_create, view_facts
-from fauna.router.metadata.native_ddl import UNSUPPORTED_LOCALLY
+from fauna.router.metadata.mariadb_only import UNSUPPORTED_LOCALLY
 from fauna.router.metadata.probed_values import ProbedValues
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.ddl_context import columns_in, ddl_context
@@ -70,7 +70,7 @@ def _renewed_if_changed(catalog: Catalog, known: Table) -> Catalog:
     forms = [
         [(each.number, each.name, each.sql_type, each.generated, each.stored) for each in one.columns] for one in (known, table)
     ]
-    if table.native or not known.native and forms[0] == forms[1]:
+    if table.mariadb_only or not known.mariadb_only and forms[0] == forms[1]:
         return catalog
     table = replace(with_new_id(table, catalog.next_id), origin=catalog.next_id, dropped_secrets=())
     return replace(catalog.without_relation(known.schema, known.name).with_relation(table), next_id=table.id + 1)
@@ -137,7 +137,7 @@ class Importer:
             table = self._table(without, name, _with_options(text, options or ""))
         except SqlError as problem:
             log.info("Only MariaDB understands the table %s: %s", quote_name(*name), problem)
-            table = replace(self._approximation(without, name, text, options or ""), native=text.partition(" (\n")[2])
+            table = replace(self._approximation(without, name, text, options or ""), mariadb_only=text.partition(" (\n")[2])
         table = replace(table, row_key=has_row_key)
         if known is None:
             return replace(without.with_relation(table), next_id=table.id + 1)
@@ -217,19 +217,21 @@ class Importer:
         return dict(zip(settings, next(iter(view_facts(self._ask, name, ", ".join(settings))), ()), strict=False))
 
     def unbound_view(self, catalog: Catalog, view: View, text: str, problem: SqlError) -> Catalog:
-        """Record a view whose query cannot be bound: it is native, or it names something that no longer exists."""
+        """Record a view whose query cannot be bound: it is MariaDB-only, or it names something that no longer exists."""
         found = _VIEW.fullmatch(text)
         assert found is not None
         try:
             statement = parse(found[2])
             assert isinstance(statement, ast.QueryStatement)
-            own, is_native = deparse_query(statement.query), problem.errno in UNSUPPORTED_LOCALLY
+            own, is_mariadb_only = deparse_query(statement.query), problem.errno in UNSUPPORTED_LOCALLY
         except SqlError:
-            own, is_native = UNREADABLE_VIEW, True
+            own, is_mariadb_only = UNREADABLE_VIEW, True
         changes: dict[str, Any] = {"algorithm": found[1], "check_option": found[3] or ""}
         changes |= self._creator_settings((view.schema, view.name))
         columns = self.columns_of(catalog, (view.schema, view.name))
-        view = replace(view, text=own, native=found[2] * is_native, on_server=is_native, result_columns=columns, **changes)
+        view = replace(
+            view, text=own, mariadb_only=found[2] * is_mariadb_only, on_server=is_mariadb_only, result_columns=columns, **changes
+        )
         return catalog.with_relation(view)
 
     def columns_of(self, catalog: Catalog, name: Name) -> tuple[Column, ...]:

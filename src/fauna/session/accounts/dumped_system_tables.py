@@ -15,7 +15,7 @@ from fauna.session.accounts import dumped_procedures, mysql_table_writes
 from fauna.session.accounts.changed_accounts import change
 from fauna.session.audit import hooks
 from fauna.session.evaluation import evaluate
-from fauna.sql.bind.target_table import SystemTableWritten
+from fauna.sql.bind.writes.target_table import SystemTableWritten
 from fauna.sql.information_schema import mysql_tables
 from fauna.sql.information_schema.dumped_accounts import TAKERS, lost_access, with_row
 from fauna.sqltypes import MustMove

@@ -29,7 +29,7 @@ from fauna.session.state import State
 from fauna.session.statements.stop_words import rules_of_new_keys
 from fauna.session.variable_definitions import must_variable
 from fauna.shard.sqlite.compile.table import expression
-from fauna.sql.bind.query import QueryBinder
+from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.secrets.masks import reveal_encrypted
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import lasting_name

@@ -42,7 +42,7 @@ from fauna.shard.postponed import Postponed
 from fauna.shard.row_locks import RowTicket
 from fauna.shard.shard import Transaction, waited
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.functions import is_native
+from fauna.sql.bind.expressions.functions import is_built_in
 from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import is_spread, spread_of
 from fauna.sqltypes import MustMove, MustWait
@@ -354,7 +354,7 @@ def _plan(
     plan = plan_ddl(statement, catalog, planning)
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
         note_missing(session, "@".join(planning.user))
-    if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):
+    if isinstance(statement, ast.CreateProcedure) and statement.returns and is_built_in(statement.procedure.name.upper()):
         context.warn("NATIVE_FCT_NAME_COLLISION", statement.procedure.name, level="Note")
     for warning in plan.warnings:
         context.add(warning)
@@ -501,8 +501,8 @@ def _is_temporary(session: State, name: ast.TableName) -> bool:
 
 def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: OnlineDdl[Any] | None = None) -> tuple[int, int]:
     """Run the INSERT of CREATE TABLE … SELECT against the new catalog. Return the row count and the insert id."""
-    from fauna.sql.bind.inner_locks import inner_locks
-    from fauna.sql.bind.insert import InsertBinder
+    from fauna.sql.bind.queries.inner_locks import inner_locks
+    from fauna.sql.bind.writes.insert import InsertBinder
 
     assert plan.fill is not None
     catalog = plan.catalog.with_temporaries(plan.temporaries)

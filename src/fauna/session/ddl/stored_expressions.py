@@ -11,7 +11,7 @@ from fauna.parser.ast.policies import AlterPolicy, CreatePolicy
 from fauna.parser.raw_text import raw
 from fauna.parser.trees import rebuilt
 from fauna.sql.bind.context import SessionScope
-from fauna.sql.bind.literals import literal_value
+from fauna.sql.bind.expressions.literals import literal_value
 
 
 def independent_of_session(statement: ast.Statement, scope: SessionScope) -> ast.Statement:

@@ -15,17 +15,17 @@ from fauna.plan.context import DateModes, current, using
 from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context, with_wide_decimals
 from fauna.session.evaluation import evaluate
-from fauna.sql.bind.assignment import for_definition, stored
 from fauna.sql.bind.bound_trees import contains, rewritten
-from fauna.sql.bind.coerce import shown, unrounded
 from fauna.sql.bind.context import BindContext, SlotTypes
-from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.functional_indexes import uses_current_date
-from fauna.sql.bind.generated_columns import scope_of_table
-from fauna.sql.bind.long_decimals import with_all_decimals
-from fauna.sql.bind.query import QueryBinder
-from fauna.sql.bind.query_plan import may_overflow
+from fauna.sql.bind.expressions.assignment import for_definition, stored
+from fauna.sql.bind.expressions.coerce import shown, unrounded
+from fauna.sql.bind.expressions.dispatch import ExpressionBinder
+from fauna.sql.bind.expressions.long_decimals import with_all_decimals
+from fauna.sql.bind.queries.functional_indexes import uses_current_date
+from fauna.sql.bind.queries.query import QueryBinder
+from fauna.sql.bind.queries.query_plan import may_overflow
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.bind.writes.generated_columns import scope_of_table
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, lasting_name
 from fauna.sqltypes import FLOATS, Kind, SqlType, Stored

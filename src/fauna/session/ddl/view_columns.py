@@ -9,13 +9,13 @@ from fauna.parser import ast
 from fauna.session.ddl.ddl_context import columns_of_plan
 from fauna.session.ddl.table_expressions import fresh_context
 from fauna.session.state import State
-from fauna.sql.bind.security import in_view
+from fauna.sql.bind.security.contexts import in_view
 from fauna.sql.bind.statement import bind_statement
 
 
 def present_columns(session: State, view: View) -> tuple[Column, ...] | None:
     """Return the columns that the view's query has now, or None if it is no longer valid. No privilege is checked."""
-    if view.native:
+    if view.mariadb_only:
         return view.result_columns
     context = in_view(fresh_context(session), view, None)
     try:

@@ -21,7 +21,7 @@ class Measured(NamedTuple):
     """The measurements of ANALYZE.
 
     total_ms   the duration of the whole statement
-    counted    rows read and rows left after filtering, by the table's SQL alias: see `sql.bind.analyze`
+    counted    rows read and rows left after filtering, by the table's SQL alias: see `sql.bind.queries.analyze`
     changed    rows matched by an UPDATE or DELETE; None for a query
     """
 

@@ -24,7 +24,7 @@ from fauna.plan.parameters import value_of
 from fauna.plan.plan import CachedPlan
 from fauna.plan.writing import InsertPlan
 from fauna.session.digest_plans import plan_key, plan_of
-from fauna.sql.bind.expression_text import with_arguments
+from fauna.sql.bind.expressions.expression_text import with_arguments
 from fauna.sql.functions.registry import FUNCTIONS
 from fauna.sqltypes import Stored
 

@@ -11,7 +11,7 @@ from fauna.plan.query import QueryPlan
 from fauna.result.packets import PacketSource
 from fauna.session.failures import located
 from fauna.shard.engine_errors import EngineError
-from fauna.sql.bind.expression_text import with_arguments
+from fauna.sql.bind.expressions.expression_text import with_arguments
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sqltypes import Stored
 

@@ -61,7 +61,7 @@ class ShardRows:
     """A table's rows on one shard. A row has the `columns` of the table's versions; an id that MariaDB lacks is 0."""
 
     def __init__(self, transaction: Transaction, shard: int, table: Table, columns: Sequence[str]) -> None:
-        if any(trigger.native for trigger in table.triggers):
+        if any(trigger.mariadb_only for trigger in table.triggers):
             raise unsupported(
                 f"FLASHBACK of {table.name}, which has a trigger that only MariaDB understands "
                 "(it uses a feature that FaunaDB lacks)"

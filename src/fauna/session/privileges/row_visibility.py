@@ -25,7 +25,7 @@ from fauna.session.binding import bind_context
 from fauna.session.privileges.check import must_hold
 from fauna.session.system_time import dropped_with_policies, fate_of, resolved_times
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.row_visibility import visibility_plan
+from fauna.sql.bind.security.row_visibility import visibility_plan
 from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:

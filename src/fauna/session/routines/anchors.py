@@ -9,7 +9,7 @@ from fauna.catalog.schema import Table, View
 from fauna.errors import error
 from fauna.session.ddl.view_columns import described_view
 from fauna.session.privileges.check import must_hold
-from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.bind.expressions.stored_functions import variable_type
 from fauna.sqltypes import SqlType
 
 if TYPE_CHECKING:

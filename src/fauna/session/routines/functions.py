@@ -21,7 +21,7 @@ from fauna.session.routines.linked import Linked
 from fauna.session.routines.nested_calls import run_within
 from fauna.session.routines.procedures import Called, linked, parameter_value
 from fauna.session.routines.values import FITS, SLOWLY, give_back, quickly
-from fauna.sql.bind.expression_text import with_values
+from fauna.sql.bind.expressions.expression_text import with_values
 from fauna.sql.routines.code import Return, Target
 from fauna.sql.runtime.group_rows import rows_in
 from fauna.sql.runtime.statement_callbacks import type_of_key

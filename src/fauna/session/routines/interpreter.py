@@ -26,7 +26,7 @@ from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_ha
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.session.statement import Params
 from fauna.shard.postponed import Postponed
-from fauna.sql.bind.coerce import without_hex
+from fauna.sql.bind.expressions.coerce import without_hex
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines import code
 from fauna.sql.routines.allowed import must_fit_within

@@ -13,9 +13,9 @@ from fauna.parser import ast
 from fauna.parser.raw_text import raw
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.prepared_statement import PreparedStatement
-from fauna.sql.bind.assignment import is_stored_as_shown
-from fauna.sql.bind.coerce import HEX_NUMBER, all_bytes_number, holds_numbers, is_hex_type
-from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.bind.expressions.assignment import is_stored_as_shown
+from fauna.sql.bind.expressions.coerce import HEX_NUMBER, all_bytes_number, holds_numbers, is_hex_type
+from fauna.sql.bind.expressions.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import as_local_time, store_timestamp
 from fauna.sql.routines.code import Code, Expression

@@ -17,7 +17,7 @@ from fauna.session.routines import rows
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, RoutineEnvironment
-from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.bind.expressions.stored_functions import variable_type
 from fauna.sql.information_schema import routines
 from fauna.sql.routines import code
 from fauna.sql.routines.code import Target

@@ -18,7 +18,7 @@ from fauna.errors import FaunaError, SqlError, error
 from fauna.parser import parse_type
 from fauna.plan.program_functions import ProgramFunction
 from fauna.session.ddl.ddl_context import ddl_context
-from fauna.sql.bind.functions import is_native
+from fauna.sql.bind.expressions.functions import is_built_in
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sqltypes import (
     BIGINT_TYPE,
@@ -65,7 +65,7 @@ def defined(
         raise ValueError(f"{name}: expected a function, not {call!r}")
     if not name.isidentifier():
         raise ValueError(f"{name!r} is not a valid function name")
-    if is_native(name.upper()):
+    if is_built_in(name.upper()):
         raise ValueError(f"{name} is a built-in function; choose another name")
     low, high, annotated = _signature(call)
     found = [_type(session, name, each) for each in (arguments if arguments is not None else annotated[:-1])]

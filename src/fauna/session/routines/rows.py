@@ -14,7 +14,7 @@ from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import result_type, types_of
 from fauna.session.routines.taken_hashes import note_hashes
 from fauna.session.routines.values import arguments, assign, begin_statement, evaluated, fields_of
-from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.bind.expressions.stored_functions import variable_type
 from fauna.sql.routines import code
 from fauna.sqltypes import Kind, ResultColumn, SqlType, Stored
 

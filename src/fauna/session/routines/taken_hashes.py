@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.trees import walk
-from fauna.sql.bind.forms import HASH, HASHED
+from fauna.sql.bind.expressions.forms import HASH, HASHED
 from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 if TYPE_CHECKING:

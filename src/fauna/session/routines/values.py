@@ -18,8 +18,8 @@ from fauna.session.routines.linked import types_of
 from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.statement import Statement
 from fauna.sql import user_variables
-from fauna.sql.bind.coerce import is_hex_type
-from fauna.sql.bind.expression_text import with_names
+from fauna.sql.bind.expressions.coerce import is_hex_type
+from fauna.sql.bind.expressions.expression_text import with_names
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines import code
 from fauna.sql.routines.code import Expression, Target

@@ -31,8 +31,8 @@ from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.postponed import Postponed
 from fauna.shard.shard import Transaction
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.insert_target import loaded_table
-from fauna.sql.bind.merge import display_length
+from fauna.sql.bind.expressions.merge import display_length
+from fauna.sql.bind.writes.insert_target import loaded_table
 from fauna.sql.convert.plain import UTF8_SETS
 from fauna.sql.infile.layout import Layout
 from fauna.sql.infile.records import Front, records

@@ -21,8 +21,8 @@ from fauna.session.state import State
 from fauna.session.system_tables import SYSTEM_TABLES
 from fauna.shard.shard import TableAccess
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.query import find_relation
-from fauna.sql.bind.row_policies import policies_for
+from fauna.sql.bind.queries.query import find_relation
+from fauna.sql.bind.security.row_policies import policies_for
 from fauna.sql.bind.statement import bind_statement
 from fauna.sqltypes import MustWait
 

@@ -17,7 +17,7 @@ from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
 from fauna.session.statement import Params
 from fauna.session.statements import bulk
-from fauna.sql.bind.coerce import without_hex
+from fauna.sql.bind.expressions.coerce import without_hex
 from fauna.sql.user_variables import assignment_type, kept
 from fauna.sqltypes import CHARS, NULL_TYPE, Kind, MustMove, MustWait, SqlType, Stored
 

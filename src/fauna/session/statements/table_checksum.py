@@ -15,7 +15,7 @@ from fauna.session.evaluation import batches
 from fauna.session.state import State
 from fauna.session.statements.row_checksum import RowChecksum
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.query import find_relation
+from fauna.sql.bind.queries.query import find_relation
 from fauna.sqltypes import BIGINT_TYPE, ResultColumn, Row, varchar
 
 _COLUMNS = (ResultColumn("Table", varchar(128)), ResultColumn("Checksum", BIGINT_TYPE))

@@ -20,7 +20,7 @@ from fauna.session.statements import check_table
 from fauna.session.statements.lock_tables import lock_for_flush
 from fauna.session.statements.show import table_result
 from fauna.session.statements.table_checksum import checksum_tables
-from fauna.sql.bind.query import find_relation
+from fauna.sql.bind.queries.query import find_relation
 from fauna.sqltypes import Row
 from fauna.txn.statistics import analyze
 from fauna.upgrade.definitions import advice

@@ -12,6 +12,6 @@ Invariants
   - A DECIMAL that overflows 64 bits raises `NarrowOverflow`, and the statement is bound again with `RebindOptions.wide`.  A
     quotient has more digits than it shows (`extra_scale`), as in MariaDB: 1/3*3 is 1.0000.
 
-Reading order: scope, merge, coerce, operators, expressions (and the modules in its dispatch table), query, then insert,
-update, delete, query_plan; for several shards, shard_pruning, pushdown and place in `sql.distribute`.
+Reading order: scope; merge, coerce, operators and dispatch in `expressions`; query and query_plan in `queries`; `writes`;
+`security` and `secrets`. For several shards: shard_pruning, pushdown and place in `sql.distribute`.
 """

@@ -8,8 +8,8 @@ from typing import Protocol
 from fauna.ir.expressions import BoundQuery, Typed
 from fauna.parser import ast
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.queries.select_names import SelectNames
 from fauna.sql.bind.scope import Scope
-from fauna.sql.bind.select_names import SelectNames
 from fauna.sqltypes import Stored
 
 BindQuery = Callable[[ast.Query, Scope | None], BoundQuery]

@@ -11,10 +11,10 @@ from fauna.ir.expressions import BoundQuery
 from fauna.parser import ast
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
-from fauna.sql.bind.locking_parts import LockingParts
-from fauna.sql.bind.required_privileges import PrivilegeCollector
-from fauna.sql.bind.searched_columns import SearchedColumns
-from fauna.sql.bind.times import Period, Times
+from fauna.sql.bind.queries.locking_parts import LockingParts
+from fauna.sql.bind.queries.searched_columns import SearchedColumns
+from fauna.sql.bind.queries.times import Period, Times
+from fauna.sql.bind.security.required_privileges import PrivilegeCollector
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
 from fauna.sql.functions.settings import DEFAULT_SETTINGS, FunctionSettings
 from fauna.sqltypes import DEFAULT_COLLATION, ResultColumn, SqlType, Stored

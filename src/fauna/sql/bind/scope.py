@@ -10,7 +10,7 @@ from fauna.errors import error
 from fauna.ir.expressions import ColumnRef, OutputColumn, Typed, has_aggregate
 from fauna.parser import ast
 from fauna.sql.bind.bound_trees import with_outer
-from fauna.sql.bind.stages import Stage
+from fauna.sql.bind.queries.stages import Stage
 
 STORED_CLAUSE: Final = "GENERATED ALWAYS AS"  # of generated columns and CHECKs
 

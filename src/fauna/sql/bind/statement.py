@@ -13,13 +13,13 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.delete import bind_delete
-from fauna.sql.bind.inner_locks import inner_locks
-from fauna.sql.bind.insert import InsertBinder
-from fauna.sql.bind.key_access import check_scans
-from fauna.sql.bind.policy_checks import with_deferred_checks
-from fauna.sql.bind.query_plan import bind_query_plan
-from fauna.sql.bind.update import bind_update
+from fauna.sql.bind.queries.inner_locks import inner_locks
+from fauna.sql.bind.queries.key_access import check_scans
+from fauna.sql.bind.queries.query_plan import bind_query_plan
+from fauna.sql.bind.security.policy_checks import with_deferred_checks
+from fauna.sql.bind.writes.delete import bind_delete
+from fauna.sql.bind.writes.insert import InsertBinder
+from fauna.sql.bind.writes.update import bind_update
 from fauna.sql.convert.specs import rounding_fractions
 
 

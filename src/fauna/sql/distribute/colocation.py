@@ -27,7 +27,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import EQUAL, Comparison, InSubquery
 from fauna.sql.bind.bound_trees import everything, expressions_of, nodes_of
-from fauna.sql.bind.target_rows import rowid_of
+from fauna.sql.bind.writes.target_rows import rowid_of
 from fauna.sql.distribute.conditions import varies
 from fauna.sql.distribute.partial_aggregates import can_be_merged, has_bare_columns, shows_only_groups
 from fauna.sql.distribute.query_parts import column_of, is_closed, sources_in

@@ -22,7 +22,7 @@ from fauna.ir.expressions import (
     has_varying_call,
 )
 from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten, with_parts
-from fauna.sql.bind.security_barrier import is_leakproof
+from fauna.sql.bind.security.barrier import is_leakproof
 from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable, repeated, stored_form
 from fauna.sql.distribute.fragments import is_passed_through
 from fauna.sql.distribute.from_clause import filters_of

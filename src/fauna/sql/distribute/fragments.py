@@ -30,8 +30,8 @@ from fauna.ir.expressions import (
 from fauna.ir.operations import Among, Between, Comparison, Native
 from fauna.plan.distribution import ColumnTest, Route
 from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten
-from fauna.sql.bind.security_barrier import without_warnings
-from fauna.sql.bind.target_rows import rowid_of
+from fauna.sql.bind.security.barrier import without_warnings
+from fauna.sql.bind.writes.target_rows import rowid_of
 from fauna.sql.distribute.conditions import aliases_in, equated
 from fauna.sql.distribute.partial_aggregates import ALIKE, Split
 from fauna.sql.distribute.query_parts import ROWID, column_of, has_row_numbers, sources_in, unique_keys

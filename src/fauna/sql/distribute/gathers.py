@@ -36,8 +36,8 @@ from fauna.plan.distribution import FIRST_ROWS, KEYS, Finish, FirstRows, Gather,
 from fauna.plan.parameters import ShardStatement, value_of
 from fauna.sql.bind.bound_trees import everything, rewritten
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.security_barrier import is_leakproof
-from fauna.sql.bind.target_rows import rowid_of
+from fauna.sql.bind.security.barrier import is_leakproof
+from fauna.sql.bind.writes.target_rows import rowid_of
 from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable, repeated
 from fauna.sql.distribute.equalities import Edge, correlated_columns, edges_of, searched_columns
 from fauna.sql.distribute.fragments import Fragment, Layout, column_tests, is_indexed, shown, table_name, tables_in

@@ -24,7 +24,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import Average, Count, Extreme, LimitPlusOffset, Sum, SumOfCounts
 from fauna.sql.bind.bound_trees import expressions_of, nodes_of
-from fauna.sql.bind.target_rows import rowid_of
+from fauna.sql.bind.writes.target_rows import rowid_of
 from fauna.sql.distribute.conditions import varies
 from fauna.sql.distribute.query_parts import has_row_numbers, ordered_by, sources_in
 from fauna.sqltypes import BIGINT_TYPE, CHARS, INTEGERS, Kind, SqlType, decimal_type

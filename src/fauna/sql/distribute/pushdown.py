@@ -41,7 +41,7 @@ from fauna.plan.distribution import COMPUTED, Distribution, Gather, Input, Route
 from fauna.plan.parameters import ShardStatement
 from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.target_rows import rowid_of
+from fauna.sql.bind.writes.target_rows import rowid_of
 from fauna.sql.distribute.colocation import Local, can_evaluate, local_of, pushed_down, reads_copies_only
 from fauna.sql.distribute.conditions import implied_by, is_silent, is_stable
 from fauna.sql.distribute.derived_tables import with_ctes_inlined, with_filters_inside, without_unused_outputs

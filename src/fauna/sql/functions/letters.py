@@ -7,9 +7,9 @@ from typing import Final
 
 from fauna.catalog.schema import View
 from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed, WindowOp
-from fauna.sql.bind.forms import form_of
-from fauna.sql.bind.merged_queries import is_merged
-from fauna.sql.bind.selectors import value_places
+from fauna.sql.bind.expressions.forms import form_of
+from fauna.sql.bind.expressions.selectors import value_places
+from fauna.sql.bind.queries.merged_queries import is_merged
 from fauna.sql.functions.results import type_letter
 from fauna.sqltypes import CHARS, Kind
 

@@ -1,7 +1,7 @@
 """Index range bounds: the stored values of a column between which a comparison or a LIKE can be true.
 
-`sql.bind.index_conditions` calls these functions from SQL, once for each value that is searched for.  None of them raises an
-error or a warning, and each returns NULL for NULL.
+`sql.bind.queries.index_conditions` calls these functions from SQL, once for each value that is searched for.  None of them
+raises an error or a warning, and each returns NULL for NULL.
 """
 
 from __future__ import annotations

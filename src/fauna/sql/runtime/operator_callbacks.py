@@ -26,7 +26,7 @@ import apsw
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.plan.parameters import pick
-from fauna.sql.bind.coerce import round_scaled
+from fauna.sql.bind.expressions.coerce import round_scaled
 from fauna.sql.runtime.arithmetic import THE_EXPRESSION, division_by_zero, quotient, remainder
 from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sql.runtime.narrow import NarrowOverflow, narrow

@@ -1,4 +1,4 @@
-"""Functions that convert a column's historical values to its later type; see `sql.bind.later_types`.
+"""Functions that convert a column's historical values to its later type; see `sql.bind.expressions.later_types`.
 
 past_value_(x, rule)           x as a strict assignment stores it, or NULL if that fails
 exact_(x, is_kept, column)     x, or error 1525 if it is not the value that was converted

@@ -40,16 +40,16 @@ _kept: Final[BoundedCache[int, tuple[Table, str]]] = BoundedCache(_KEPT_MAX)
 
 def show_create_table(table: Table, next_auto_increment: int = 0, *, bare: bool = False) -> str:
     """Return SHOW CREATE TABLE.  `next_auto_increment` is printed if above 1; `bare` omits options unknown to other databases."""
-    if table.native:
-        return _native(table, next_auto_increment)
+    if table.mariadb_only:
+        return _mariadb_only(table, next_auto_increment)
     if bare:  # the policies stay, or a dump would load with all rows visible
         return f"{_body(table)}{policies.table_options(table)}{_partition(table)}"
     return f"{_body(table)} {_options(table, next_auto_increment)}"
 
 
-def _native(table: Table, next_auto_increment: int) -> str:
+def _mariadb_only(table: Table, next_auto_increment: int) -> str:
     """Return MariaDB's own text with the table's present name, counter and row policies."""
-    text, mark, partitions = table.native.partition("\n PARTITION BY ")
+    text, mark, partitions = table.mariadb_only.partition("\n PARTITION BY ")
     if table.auto_column is not None and next_auto_increment > 1:
         text = text.replace("\n) ENGINE=InnoDB", f"\n) ENGINE=InnoDB AUTO_INCREMENT={next_auto_increment}", 1)
     return f"CREATE TABLE {quote_name(table.name)} (\n{text}{policies.table_options(table)}{mark}{partitions}"
@@ -184,8 +184,8 @@ def _partition(table: Table) -> str:
 
 def view_text(view: View, catalog: Catalog, database: str | None) -> str:
     """Return the view's query as shown to a session whose current database is `database`."""
-    if view.native:
-        return view.native
+    if view.mariadb_only:
+        return view.mariadb_only
     statement = parse(view.text)
     assert isinstance(statement, ast.QueryStatement)
     bare = without_database(statement.query, view.schema) if database == view.schema else None

@@ -39,8 +39,8 @@ async def import_file(call: Call) -> Imported:
 
 def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner) -> Imported:
     # The importer is large, and most servers never need it.
-    from fauna.importing.columns import Conventions
-    from fauna.importing.file_type import kind_of
+    from fauna.importing.files.columns import Conventions
+    from fauna.importing.files.file_type import kind_of
     from fauna.importing.table import TableOptions, import_table
 
     types = [each.rpartition("=") for each in given.type]
@@ -85,7 +85,7 @@ def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner)
 
 def _is_larger(path: Path, name: str, size_max: int) -> bool:
     """Return whether a file is larger than this once it is decompressed."""
-    from fauna.importing.workbook import is_workbook
+    from fauna.importing.files.workbook import is_workbook
 
     with path.open("rb") as file, reading(name):
         if file.read(2) == b"PK" and zipfile.is_zipfile(file):

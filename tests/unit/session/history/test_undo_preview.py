@@ -13,7 +13,7 @@ import pytest
 
 import fauna
 from fauna.chain.document import ProofError
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.link.exceptions import Error
 from fauna.settings import Settings
 

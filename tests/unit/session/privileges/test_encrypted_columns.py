@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from fauna import database
 from fauna.access.acl import Name
-from fauna.client import database
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.errors import FaunaError
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance

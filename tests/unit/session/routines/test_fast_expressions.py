@@ -7,7 +7,7 @@ import random
 import pytest
 
 from fauna import database
-from fauna.client.database import Database
+from fauna.database import Database
 from fauna.session.routines import values
 
 NUMBERS = (0, 1, -1, 2, -7, 100, 32767, -32768, 2**31 - 1, -(2**31))

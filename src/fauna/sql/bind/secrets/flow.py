@@ -44,7 +44,7 @@ from fauna.ir.operations import (
     Same,
 )
 from fauna.sql.bind.bound_trees import nodes_of
-from fauna.sql.bind.instants import converted_instant
+from fauna.sql.bind.expressions.instants import converted_instant
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
 

@@ -6,7 +6,7 @@ from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.row_policies import policies_for, updates_hidden_rows
+from fauna.sql.bind.security.row_policies import policies_for, updates_hidden_rows
 
 
 def checks_plaintext(table: Table) -> bool:

@@ -8,7 +8,7 @@ from typing import Any
 from fauna.ir.expressions import AggregateOp, BoundQuery, BoundSelect, BoundSetOperation, CteSource, DerivedSource, WindowOp
 from fauna.ir.operations import GroupConcat, LibraryAggregate
 from fauna.sql.bind.bound_trees import everything
-from fauna.sql.bind.locked_tables import sources_of
+from fauna.sql.bind.queries.locked_tables import sources_of
 
 
 def deciding_orders(tree: Any, *, is_result: bool = False) -> set[int]:

@@ -1,0 +1,1 @@
+"""Reading of tabular files, and inference of their columns' types."""

@@ -1,0 +1,1 @@
+"""Import from a running MySQL or MariaDB server."""

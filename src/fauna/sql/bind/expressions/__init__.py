@@ -1,0 +1,1 @@
+"""Binding of values: names, literals, operators and functions, with their types and conversions."""

@@ -1,0 +1,1 @@
+"""Binding and planning of queries: row sources, grouping, order, index use and locks."""

@@ -1,0 +1,1 @@
+"""Privileges, row policies and HASHED columns in bound statements."""

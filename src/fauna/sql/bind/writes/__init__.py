@@ -1,0 +1,1 @@
+"""Binding and planning of INSERT, REPLACE, UPDATE and DELETE."""
