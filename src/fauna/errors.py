@@ -168,6 +168,12 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "22007",
         "The value for column {} is not real data but the mask that accounts without the DECRYPT privilege see",
     ),
+    "NULL_MASK_GIVEN": (
+        1366,
+        "22007",
+        "NULL would erase column {}, whose values appear as NULL without the DECRYPT privilege; leave the column out of the "
+        "statement, or clear it with DEFAULT",
+    ),
     "UNKNOWN_PROCEDURE": (1106, "42000", "Unknown procedure '{}'"),
     "WRONG_PARAMCOUNT_TO_PROCEDURE": (1107, "42000", "Incorrect parameter count to procedure '{}'"),
     "UNKNOWN_TABLE": (1109, "42S02", "Unknown table '{}' in {}"),

@@ -182,6 +182,7 @@ def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     column = define_column(action.column, old.number, alteration.draft.table.collation, work.context, work.notes)
     column = in_revision_of_column(work, alteration.draft.table.schema, column, old)
     hashed_columns.must_stay_hashed(old, column)
+    encrypted_columns.must_decrypt_on_purpose(old, column)
     if column.secret and not old.secret:
         work.notes.add("WAS_PLAIN", old.name, level="Warning")
     if bool(column.generated) != bool(old.generated) and not (old.stored or column.stored):
@@ -441,6 +442,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     new = replace(new, dropped_secrets=(*old.dropped_secrets, *secrets))
     new = with_type_changes(old, new, work.context.time_zone)
     encrypted_columns.must_decrypt_for_alter(old, new, work.context)
+    encrypted_columns.must_hide_from_triggers(old, new)
     schema, name = alteration.new_name or (old.schema, old.name)
     encrypted_columns.must_decrypt_for_rename(old, replace(new, schema=schema, name=name), work.context)
     policies.check_columns(new, work.context)

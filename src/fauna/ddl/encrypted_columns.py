@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import attrgetter
 from typing import NamedTuple, NoReturn
 
 from fauna.catalog.expressions import names_in, rename_columns
@@ -14,6 +15,7 @@ from fauna.errors import error, unsupported
 from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import walk
+from fauna.sql.routines.triggers import body_of
 from fauna.sqltypes import SqlType
 
 
@@ -28,6 +30,27 @@ def must_decrypt_for_alter(old: Table, new: Table, context: DdlContext) -> None:
     added = _expressions(new, context) - _expressions(old, context)
     if converted or any(not each.reads.isdisjoint(hidden) for each in added):
         raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
+
+
+def must_decrypt_on_purpose(old: Column, new: Column) -> None:
+    """Raise error 1235 if a column loses ENCRYPTED along with another change, as in a migration that does not know the word."""
+    same = attrgetter("name", "sql_type", "nullable", "default_text", "comment")
+    if old.is_encrypted and not new.secret and same(old) != same(new):
+        raise unsupported(
+            f"changing {old.name} and decrypting it at once: repeat ENCRYPTED, or remove it first without any other change"
+        )
+
+
+def must_hide_from_triggers(old: Table, new: Table) -> None:
+    """Raise error 1235 if a column that a trigger names becomes HASHED or ENCRYPTED, because the trigger would then fail."""
+    plain = {column.number for column in old.columns if not column.secret}
+    if secret := {column.name.lower(): column for column in new.columns if column.secret and column.number in plain}:
+        for trigger in [each for each in new.triggers if not each.mariadb_only]:
+            for _, name, _ in body_of(trigger).given:
+                if (column := secret.get(name.lower())) is not None:
+                    raise unsupported(
+                        f"the {column.secret} column {column.name} in the trigger {trigger.name}; change that first"
+                    )
 
 
 def must_decrypt_for_rename(old: Table, new: Table, context: DdlContext) -> None:

@@ -428,6 +428,11 @@ class ColumnSecrets:
         def show(value: Any, is_text: int, database: str, table: str, name: str) -> Stored:
             return value if value is None or may_decrypt(database, table, name) else masked(MASK if is_text else None)
 
+        def no_mask(value: Stored, database: str, table: str, name: str) -> Stored:
+            if value is None and not may_decrypt(database, table, name):
+                raise error("NULL_MASK_GIVEN", name)
+            return value
+
         def grant(value: Stored, authority: str, database: str, table: str, name: str) -> Stored:
             if not may_decrypt(database, table, name):
                 granted_privileges = acl().definer_privileges(authority) if "@" in authority else NO_PRIVILEGES
@@ -441,7 +446,7 @@ class ColumnSecrets:
             ("encrypt_", self.encrypt, False), ("encrypt_again_", self.encrypt_again, False),
             ("encrypt_moved_", self.encrypt_moved, False),
             ("encrypt_same_", self.encrypt_same, True), ("find_", self.find, True),
-            ("refer_", self.refer, True),
+            ("refer_", self.refer, True), ("no_mask_", no_mask, False),
             ("decrypt_", self.decrypt, False), ("reveal_", reveal, False),
             ("shown_", show, False), ("granted_", grant, False), ("may_decrypt_", may_decrypt, False),
         )  # fmt: skip

@@ -221,7 +221,7 @@ def test_becomes_encrypted_and_plain_again(db: Database) -> None:
     db.execute("CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, s VARCHAR(20), n DECIMAL(5,2) ENCRYPTED)")
     db.execute("INSERT INTO t VALUES (1, 'x', 1.5), (2, NULL, NULL)")
     for change in ("MODIFY s TEXT ENCRYPTED", "MODIFY n DECIMAL(9,4) ENCRYPTED DETERMINISTIC", "MODIFY id VARCHAR(9)",
-                   "ADD COLUMN d INT NOT NULL ENCRYPTED DEFAULT 7", "MODIFY s VARCHAR(30)", "MODIFY n DECIMAL(5,2)"):  # fmt: skip
+                   "ADD COLUMN d INT NOT NULL ENCRYPTED DEFAULT 7", "MODIFY s TEXT", "MODIFY n DECIMAL(9,4)"):  # fmt: skip
         db.execute(f"ALTER TABLE t {change}")
         rows = [(str(row["id"]), row["s"], None if row["n"] is None else float(row["n"])) for row in db.query("SELECT * FROM t")]
         assert sorted(rows) == [("1", "x", 1.5), ("2", None, None)], change

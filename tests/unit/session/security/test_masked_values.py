@@ -160,6 +160,35 @@ def test_a_function_passes_on_that_its_result_is_encrypted(story: Story) -> None
     """)
 
 
+def test_a_null_mask_is_not_written_back(story: Story) -> None:
+    story.tell("""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE c (id INT PRIMARY KEY, name TEXT, pay DECIMAL(9,2) ENCRYPTED, note TEXT ENCRYPTED)
+        INSERT INTO c VALUES (1, 'x', 50, 'n'), (2, 'y', 60, 'n'), (3, 'z', 70, 'n')
+        ann: UPDATE c SET name = 'w', pay = NULL WHERE id = 1 => 1366
+        ann: UPDATE IGNORE c SET pay = IF(id = 3, NULL, 1) => 1366
+        ann: INSERT INTO c VALUES (1, 'w', NULL, 'n') ON DUPLICATE KEY UPDATE pay = VALUES(pay) => 1366
+        ann: INSERT INTO c VALUES (4, 'w', NULL, 'n') ON DUPLICATE KEY UPDATE pay = VALUES(pay)
+        ann: UPDATE c SET pay = 51, note = NULL WHERE id = 1
+        ann: UPDATE c SET pay = DEFAULT WHERE id = 2
+        UPDATE c SET pay = NULL WHERE id = 3
+        SELECT name, CAST(pay AS SIGNED) FROM c ORDER BY id => [('x', 51), ('y', None), ('z', None), ('w', None)]
+    """)
+
+
+def test_a_migration_neither_decrypts_by_omission_nor_breaks_a_trigger(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE c (id INT PRIMARY KEY, pin VARCHAR(4) ENCRYPTED, name TEXT)
+        CREATE TRIGGER named BEFORE UPDATE ON c FOR EACH ROW SET NEW.Name = 'x'
+        ALTER TABLE c MODIFY pin VARCHAR(8) => 1235
+        ALTER TABLE c MODIFY pin VARCHAR(4) NOT NULL => 1235
+        ALTER TABLE c CHANGE pin code VARCHAR(4) => 1235
+        ALTER TABLE c MODIFY name TEXT ENCRYPTED => 1235
+        ALTER TABLE c MODIFY pin VARCHAR(8) ENCRYPTED
+        ALTER TABLE c MODIFY pin VARCHAR(8)
+    """)
+
+
 def test_a_check_quotes_no_hidden_value(story: Story) -> None:
     story.tell("""
         REVOKE DECRYPT ON d.* FROM ann

@@ -428,6 +428,28 @@ def test_the_versions_of_a_row_that_is_hidden_now_are_hidden(story: Story, key: 
     assert "row12." not in str(events) and "row13." not in str(events)
 
 
+@pytest.mark.parametrize("key", KEYS)
+def test_a_row_that_returns_brings_back_its_allowed_versions(story: Story, key: str) -> None:
+    story.tell(f"""
+        CREATE TABLE t (id INT NOT NULL, body VARCHAR(9) NOT NULL, tenant INT NOT NULL DEFAULT 1, {key})
+        CREATE POLICY own ON t USING (tenant = 1)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        INSERT INTO t (id, body) VALUES (1, 'a'), (2, 'b'), (3, 'c')
+        ann: SET @t = NOW(6)
+        UPDATE t SET tenant = 2
+        ann: SELECT id FROM t FOR SYSTEM_TIME AS OF @t => []
+        UPDATE t SET tenant = 1
+        UPDATE t SET tenant = 2 WHERE id = 3
+        ann: SELECT id FROM t FOR SYSTEM_TIME AS OF @t ORDER BY id => [(1,), (2,)]
+        ann: SELECT DISTINCT tenant FROM t FOR SYSTEM_TIME ALL => [(1,)]
+        UPDATE t SET tenant = 2 WHERE id = 1
+    """)
+    story.tell(f"""
+        FLASHBACK TRANSACTION '{story.rows("root", "SELECT @@last_commit")[0][0]}'
+        ann: SELECT id FROM t FOR SYSTEM_TIME AS OF @t ORDER BY id => [(1,), (2,)]
+    """)
+
+
 def test_a_policy_on_history_reads_the_latest_rows(story: Story) -> None:
     story.tell("""
         CREATE TABLE member (team INT PRIMARY KEY)

@@ -8,7 +8,8 @@ from functools import partial
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.errors import unsupported
-from fauna.ir.expressions import BoundQuery, BoundSelect, OutputColumn, Typed
+from fauna.ir.expressions import BoundQuery, BoundSelect, Op, OutputColumn, Typed
+from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import walk
@@ -16,6 +17,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.secrets.flow import Flow, Secret, Tracer, secret_of
 from fauna.sql.bind.secrets.orders import deciding_orders
 from fauna.sql.routines.secrets import encrypted_columns_read
+from fauna.sqltypes import CHARS
 
 
 def check_result(context: BindContext, query: BoundQuery) -> None:
@@ -51,6 +53,15 @@ def check_written(context: BindContext, values: BoundQuery, table: Table, target
                 _require(context, [origin])
             elif not origin.refusal:
                 context.needed.hashes.copies[_decrypt(secret_of(table, target)), _decrypt(origin)] = None
+
+
+def without_mask(table: Table, column: Column, written: ast.Expr, value: Typed) -> Typed:
+    """Return the new value of an assignment, which fails if a client writes back the NULL that it was shown as a mask."""
+    has_null_mask = column.is_encrypted and column.sql_type.kind not in CHARS
+    if not has_null_mask or isinstance(written, ast.DefaultValue):
+        return value
+    check = CallbackFunction("no_mask_", (table.schema, table.name, column.name))
+    return Op(value.type, value.nullable, "NO MASK", (value,), check)
 
 
 def reveal_encrypted(context: BindContext, query: BoundQuery) -> list[bool]:

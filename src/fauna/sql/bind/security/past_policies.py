@@ -1,7 +1,7 @@
 """Row policies on row versions.
 
-A version is visible if today's policies allow it and its row has not been *withdrawn* since.  A row is withdrawn when a version
-that the policies allow is followed by one that they do not, or when it is deleted before the table first had policies.  A row is
+A version is visible if today's policies allow it and its row has not been *withdrawn* since.  A row is withdrawn when its last
+allowed version is followed by one that is not allowed, or when it is deleted before the table first had policies.  A row is
 followed by its primary key and by its hidden row id, because an UPDATE may change the one and REPLACE the other.  A cluster's
 row ids do not last, so there a row is also followed by the part of its key that no policy reads, as `id` of `(tenant, id)`.
 
@@ -100,6 +100,7 @@ def _leaves(context: BindContext, fate: Fate, version: Version, key: Sequence[st
     last = _SameRow(context, fate, version, key)
     following = _SameRow(context, fate, version, key)
     leaves = following.exists(*following.is_valid_at(last.end), following.is_hidden(bind_in))
+    leaves = all_of([leaves, not_(_returns(context, fate, version, key, last.end, bind_in))])
     if secured_us:
         is_early = compare(context, "<=", last.end, Const(BIGINT_TYPE, False, secured_us))
         leaves = any_of([leaves, all_of([is_early, _is_gone(context, fate, version, key, last.end)])])
@@ -110,7 +111,14 @@ def _moves(context: BindContext, fate: Fate, version: Version, key: Sequence[str
     """Return the test for a commit that removes the version's key, and writes a hidden row with the `rest` of that key."""
     last, following = _SameRow(context, fate, version, key), _SameRow(context, fate, version, rest)
     appears = following.exists(compare(context, "=", following.start, _outer(last.end)), following.is_hidden(bind_in))
-    return last.exists(*last.ends_after(version.time), _is_gone(context, fate, version, key, last.end), appears)
+    stays_away = not_(_returns(context, fate, version, key, last.end, bind_in))
+    return last.exists(*last.ends_after(version.time), _is_gone(context, fate, version, key, last.end), appears, stays_away)
+
+
+def _returns(context: BindContext, fate: Fate, version: Version, key: Sequence[str], time: Typed, bind_in: BindIn) -> Typed:
+    """Return the test for an allowed version of the row after a time, as when a move to another tenant was undone."""
+    later = _SameRow(context, fate, version, key)
+    return later.exists(compare(context, ">", later.start, _outer(time)), later.is_allowed(bind_in))
 
 
 def _is_gone(context: BindContext, fate: Fate, version: Version, key: Sequence[str], time: Typed) -> Typed:

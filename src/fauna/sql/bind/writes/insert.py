@@ -65,7 +65,7 @@ from fauna.sql.bind.expressions.volatile import AssignedValues, any_volatile
 from fauna.sql.bind.queries.access import access_rules
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.scope import Scope, ScopeSource
-from fauna.sql.bind.secrets.masks import check_written
+from fauna.sql.bind.secrets.masks import check_written, without_mask
 from fauna.sql.bind.security.hashed import as_hash, carried, kept
 from fauna.sql.bind.security.new_rows import (
     Given,
@@ -548,6 +548,7 @@ class InsertBinder:
             value = self.target.of_row(value, "a0", seen)
             if isinstance(value, Slot) and not (column.is_hashed or self.context.again.constants_by_row):
                 value = replace(value, conditional=True)  # it may warn only for a row that has a duplicate
+            value = without_mask(table, column, assignment.value, value)
             sets.append((column, value))
             self._check_updated(column, value)
             name = self.target.name_of(column)

@@ -47,7 +47,7 @@ from fauna.sql.bind.queries.rownum import with_rownum_as_limit
 from fauna.sql.bind.queries.search_conditions import conditions_of_write
 from fauna.sql.bind.queries.sorted_first import sorted_first
 from fauna.sql.bind.scope import Scope
-from fauna.sql.bind.secrets.masks import check_conditions, check_written
+from fauna.sql.bind.secrets.masks import check_conditions, check_written, without_mask
 from fauna.sql.bind.security.barrier import fenced, is_leakproof, is_leakproof_over
 from fauna.sql.bind.security.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.security.hashed import as_hash
@@ -224,6 +224,7 @@ def _assignments(
             value = _default(context, target.source, column, seen, ignore=statement.ignore)
         else:
             value = assigned(context, binder.scalar(assignment.value), table, as_given(table, column, "UPDATE"))
+            value = without_mask(table, column, assignment.value, value)
         if in_order:
             value = views.substituted(value, {(alias, each.physical): new for each, new in seen})
         earlier.append((column, value))
