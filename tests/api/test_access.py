@@ -48,7 +48,7 @@ def test_without_a_login_there_is_no_data_and_no_browser_login_box(root: Client)
 
 def test_the_cookie_needs_the_csrf_token_and_the_same_origin(root: Client) -> None:
     cookie = root.anonymous().ask("POST", "/api/login", {"user": "root", "password": PASSWORD}).headers["Set-Cookie"]
-    assert cookie.split("; ")[1:] == ["HttpOnly", "SameSite=Strict", "Secure"]
+    assert cookie.split("; ")[1:] == ["HttpOnly", "SameSite=strict", "Secure"]
     assert root.ok("GET", "/api/me")["csrf"] == root.headers["X-CSRF-Token"]
     for refused in (
         root.having(X_CSRF_Token=""), root.having(X_CSRF_Token=root.logged_in().headers["X-CSRF-Token"]),

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
+import base64
 import gzip
+import hashlib
+import re
 import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
-from fauna.web.messages import HttpError, Request, Response
-from fauna.web.static_files import StaticFiles
-from tests.api.client import Console
+from fauna.web.static_files import DIRECTORY
+from tests.api.client import Client, Console
 from tests.harness import Server, faunadb
 
 
@@ -58,35 +57,25 @@ def test_a_directory_in_use_and_a_wrong_password_end_with_one_line(server: Serve
         assert (done.returncode, done.stdout, done.stderr.count("\n")) == (1, "", 1) and advice in done.stderr
 
 
-def test_static_files_have_a_strict_policy_and_are_cacheable(tmp_path: Path) -> None:
-    (tmp_path / "console" / "assets").mkdir(parents=True)
-    (tmp_path / "outside.txt").write_text("secret")
-    for name, text in {
-        "index.html": "<meta content=__CSP_NONCE__>",
-        "verify.html": "<script>1</script>",
-        "assets/a-1.js": "1",
-    }.items():
-        (tmp_path / "console" / name).write_text(text)
-    files = StaticFiles(tmp_path / "console")
-
-    def get(path: str, **headers: str) -> tuple[Response, dict[str, str]]:
-        named = {name.replace("_", "-"): value for name, value in headers.items()}
-        response = asyncio.run(files.answer(Request("GET", path, {}, named, b"", "localhost")))
-        return response, dict(response.headers)
-
-    page, headers = get("/")
-    policy = headers["Content-Security-Policy"]
+def test_static_files_have_a_strict_policy_and_are_cacheable(server: Server) -> None:
+    client = Client(faunadb.http_port(server))
+    page = client.ask("GET", "/")
+    policy = page.headers["Content-Security-Policy"]
     assert "default-src 'none'" in policy and "script-src 'self';" in policy and "unsafe" not in policy
-    assert f"'nonce-{page.body[14:-1].decode()}'" in policy and get("/")[0].body != page.body
-    assert "script-src 'sha256-a4ayc/80/OGda4BO/1o/V0etpOqiLx1JwB5S3beHW0s='" in get("/verify.html")[1]["Content-Security-Policy"]
-    script, headers = get("/assets/a-1.js", accept_encoding="br, gzip")
-    assert (gzip.decompress(script.body), headers["Content-Encoding"]) == (b"1", "gzip") and "immutable" in headers[
-        "Cache-Control"
-    ]
-    assert get("/assets/a-1.js", if_none_match=headers["ETag"])[0].status == 304
-    for path in ("/../outside.txt", "/assets/", "/missing.js"):
-        with pytest.raises(HttpError, match="404"):
-            get(path)
+    [nonce] = re.findall("'nonce-(.+?)'", policy)
+    assert nonce.encode() in page.body and nonce.encode() not in client.ask("GET", "/").body
+    assert page.headers["Cache-Control"] == "no-store"
+    checker = client.ask("GET", "/verify.html")
+    digest = hashlib.sha256(re.findall(rb"(?s)<script.*?>(.*?)</script>", checker.body)[0]).digest()
+    assert f"script-src 'sha256-{base64.b64encode(digest).decode()}'" in checker.headers["Content-Security-Policy"]
+    [file] = DIRECTORY.glob("assets/console-*.js")
+    script = client.having(Accept_Encoding="br, gzip").ask("GET", f"/assets/{file.name}")
+    assert gzip.decompress(script.body) == file.read_bytes()
+    assert "immutable" in script.headers["Cache-Control"] and script.headers["X-Content-Type-Options"] == "nosniff"
+    assert client.having(If_None_Match=script.headers["ETag"]).ask("GET", f"/assets/{file.name}").status == 304
+    for path in ("/../server.py", "/%2e%2e/server.py", "/assets/", "/missing.js", "/%00"):
+        assert client.ask("GET", path).refusal == (404, 1105)
+    assert client.ask("POST", "/").refusal == (405, 1105)
 
 
 def test_a_login_to_another_server_ends_with_its_account(server: Server) -> None:

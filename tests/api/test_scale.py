@@ -10,7 +10,7 @@ import pytest
 
 from tests.api.client import Client
 from tests.api.statement_cases import DIGITS
-from tests.harness import faunadb
+from tests.harness import Server, faunadb
 from tests.harness.monitoring import scrape
 
 
@@ -76,6 +76,13 @@ def test_the_statements_of_the_api_count_in_the_metrics(root: Client) -> None:
     before = scrape(root.port)[selects]  # `scrape` also runs promtool
     root.query("SELECT ?", 1)
     assert scrape(root.port)[selects] == before + 1
+
+
+def test_client_commands_do_not_load_the_http_server(server: Server) -> None:
+    uri = f"mysql://root:{server.password}@127.0.0.1:{server.port}"
+    command = [sys.executable, "-X", "importtime", "-m", "fauna", "sql", "--uri", uri, "-e", "DO 1"]
+    imports = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), check=True).stderr
+    assert "pymysql" in imports and not any(name in imports for name in ("starlette", "uvicorn", "httptools"))
 
 
 def test_an_idle_server_has_not_loaded_the_api() -> None:

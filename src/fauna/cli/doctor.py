@@ -40,7 +40,8 @@ CLOCK_BEHIND_S_MAX: Final = 10
 SYNCS: Final = 20
 DESCRIPTORS_OF_A_SNAPSHOT: Final = 2  # per shard, for a transaction that has read from it
 DESCRIPTORS_SPARE: Final = 200  # data files, WAL files and non-client sockets
-PACKAGES: Final = {"apsw": "apsw-sqlite3mc", "cryptography": "cryptography", "h11": "h11", "uvloop": "uvloop",
+PACKAGES: Final = {"apsw": "apsw-sqlite3mc", "cryptography": "cryptography", "uvicorn": "uvicorn", "uvloop": "uvloop",
+                   "httptools": "httptools", "starlette": "starlette",
                    "pymysql": "PyMySQL", "prompt_toolkit": "prompt_toolkit"}  # fmt: skip
 KEY_FINDINGS: Final = {
     "duplicates": (

@@ -131,7 +131,7 @@ def run(args: argparse.Namespace) -> int:
     background.exit_on_sigterm()
     from fauna.cluster.data_node import DataNode, NodeOptions
     from fauna.cluster.enrollment import Placement
-    from fauna.cluster.monitoring import AgentMonitor, MonitoringPort
+    from fauna.cluster.monitoring import AgentMonitor
     from fauna.cluster.tls import server_context
     from fauna.coordinator.addresses import reach_coordinator
 
@@ -163,7 +163,9 @@ def run(args: argparse.Namespace) -> int:
     try:
         node = DataNode(options, coordinator)
         if args.http_port is not None:
-            MonitoringPort(AgentMonitor(node.agent), args.host, args.http_port, args.certificates)
+            from fauna.web.monitoring_port import serve_monitor
+
+            serve_monitor(AgentMonitor(node.agent), args.host, args.http_port, args.certificates)
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda *_: node.agent.stop())
         node.run()

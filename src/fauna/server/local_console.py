@@ -10,11 +10,12 @@ import signal
 import sys
 import threading
 from collections.abc import Callable
-from dataclasses import replace
 from typing import Final
 from urllib.parse import urlsplit
 
 import uvloop
+from starlette.datastructures import Headers
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from fauna import background
 from fauna.access.server_keys import new_rsa_key
@@ -33,12 +34,12 @@ from fauna.web.api.deployment import Deployment
 from fauna.web.api.local import LocalDeployment
 from fauna.web.api.logins import OneTimeToken
 from fauna.web.api.remote import RemoteDeployment
-from fauna.web.change_stream import Channel
+from fauna.web.application import application
 from fauna.web.console_routes import ConsoleRoutes
+from fauna.web.listener import Listener
 from fauna.web.login import Logins
-from fauna.web.messages import HttpError, Request, Response
+from fauna.web.messages import HttpError, error_response
 from fauna.web.series import Series
-from fauna.web.server import Listener
 from fauna.wire.auth import Authenticator
 
 HOST: Final = "127.0.0.1"
@@ -109,7 +110,7 @@ async def _serve(deployment: Deployment, settings: Settings, port: Port, ready: 
         print_link()
 
     api = Api(deployment, settings, port.number, token, renew)
-    listener = Listener(replace(settings, host=HOST), None, _LoopbackRoutes(lambda: api))
+    listener = Listener(settings, lambda: None, _only_local(application([], ConsoleRoutes(lambda: api))))
     await listener.start(port)
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stopping.set)
@@ -133,20 +134,18 @@ def _read_keys(entered: Callable[[], object]) -> None:
                 entered()
 
 
-class _LoopbackRoutes(ConsoleRoutes):
-    """The console's routes behind a check of the Host header, which defeats DNS rebinding."""
+def _only_local(app: ASGIApp) -> ASGIApp:
+    """Put an application behind a check of the Host header, which defeats DNS rebinding."""
+    refusal = error_response(HttpError(403, error("UNKNOWN_ERROR", f"this console answers only at {HOST} and localhost")))
 
-    async def answer(self, request: Request, channel: Channel) -> Response | None:
-        _must_be_local(request)
-        return await super().answer(request, channel)
+    async def checked(scope: Scope, receive: Receive, send: Send) -> None:
+        await (app if _is_local(Headers(scope=scope).get("host", "")) else refusal)(scope, receive, send)
 
-    async def admit(self, request: Request) -> bool:
-        _must_be_local(request)
-        return await super().admit(request)
+    return checked
 
 
-def _must_be_local(request: Request) -> None:
-    with contextlib.suppress(ValueError):
-        if urlsplit(f"//{request.headers.get('host', '')}").hostname in _NAMES:
-            return
-    raise HttpError(403, error("UNKNOWN_ERROR", f"this console answers only at {HOST} and localhost"))
+def _is_local(host: str) -> bool:
+    try:
+        return urlsplit(f"//{host}").hostname in _NAMES
+    except ValueError:
+        return False

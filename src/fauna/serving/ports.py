@@ -90,6 +90,13 @@ class Ports:
             self.https.close()
 
 
+def host_of(transport: asyncio.BaseTransport) -> str:
+    """Return the client's host: 'localhost' for a loopback address, otherwise the numeric address."""
+    peer = transport.get_extra_info("peername")
+    host = str(peer[0]) if isinstance(peer, tuple) and peer else "localhost"
+    return "localhost" if host in ("127.0.0.1", "::1", "::ffff:127.0.0.1") else host
+
+
 def advertised_address(host: str, port: int, peers: Iterable[tuple[str, int]]) -> str:
     """Return the host:port at which others reach a listener. For a wildcard, that is the local address of a route to a peer."""
     if host in ("", "0.0.0.0", "::"):

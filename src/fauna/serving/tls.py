@@ -28,6 +28,11 @@ def _shown(name: Any) -> str:
     return "".join([f"/{_SHORT.get(key, key)}={value}" for part in name for key, value in part])
 
 
+def certificate_names(found: Any) -> tuple[str, str] | None:
+    """Return the subject and issuer in a result of `getpeercert`, which is empty unless a certificate was verified."""
+    return (_shown(found["subject"]), _shown(found["issuer"])) if found else None
+
+
 class TlsLayer:
     """The server side of one TLS connection, over memory.
 
@@ -90,8 +95,7 @@ class TlsLayer:
 
     def certificate(self) -> tuple[str, str] | None:
         """Return the subject and issuer of the client's certificate, if it presented one that was verified."""
-        found = self._object.getpeercert()
-        return (_shown(found["subject"]), _shown(found["issuer"])) if found else None
+        return certificate_names(self._object.getpeercert())
 
     def version(self) -> str:
         """Return the protocol version, such as `TLSv1.3`."""

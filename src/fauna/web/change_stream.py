@@ -13,12 +13,12 @@ import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from fauna.catalog.table_arguments import name_parts
 from fauna.errors import SqlError, error, unsupported
 from fauna.web.changes import ChangeEvent, ChangeReader, ChangeSource
-from fauna.web.messages import HttpError, Request, Response, bad_request, error_object
+from fauna.web.messages import HttpError, Request, bad_request, error_object
 
 HEARTBEAT_S: Final = 15.0
 EVENTS_MAX: Final = 100  # in one batch
@@ -29,27 +29,6 @@ RETRY_MS: Final = 2000  # how long a browser waits before it connects again
 END_NOTICED_S: Final = 0.25
 
 _LINE_END: Final = re.compile(r"\r\n|\r|\n")
-
-
-class Channel(Protocol):
-    """The output channel of a streamed response."""
-
-    @property
-    def ending(self) -> asyncio.Event:
-        """Return the event that is set when the client disconnects or the server shuts down; the response must end then."""
-        ...
-
-    def watch(self) -> None:
-        """Start watching for a disconnect, although nothing has been sent yet."""
-        ...
-
-    async def begin(self, response: Response, *, last: bool = True) -> None:
-        """Send the response head. `last` means that the body is endless, so no other response can follow it."""
-        ...
-
-    async def send(self, data: bytes) -> None:
-        """Send a piece of the body and wait until it is on its way. Raise ClientGone if it cannot be sent."""
-        ...
 
 
 class ChangeStreams:
@@ -64,7 +43,7 @@ class ChangeStreams:
         self._threads = ThreadPoolExecutor(streams_max, "fauna-changes")
         self.open = 0
 
-    async def serve(self, request: Request, channel: Channel, user: str, must_read: Callable[[Sequence[str]], None]) -> None:
+    async def serve(self, request: Request, user: str, must_read: Callable[[Sequence[str]], None]) -> None:
         """Stream changes until the client disconnects or the server stops. Raise HttpError or SqlError if the stream cannot
         start.
 
@@ -80,28 +59,28 @@ class ChangeStreams:
         feed = _Feed(partial(source.open, position, tables), partial(must_read, tables), self._heartbeat_s)
         self.open += 1
         try:
-            await self._run(feed, channel)
+            await self._run(feed, request)
         finally:
             feed.end()  # first, to free its thread for the close
             # Not awaited, because this task may be cancelled. The stream's slot is released once the reader is closed.
             closed = asyncio.get_running_loop().run_in_executor(self._threads, feed.close)
             closed.add_done_callback(self._closed)
 
-    async def _run(self, feed: _Feed, channel: Channel) -> None:
+    async def _run(self, feed: _Feed, request: Request) -> None:
         loop = asyncio.get_running_loop()
         piece = await loop.run_in_executor(self._threads, feed.open)
-        await channel.begin(Response(200, content_type="text/event-stream"))
-        await channel.send(piece)
-        ended: asyncio.Future[Any] = asyncio.ensure_future(channel.ending.wait())
+        await request.begin("text/event-stream")
+        await request.write(piece)
+        ended: asyncio.Future[Any] = asyncio.ensure_future(request.ending.wait())
         try:
             while not ended.done():
                 coming = loop.run_in_executor(self._threads, feed.next)
                 coming.add_done_callback(_seen)
                 await asyncio.wait((coming, ended), return_when=asyncio.FIRST_COMPLETED)
                 if coming.done():
-                    await channel.send(coming.result())
+                    await request.write(coming.result())
         except SqlError as problem:
-            await channel.send(event_of("end", json.dumps(error_object(problem), ensure_ascii=False)))
+            await request.write(event_of("end", json.dumps(error_object(problem), ensure_ascii=False)))
         finally:
             ended.cancel()
 

@@ -1,14 +1,18 @@
-"""HTTP requests and responses as values, and errors as responses."""
+"""HTTP requests and responses, and errors as responses."""
 
 from __future__ import annotations
 
+import asyncio
 import json
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
-from typing import Final
-from urllib.parse import parse_qs, urlsplit
+from typing import Final, Protocol
+from urllib.parse import parse_qs
+
+from starlette import requests
+from starlette.responses import Response
+from starlette.types import Message, Receive, Scope, Send
 
 from fauna.errors import FaunaError, SqlError, error
+from fauna.serving.tls import certificate_names
 from fauna.session.client_info import Certificate
 
 PARAMETERS_MAX: Final = 100
@@ -20,33 +24,66 @@ _STATUSES: Final = {
 }  # fmt: skip
 
 
-@dataclass(frozen=True, slots=True)
-class Request:
-    """A complete HTTP request.
+class Client(Protocol):
+    """The connection of a request (`connection.Connection`)."""
 
-    path        as sent, without the query string, such as '/changes'
+    ending: asyncio.Event
+    peer_host: str
+    transport: asyncio.Transport
+
+    @property
+    def is_gone(self) -> bool: ...
+    def before_streaming(self, size: int) -> None: ...
+    def abort(self) -> None: ...
+
+
+class Request(requests.Request):
+    """An HTTP request, and the output of a response that is streamed. The constructor raises HttpError for an invalid URL.
+
+    content     the whole body
     parameters  the query parameters, each with its values in order
-    headers     names in lower case; the values of a repeated header are joined with ', '
     peer_host   'localhost' for a loopback address, otherwise the numeric address
-    tls_certificate   the client's verified certificate
+    ending      set when the client disconnects or the server shuts down; a stream must end then
     """
 
-    method: str
-    path: str
-    parameters: Mapping[str, list[str]]
-    headers: Mapping[str, str]
-    body: bytes
-    peer_host: str
-    tls_cipher: str = ""
-    tls_certificate: Certificate | None = None
+    def __init__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        super().__init__(scope, receive, send)
+        self.connection: Client = scope["state"]["client"]
+        self.peer_host: str = self.connection.peer_host
+        self.ending: asyncio.Event = self.connection.ending
+        self.content = b""
+        self._output, self._streaming = send, False
+        try:
+            query = scope["query_string"].decode("ascii")
+            self.parameters = parse_qs(query, keep_blank_values=True, max_num_fields=PARAMETERS_MAX, errors="strict")
+        except ValueError:  # includes UnicodeDecodeError
+            raise bad_request("the request URL is invalid") from None
 
+    @property
+    def tls_cipher(self) -> str:
+        return str(self.connection.transport.get_extra_info("cipher", [""])[0])
 
-@dataclass(frozen=True, slots=True)
-class Response:
-    status: int
-    body: bytes = b""
-    content_type: str = "application/json"
-    headers: tuple[tuple[str, str], ...] = ()
+    @property
+    def tls_certificate(self) -> Certificate | None:
+        """Return the client's verified certificate."""
+        names = certificate_names(self.connection.transport.get_extra_info("peercert"))
+        return Certificate(*names) if names is not None else None
+
+    async def begin(self, content_type: str) -> None:
+        """Send the head of a streamed response."""
+        self._streaming = True
+        headers = [(b"content-type", content_type.encode()), (b"cache-control", b"no-store")]
+        await self._stream({"type": "http.response.start", "status": 200, "headers": headers})
+
+    async def write(self, data: bytes, *, last: bool = False) -> None:
+        """Send a piece of the body, once the client has made room for it. Raise ClientDisconnect if it has gone."""
+        await self._stream({"type": "http.response.body", "body": data, "more_body": not last})
+
+    async def _stream(self, message: Message) -> None:
+        if self.connection.is_gone or not self._streaming:
+            raise requests.ClientDisconnect
+        self.connection.before_streaming(len(message.get("body", b"")))
+        await self._output(message)
 
 
 class HttpError(FaunaError):
@@ -75,8 +112,9 @@ def refuse_cross_site(request: Request) -> None:
         raise HttpError(403, error("UNKNOWN_ERROR", "cross-site requests are not allowed to run statements"))
 
 
-def json_response(status: int, value: object, *headers: tuple[str, str]) -> Response:
-    return Response(status, json.dumps(value, ensure_ascii=False).encode() + b"\n", headers=headers)
+def response(status: int, body: bytes, content_type: str = "application/json", *headers: tuple[str, str]) -> Response:
+    """Return a response that no cache may store."""
+    return Response(body, status, {"Cache-Control": "no-store", **dict(headers)}, content_type)
 
 
 def error_object(problem: SqlError) -> dict[str, dict[str, object]]:
@@ -87,18 +125,5 @@ def error_response(problem: HttpError | SqlError) -> Response:
     """Return {"error": {"errno": …, "sqlstate": …, "message": …}} with the matching status."""
     if isinstance(problem, SqlError):
         problem = HttpError(_STATUSES.get(problem.errno, 400), problem)
-    return json_response(problem.status, error_object(problem.problem), *problem.headers)
-
-
-def read_request(method: bytes, target: bytes, headers: Iterable[tuple[bytes, bytes]], body: bytes, peer_host: str) -> Request:
-    """Build a Request from the parser's output; raise HttpError 400 for an invalid target."""
-    try:
-        parts = urlsplit(target.decode("ascii"))
-        parameters = parse_qs(parts.query, keep_blank_values=True, max_num_fields=PARAMETERS_MAX, errors="strict")
-    except ValueError:  # includes UnicodeDecodeError
-        raise bad_request("the request URL is invalid") from None
-    together: dict[str, str] = {}
-    for raw_name, raw_value in headers:
-        name, value = raw_name.decode("latin-1").lower(), raw_value.decode("latin-1")
-        together[name] = f"{together[name]}, {value}" if name in together else value
-    return Request(method.decode("latin-1"), parts.path, parameters, together, body, peer_host)
+    body = json.dumps(error_object(problem.problem), ensure_ascii=False).encode() + b"\n"
+    return response(problem.status, body, "application/json", *problem.headers)

@@ -26,8 +26,7 @@ from fauna.serving.loop_driver import Workers
 from fauna.session.client_info import ClientInfo
 from fauna.session.statement import Params
 from fauna.sqltypes import OWN_FORMS, ResultColumn, SqlType, Stored
-from fauna.web.change_stream import Channel
-from fauna.web.messages import Request, Response, bad_request, error_object
+from fauna.web.messages import Request, bad_request, error_object
 from fauna.wire.backend import Prepared
 
 BATCH_ROWS: Final = 500
@@ -69,10 +68,10 @@ class Queries:
         self._connection_id = connection_id
         self._workers = workers
 
-    async def serve(self, user: str, request: Request, channel: Channel) -> None:
+    async def serve(self, user: str, request: Request) -> None:
         """Stream results until the last row or a disconnect. Raise HttpError or SqlError for a failure before the first row."""
-        query = await asyncio.to_thread(read_query, request) if len(request.body) > BATCH_CHARACTERS else read_query(request)
-        ended = channel.ending
+        query = await asyncio.to_thread(read_query, request) if len(request.content) > BATCH_CHARACTERS else read_query(request)
+        ended = request.ending
         client = ClientInfo(
             self._connection_id(), user, request.peer_host, None, local_infile=True, attributes={"_client_name": "https"},
             disconnect=partial(self._workers.post, ended.set), tls_version="TLS",
@@ -80,11 +79,10 @@ class Queries:
         )  # fmt: skip
         session = self._open_session(client)
         calls = AwaitedCalls(self._workers, session.interrupt, session.close)
-        channel.watch()
         going = asyncio.ensure_future(ended.wait())
         going.add_done_callback(lambda _: calls.leave())
         try:
-            await self._run(session, calls, query, channel)
+            await self._run(session, calls, query, request)
         except asyncio.CancelledError:
             if not ended.is_set():
                 raise
@@ -92,7 +90,7 @@ class Queries:
             going.cancel()
             calls.leave()
 
-    async def _run(self, session: Session, calls: AwaitedCalls, query: Query, channel: Channel) -> None:
+    async def _run(self, session: Session, calls: AwaitedCalls, query: Query, request: Request) -> None:
         if query.database is not None:
             await calls.value(partial(session.use, query.database), quick=True)
         result = await calls.result(await _execution(session, calls, query))
@@ -104,10 +102,10 @@ class Queries:
                 lines = _Lines(result)
                 data = await calls.value(lines.next)
                 if not begun:
-                    await channel.begin(Response(200, content_type="application/x-ndjson"), last=False)
+                    await request.begin("application/x-ndjson")
                     begun = True
                 while data:
-                    await channel.send(data)
+                    await request.write(data)
                     data = b"" if lines.ended else await calls.value(lines.next)
                 if result.then is None:
                     return
@@ -116,7 +114,7 @@ class Queries:
             session.timed(problem.errno)
             if not begun:
                 raise
-            await channel.send(json.dumps(error_object(problem), ensure_ascii=False).encode() + b"\n")
+            await request.write(json.dumps(error_object(problem), ensure_ascii=False).encode() + b"\n")
 
 
 async def _execution(session: Session, calls: AwaitedCalls, query: Query) -> Callable[..., Result | LocalInfile]:
@@ -214,7 +212,7 @@ def read_query(request: Request) -> Query:
     if request.parameters:
         raise bad_request(f"/query takes no URL parameters; {_FORM}")
     try:
-        asked = json.loads(request.body, parse_float=Decimal, parse_constant=_no_constant)
+        asked = json.loads(request.content, parse_float=Decimal, parse_constant=_no_constant)
     except ValueError, RecursionError:
         raise bad_request(_FORM) from None
     if not isinstance(asked, dict) or not isinstance(asked.get("sql"), str):

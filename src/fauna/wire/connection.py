@@ -18,6 +18,7 @@ from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
 from fauna.serving.inline_syncs import InlineSyncs
 from fauna.serving.offload import Offloads
+from fauna.serving.ports import host_of
 from fauna.serving.workers import Workers
 from fauna.serving.writer import SocketWriters
 from fauna.session.charset import UTF8MB4
@@ -36,13 +37,6 @@ from fauna.wire.traffic import bytes_of
 log = logging.getLogger("fauna")
 WRITE_BUFFER_HIGH: Final = 512 * 1024
 _QUIT_BYTES: Final = 5
-
-
-def host_of(transport: asyncio.BaseTransport) -> str:
-    """Return the client's host: 'localhost' for a loopback address, otherwise the numeric address."""
-    peer = transport.get_extra_info("peername")
-    host = str(peer[0]) if isinstance(peer, tuple) and peer else "localhost"
-    return "localhost" if host in ("127.0.0.1", "::1", "::ffff:127.0.0.1") else host
 
 
 class Server(Protocol):

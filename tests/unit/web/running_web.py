@@ -31,7 +31,7 @@ CLIENT_TIMEOUT_S = 20
 @dataclass
 class Answer:
     status: int
-    headers: dict[str, str]
+    headers: http.client.HTTPMessage
     body: bytes
 
     @property
@@ -148,7 +148,7 @@ class RunningWeb:
         try:
             connection.request(method, target, headers=basic(user) | headers)
             response = connection.getresponse()
-            return Answer(response.status, dict(response.getheaders()), response.read())
+            return Answer(response.status, response.headers, response.read())
         finally:
             connection.close()
 

@@ -179,7 +179,7 @@ def test_what_a_slow_client_does_not_take_is_not_fetched(start_web: StartWeb) ->
 
 def _stands_still(web: RunningWeb, source: ListSource) -> bool:
     """The connection waits for its client."""
-    return any(connection._writable is not None for connection in web.server._connections) and source.readers[0].fetched > 1
+    return any(each.flow and each.flow.write_paused for each in web.server.connections) and source.readers[0].fetched > 1
 
 
 def test_a_client_that_takes_nothing_is_dropped(start_web: StartWeb) -> None:
@@ -188,7 +188,7 @@ def test_a_client_that_takes_nothing_is_dropped(start_web: StartWeb) -> None:
     client = web.tls_socket(receive_buffer=4096)
     client.sendall(_request())
     web.until(lambda: len(source.readers) == 1 and source.open_readers == 0)
-    web.until(lambda: web.server.connection_count == 0 and web.server.streams.open == 0)
+    web.until(lambda: len(web.server.connections) == 0 and web.server.streams.open == 0)
 
 
 def test_shutdown_ends_streams_cleanly(start_web: StartWeb, source: ListSource) -> None:

@@ -176,11 +176,23 @@ def test_a_long_answer_is_streamed(server: Server) -> None:
         connection.close()
 
 
-def test_closing_the_connection_stops_the_statement(server: Server) -> None:
+def test_a_client_of_http_1_0_gets_no_chunks(server: Server) -> None:
     connection = connect(server)
-    connection.request(
-        "POST", "/query", json.dumps({"sql": "SELECT SLEEP(1000) /* closed */"}), basic((server.user, server.password))
-    )
+    connection._http_vsn, connection._http_vsn_str = 10, "HTTP/1.0"
+    connection.request("POST", "/query", '{"sql": "SELECT 7"}', basic((server.user, server.password)))
+    with connection.getresponse() as response:
+        assert not response.chunked and response.read().splitlines()[1] == b"[7]"
+
+
+def test_a_header_cannot_change_the_clients_host(server: Server) -> None:
+    assert post(server, {"sql": "SELECT USER()"}, **{"X-Forwarded-For": "192.0.2.1"})[1][1] == ["root@localhost"]
+
+
+@pytest.mark.parametrize("padding", [0, 100_000])
+def test_closing_the_connection_stops_the_statement(server: Server, padding: int) -> None:
+    connection = connect(server)
+    body = json.dumps({"sql": "SELECT SLEEP(1000) /* closed */"}) + padding * " "
+    connection.request("POST", "/query", body, basic((server.user, server.password)))
     running = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE '%SLEEP(1000) /* closed */%' AND INFO NOT LIKE '%LIKE%'"
     eventually(lambda: server.query(running) == ((1,),))
     assert connection.sock is not None

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from fauna.access.server_keys import CERTIFICATE_FILE
-from fauna.web.routes import App
+from fauna.web.routes import routes
 from tests.harness import Server, faunadb
 from tests.harness.faunadb import http_port
 from tests.unit.web.running_web import basic
@@ -55,8 +55,7 @@ def refused(server: Server, method: str, target: str, body: object = None) -> in
 
 
 def test_every_route_is_known_here() -> None:
-    app = App(None, None, queries=object())  # type: ignore[arg-type]
-    assert set(app._routes) == set(ROUTES)
+    assert {each.path for each in routes(None, None, None, object(), None)} == set(ROUTES)  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize("route", ROUTES)

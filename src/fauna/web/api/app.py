@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Callable
 from decimal import Decimal
+from functools import partial
 from typing import Any, Final, get_origin
 
 import msgspec
+from starlette.responses import Response
+from starlette.routing import Router
 
 from fauna.errors import SqlError, error
 from fauna.settings import Settings
@@ -18,17 +20,17 @@ from fauna.web.api.documents import Page
 from fauna.web.api.logins import Login, OneTimeToken, RateLimit, is_same
 from fauna.web.api.operations import OPERATIONS, authenticated, unauthorized
 from fauna.web.api.sessions import Sessions
-from fauna.web.change_stream import Channel
+from fauna.web.application import BODY_BYTES_MAX, route
 from fauna.web.login import read_credentials
-from fauna.web.messages import HttpError, Request, Response, bad_request, refuse_cross_site
+from fauna.web.messages import HttpError, Request, bad_request, refuse_cross_site, response
 
 _ON_LOOP_BYTES_MAX: Final = 256 * 1024
-_PATHS: Final = [(re.compile(re.escape(each.path).replace(r"\{id\}", "([^/]+)")), each) for each in OPERATIONS]
 
 
 class Api:
     """The API of one process.
 
+    router      the ASGI application
     port        makes the cookie's name unique, because browsers share cookies between the ports of a host
     link        the one-time token of `faunadb console`
     logged_out  called after a logout
@@ -41,19 +43,23 @@ class Api:
         sessions = Sessions(deployment, settings.http_connections_max)
         self._services = Services(deployment, settings, sessions, f"faunadb_{port}", link, logged_out)
         self._rate = RateLimit(settings.api_requests_per_s)
+        paths: dict[str, dict[str, Operation]] = {}
+        for each in OPERATIONS:
+            paths.setdefault(each.path, {})[each.method] = each
+        routes = [route(path, [*at], partial(self._answer, at), partial(self._body_limit, at)) for path, at in paths.items()]
+        self.router = Router(routes, redirect_slashes=False, default=_not_found)
 
-    async def answer(self, request: Request, channel: Channel) -> Response | None:
+    async def _answer(self, by_method: dict[str, Operation], request: Request) -> Response | None:
         """Run the request's operation; raise HttpError if it fails."""
-        operation, found_id = _operation(request)
+        operation = by_method[request.method]
         login = await self._login(request, operation)
         if login is None:
             self._rate.take(request.peer_host, "")
         else:
             self._rate.take(login.identity.account, login.identity.user)
-        is_long = len(request.body) > _ON_LOOP_BYTES_MAX
+        is_long = len(request.content) > _ON_LOOP_BYTES_MAX
         given = await asyncio.to_thread(_given, operation, request) if is_long else _given(operation, request)
-        call = Call(self._services, request, channel, login, found_id, given, operation.status)
-        channel.watch()
+        call = Call(self._services, request, login, request.path_params.get("id", ""), given, operation.status)
         try:
             document = await operation.handler(call)
         except SqlError as problem:
@@ -64,7 +70,13 @@ class Api:
             return None
         is_long = isinstance(document, Page) and sum(len(each.rows) for each in document.results) > 1000
         body = await asyncio.to_thread(encoded, document) if is_long else encoded(document)
-        return Response(call.status, body, headers=tuple(call.headers))
+        answer = response(call.status, body)
+        if call.cookie is not None:  # without a path, so that it applies to the API under whatever prefix a proxy serves it
+            answer.set_cookie(
+                self._services.cookie_name, call.cookie, max_age=None if call.cookie else 0, path=None,
+                secure=bool(request.tls_cipher), httponly=True, samesite="strict",
+            )  # fmt: skip
+        return answer
 
     def _must_be_valid(self, login: Login) -> None:
         try:
@@ -72,11 +84,10 @@ class Api:
         except SqlError as problem:
             raise unauthorized(problem) from None
 
-    async def admit(self, request: Request) -> bool:
-        """Return whether a long body may follow; raise HttpError as `answer` does."""
-        operation, _ = _operation(request)
+    async def _body_limit(self, by_method: dict[str, Operation], request: Request) -> int:
+        operation = by_method[request.method]
         await self._login(request, operation)
-        return operation.large
+        return self._services.settings.max_allowed_packet if operation.large else BODY_BYTES_MAX
 
     async def close(self) -> None:
         await self._services.sessions.close()
@@ -108,30 +119,20 @@ class Api:
 
     def _of_cookie(self, request: Request) -> Login | None:
         services = self._services
-        for part in re.split("[;,]", request.headers.get("cookie", "")):
-            name, _, value = part.strip().partition("=")
-            login = services.cookies.find(value) if name == services.cookie_name else None
-            # An account is granted to a host, so a cookie is not valid from another address.
-            if login is None or login.identity.host != request.peer_host:
-                continue
-            try:
-                services.deployment.check(login.identity)
-                return login
-            except SqlError:
-                services.cookies.end(login)
-        return None
+        login = services.cookies.find(request.cookies.get(services.cookie_name, ""))
+        # An account is granted to a host, so a cookie is not valid from another address.
+        if login is None or login.identity.host != request.peer_host:
+            return None
+        try:
+            services.deployment.check(login.identity)
+        except SqlError:
+            services.cookies.end(login)
+            return None
+        return login
 
 
-def _operation(request: Request) -> tuple[Operation, str]:
-    """Return the request's operation and the id in its path."""
-    fitting = [(each, found) for pattern, each in _PATHS if (found := pattern.fullmatch(request.path))]
-    for operation, found in fitting:
-        if operation.method == request.method:
-            return operation, found[1] if found.groups() else ""
-    if not fitting:
-        raise HttpError(404, error("UNKNOWN_ERROR", "no such endpoint; /api/openapi.json lists them"))
-    allowed = ", ".join(each.method for each, _ in fitting)
-    raise HttpError(405, error("UNKNOWN_ERROR", f"method not allowed; use {allowed}"), ("Allow", allowed))
+async def _not_found(*_: object) -> None:
+    raise HttpError(404, error("UNKNOWN_ERROR", "no such endpoint; /api/openapi.json lists them"))
 
 
 def _given(operation: Operation, request: Request) -> Any:
@@ -143,7 +144,7 @@ def _given(operation: Operation, request: Request) -> Any:
     if operation.body is None:
         return None
     try:
-        return msgspec.json.Decoder(operation.body, float_hook=Decimal).decode(request.body or b"{}")
+        return msgspec.json.Decoder(operation.body, float_hook=Decimal).decode(request.content or b"{}")
     except (ValueError, ArithmeticError, RecursionError, msgspec.DecodeError) as problem:
         raise bad_request(f"invalid request body: {problem}") from None
 

@@ -14,7 +14,6 @@ from fauna.settings import Settings
 from fauna.web.api.deployment import Cells, Deployment, Value
 from fauna.web.api.logins import Cookies, Login, OneTimeToken
 from fauna.web.api.sessions import Sessions
-from fauna.web.change_stream import Channel
 from fauna.web.messages import Request
 
 # HTTP statuses by MySQL error number; any other error is 400. Only a failed login is 401.
@@ -59,20 +58,20 @@ class Services:
 
 @dataclass(slots=True)
 class Call:
-    """One request. A handler may change `status` and add to `headers`.
+    """One request. A handler may change `status` and `cookie`.
 
-    id     the last variable part of the path
-    given  the decoded body or query string
+    id      the last variable part of the path
+    given   the decoded body or query string
+    cookie  the new value of the login's cookie; an empty one deletes it
     """
 
     services: Services
     request: Request
-    channel: Channel
     found_login: Login | None
     id: str
     given: Any
     status: int
-    headers: list[tuple[str, str]] = field(default_factory=list)
+    cookie: str | None = None
 
     @property
     def login(self) -> Login:
@@ -81,7 +80,7 @@ class Call:
 
     @property
     def ending(self) -> asyncio.Event:
-        return self.channel.ending
+        return self.request.ending
 
     async def confirm_login(self) -> None:
         """Raise SqlError if the login is no longer valid. This is due before using a session of an earlier request."""

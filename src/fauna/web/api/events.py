@@ -19,7 +19,7 @@ from fauna.web.api.deployment import Cells
 from fauna.web.api.documents import Failure, Problem, Sample, Topology
 from fauna.web.api.topology import topology
 from fauna.web.change_stream import RETRY_MS, event_of
-from fauna.web.messages import HttpError, Response
+from fauna.web.messages import HttpError
 
 TICK_S: Final = 0.5
 HEALTH_S: Final = 2.0
@@ -43,8 +43,8 @@ async def stream(call: Call) -> None:
     # Each source has its own task, so that a silent node delays neither the other events nor the end of the stream.
     sources = [asyncio.create_task(watcher.repeat(each)) for each in (watcher.metrics, watcher.commits, watcher.cluster)]
     try:
-        await call.channel.begin(Response(200, content_type="text/event-stream"))
-        await call.channel.send(f"retry: {RETRY_MS}\n".encode() + _event("hello", {"stream": stream_id}))
+        await call.request.begin("text/event-stream")
+        await call.request.write(f"retry: {RETRY_MS}\n".encode() + _event("hello", {"stream": stream_id}))
         await _send(call, watcher)
     finally:
         del services.streams[stream_id]
@@ -61,13 +61,13 @@ async def _send(call: Call, watcher: _Watcher) -> None:
             if login.ended:
                 raise error("ACCESS_DENIED", login.identity.user, login.identity.host, "NO")
         except SqlError as problem:
-            await call.channel.send(_event("end", Failure(Problem.of(problem))))
+            await call.request.write(_event("end", Failure(Problem.of(problem))))
             return
         unsent, watcher.unsent = watcher.unsent, {}
         if time.monotonic() > due_s:
             unsent["health"], due_s = call.services.deployment.health(), time.monotonic() + HEALTH_S
         if unsent:
-            await call.channel.send(b"".join(_event(*each) for each in unsent.items()))
+            await call.request.write(b"".join(_event(*each) for each in unsent.items()))
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(call.ending.wait(), TICK_S / 2)
 

@@ -70,8 +70,7 @@ async def log_in(call: Call) -> d.Me:
         identity = await authenticated(services.deployment.with_password(given.user, given.password, call.request))
     else:
         raise bad_request("give either user and password, or token")
-    login, value = services.cookies.begin(identity)
-    _set_cookie(call, value)
+    login, call.cookie = services.cookies.begin(identity)
     return _me(call, login)
 
 
@@ -81,15 +80,9 @@ async def log_out(call: Call) -> d.Empty:
     if login.cookie:
         services.cookies.end(login)
         services.sessions.end_all(lambda session: session.login is login)
-        _set_cookie(call, "; Max-Age=0")
+        call.cookie = ""
         services.logged_out()
     return d.Empty()
-
-
-def _set_cookie(call: Call, value: str) -> None:
-    """Set the cookie without a Path, so that it applies to the API under whatever prefix a proxy serves it."""
-    secure = "; Secure" if call.request.tls_cipher else ""
-    call.headers.append(("Set-Cookie", f"{call.services.cookie_name}={value}; HttpOnly; SameSite=Strict{secure}"))
 
 
 # ── statements, cursors and sessions ──

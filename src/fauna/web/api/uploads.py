@@ -27,7 +27,7 @@ async def import_file(call: Call) -> Imported:
     if call.request.headers.get("content-type", "").lower().startswith("multipart/"):
         raise bad_request("the body must be the file itself, not a multipart form")
     size_max = EXPANSION_MAX * call.services.settings.max_allowed_packet
-    work = partial(_import, call.request.body, call.given, size_max)
+    work = partial(_import, call.request.content, call.given, size_max)
     if call.given.session is None:
         async with call.services.sessions.temporary(call.login, call.request) as session:
             return await session.call(work, call.ending, interrupts=False)
