@@ -51,8 +51,9 @@ def test_every_text_has_a_chinese_translation_with_the_same_placeholders() -> No
 def test_the_checker_names_the_values_of_a_row_with_dropped_columns(sources: Path, tmp_path: Path) -> None:
     with database.connect(path=tmp_path / "data", database="d") as db:
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, x INT, n INT)")
-        for sql in ("ALTER TABLE t ADD y INT, ADD z INT", "ALTER TABLE t DROP y, DROP x", "INSERT INTO t VALUES (1, 2, 3)"):
+        for sql in ("ALTER TABLE t ADD y INT, ADD z INT", "ALTER TABLE t DROP y, DROP x, ALGORITHM=INSTANT"):
             db.execute(sql)
+        db.execute("INSERT INTO t VALUES (1, 2, 3)")
         position = db.query("SELECT position FROM fauna.changes WHERE op = 'c'").scalar()
         [documents] = db.query("CALL fauna.change_proof(%s)", (position,))
     bundle = tmp_path / "check.cjs"
