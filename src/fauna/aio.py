@@ -27,6 +27,7 @@ from typing import Any, Final
 from weakref import WeakSet
 
 from fauna import database
+from fauna.client.lease import Lease, PooledLink
 from fauna.client.memory import NAME, new_name
 from fauna.client.worker_thread import WorkerThread
 from fauna.link.exceptions import Error, InterfaceError, OperationalError
@@ -95,6 +96,7 @@ class Stream:
         return self
 
     async def __anext__(self) -> Row:
+        self._worker.refuse_if_ended()
         if not self._fetched:
             self._fetched = await self._worker.run(self._fetch)
             self._fetched.reverse()
@@ -110,7 +112,7 @@ class Stream:
     async def close(self) -> None:
         """Close the stream. The rest of a procedure still runs, and any error from it is raised."""
         self._fetched = []
-        if self._stream is not None:
+        if self._stream is not None and self._worker.is_running:
             await self._worker.run(self._stream.close)
 
     async def __aenter__(self) -> Stream:
@@ -295,7 +297,7 @@ class Pool:
         self._uri = uri
         self._options = {**options, "path": new_name()} if self._in_memory else options
         self._wait_s = wait_s
-        self._free: list[Database] = []
+        self._free: list[PooledLink] = []
         self._places = asyncio.Semaphore(size)
         self._anchor: Database | None = None  # keeps an in-memory database alive
         self._closed = False
@@ -304,7 +306,7 @@ class Pool:
     async def connection(self) -> AsyncIterator[Database]:
         """Check out a connection for the block; raise OperationalError if none becomes free in time.
 
-        Afterwards its session is reset, which rolls back a transaction left open.
+        Afterwards its session is reset, which rolls back a transaction left open, and any use of it is an InterfaceError.
         """
         if self._closed:
             raise InterfaceError(0, "the pool is closed")
@@ -315,35 +317,39 @@ class Pool:
             raise OperationalError(
                 1040, f"timed out after {self._wait_s:g} s waiting for a free connection in the pool"
             ) from None
+        worker = WorkerThread()  # the borrower's own, so that its cancellations and its `close` reach no later one
         try:
-            connection = self._free.pop() if self._free else await self._open()
+            pooled = self._free.pop() if self._free else await self._open(worker)
+            lease = Lease(pooled.link)
             try:
-                yield connection
+                yield Database(database.Database(lease), worker)
             finally:
-                await self._give_back(connection)
+                await self._give_back(pooled, lease, worker)
         finally:
+            worker.end()
             self._places.release()
 
-    async def _open(self) -> Database:
+    async def _open(self, worker: WorkerThread) -> PooledLink:
         if self._in_memory and self._anchor is None:
             self._anchor = await connect(self._uri, **self._options)
-        return await Connecting(partial(database.connect_for_pool, self._uri, **self._options))
+        return await worker.run(lambda: PooledLink(database.connect(self._uri, **self._options)._link))
 
-    async def _give_back(self, connection: Database) -> None:
+    async def _give_back(self, pooled: PooledLink, lease: Lease, worker: WorkerThread) -> None:
+        if not worker.is_running:  # the borrower has closed the connection
+            return
         try:
-            if connection.open:
-                await connection._worker.finish(connection._blocking._recycle)
+            await worker.finish(pooled.take_back, lease)
         finally:
-            if connection.open and not self._closed:
-                self._free.append(connection)
-            else:
-                await connection.close()
+            if self._closed:
+                await worker.finish(pooled.link.close)
+            elif pooled.link.open:
+                self._free.append(pooled)
 
     async def close(self) -> None:
         """Close the idle connections now, and the others when they are returned."""
         self._closed = True
         while self._free:
-            await self._free.pop().close()
+            await Database(database.Database(self._free.pop().link), WorkerThread()).close()
         anchor, self._anchor = self._anchor, None
         if anchor is not None:
             await anchor.close()

@@ -20,7 +20,7 @@ import random
 import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
@@ -94,21 +94,10 @@ def pool(uri: str | None = None, *, size: int = 10, wait_s: float = 30.0, **opti
     With path=":memory:" all connections share one database until the pool is closed.
     """
     if str(options.get("path")) != NAME:
-        return Pool(lambda: connect_for_pool(uri, **options), size, wait_s)
+        return Pool(lambda: connect(uri, **options)._link, Database, size, wait_s)
     options["path"] = new_name()
     anchor = connect(uri, **options)
-    return Pool(lambda: connect_for_pool(uri, **options), size, wait_s, anchor.close)
-
-
-def connect_for_pool(uri: str | None, **options: Any) -> Database:
-    """Connect like `connect`, and note the state that `Database._recycle` must find again."""
-    db = connect(uri, **options)
-    try:
-        db._first_context = db._context()
-    except BaseException:
-        db.close()
-        raise
-    return db
+    return Pool(lambda: connect(uri, **options)._link, Database, size, wait_s, anchor.close)
 
 
 def open_link(
@@ -326,7 +315,6 @@ class Database(_Queries):
 
     def __init__(self, link: Link) -> None:
         self._runner = self._link = link
-        self._first_context: Rows | None = None
         self.shards = Shards(link)
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
@@ -452,22 +440,6 @@ class Database(_Queries):
         create(name, function, arguments, returns)
 
     # ── the connection ─────────────────────────────────────────────────────────────────────────────────────────
-
-    def _context(self) -> Rows:
-        """Return the parts of the session that a reset may keep."""
-        return rows_of(self._link.run("SELECT DATABASE(), CURRENT_ROLE() LIMIT 1"))
-
-    def _recycle(self) -> None:
-        """Give a pool's connection the session that it was opened with, or else close it."""
-        is_fresh = False
-        try:
-            with suppress(Error):
-                if self._runner is self._link:  # a transaction block that is still open would end in the next borrower's session
-                    self._link.reset()
-                    is_fresh = self._context() == self._first_context
-        finally:
-            if not is_fresh:
-                self.close()
 
     def ping(self) -> None:
         """Raise an error if the server does not respond."""

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import Any, Final
 
+from fauna.client.lease import refuse_if_returned
 from fauna.link.interface import Link
 
 _AT_ONCE: Final = 500
@@ -46,6 +47,7 @@ class ChangeStream:
         return self
 
     def __next__(self) -> ChangeEvent:
+        refuse_if_returned(self._link)
         while True:
             for event in self._batch:
                 self.position = event.position

@@ -11,30 +11,26 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import TracebackType
-from typing import Protocol
 
+from fauna.client.lease import Lease, PooledLink
 from fauna.link.exceptions import InterfaceError, OperationalError
+from fauna.link.interface import Link
 
 
-class Connection(Protocol):
-    """The interface that a pool needs from a connection."""
-
-    @property
-    def open(self) -> bool: ...
-    def _recycle(self) -> None: ...
-    def close(self) -> None: ...
-
-
-class Pool[Pooled: Connection]:
+class Pool[Pooled]:
     """A thread-safe connection pool. Connections are opened on demand and reused."""
 
-    def __init__(self, connect: Callable[[], Pooled], size: int, wait_s: float, closed: Callable[[], None] | None = None) -> None:
-        """Create the pool. `closed` is called when the pool is closed."""
+    def __init__(
+        self, connect: Callable[[], Link], lend: Callable[[Link], Pooled], size: int, wait_s: float,
+        closed: Callable[[], None] | None = None,
+    ) -> None:  # fmt: skip
+        """Create the pool. `lend` makes what a borrower gets, and `closed` is called when the pool is closed."""
         if size < 1:
             raise InterfaceError(0, f"size= must be at least 1, not {size}")
         self._connect = connect
+        self._lend = lend
         self._wait_s = wait_s
-        self._free: list[Pooled] = []
+        self._free: list[PooledLink] = []
         self._places = threading.BoundedSemaphore(size)
         self._closed = False
         self._when_closed = closed
@@ -43,33 +39,34 @@ class Pool[Pooled: Connection]:
     def connection(self) -> Iterator[Pooled]:
         """Check out a connection for the block; raise OperationalError if none becomes free in time.
 
-        Afterwards its session is reset, which rolls back a transaction left open.
+        Afterwards its session is reset, which rolls back a transaction left open, and any use of it is an InterfaceError.
         """
         if self._closed:
             raise InterfaceError(0, "the pool is closed")
         if not self._places.acquire(timeout=self._wait_s):
             raise OperationalError(1040, f"timed out after {self._wait_s:g} s waiting for a free connection in the pool")
         try:
-            connection = self._free.pop() if self._free else self._connect()
+            pooled = self._free.pop() if self._free else PooledLink(self._connect())
+            lease = Lease(pooled.link)
             try:
-                yield connection
+                yield self._lend(lease)
             finally:
-                self._give_back(connection)
+                self._give_back(pooled, lease)
         finally:
             self._places.release()
 
-    def _give_back(self, connection: Pooled) -> None:
-        connection._recycle()
-        if connection.open and not self._closed:
-            self._free.append(connection)
+    def _give_back(self, pooled: PooledLink, lease: Lease) -> None:
+        pooled.take_back(lease)
+        if pooled.link.open and not self._closed:
+            self._free.append(pooled)
         else:
-            connection.close()
+            pooled.link.close()
 
     def close(self) -> None:
         """Close the idle connections now, and the others when they are returned."""
         self._closed = True
         while self._free:
-            self._free.pop().close()
+            self._free.pop().link.close()
         if self._when_closed is not None:
             self._when_closed()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from fauna.client.lease import refuse_if_returned
 from fauna.link.exceptions import Error, OperationalError
 from fauna.link.interface import Answer, Link
 from fauna.link.invalidation import first_keyword
@@ -28,6 +29,7 @@ class TransactionGuard:
 
     def run(self, sql: str, params: Any = None, *, stream: bool = False) -> Answer:
         """Run a statement like `Link.run`, unless the transaction has ended."""
+        refuse_if_returned(self._link)
         if self.has_ended():
             assert self.ended is not None
             raise self.ended

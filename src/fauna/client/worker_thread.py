@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from fauna.link.exceptions import InterfaceError
+
 
 class WorkerThread:
     """A thread that runs calls one at a time, in order of submission.
@@ -24,14 +26,21 @@ class WorkerThread:
         self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs
     ) -> Returned:
         """Run `call` and return its result. If the task is cancelled, `interrupt` the statement and wait for it to end."""
+        self.refuse_if_ended()
         running = self._executor.submit(call, *args, **named)
         ended = asyncio.wrap_future(running)
         try:
-            return await asyncio.shield(ended)
+            await asyncio.wait([ended])  # `shield` would log the error of an interrupted statement
         except asyncio.CancelledError:
             if not running.cancel():
                 await self._stop(ended)
             raise
+        return ended.result()
+
+    def refuse_if_ended(self) -> None:
+        """Raise InterfaceError after `end`."""
+        if not self.is_running:
+            raise InterfaceError(0, "the connection is closed, or was returned to its pool")
 
     async def finish[Returned, **Given](
         self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs

@@ -377,7 +377,7 @@ class ServerLink:
         self._guard.streaming = True
 
         def close() -> None:
-            for _ in rows:
+            while self.open and next(rows, None) is not None:
                 pass
 
         def ended() -> None:
@@ -391,8 +391,10 @@ class ServerLink:
     def _reading(self, read: Callable[[], tuple[Any, ...] | None], proceed: Callable[[], object]) -> Iterator[tuple[Any, ...]]:
         row: tuple[Any, ...] | None = ()
         try:
-            while (row := _next(read)) is not None:
+            while self._connection is not None and (row := _next(read)) is not None:
                 yield row
+            if row is not None:
+                raise InterfaceError(0, "the connection is closed")
         finally:
             # Closed early: drain the rest of the result before anything else can be sent.
             while row is not None and self.open:
@@ -473,6 +475,8 @@ class ServerLink:
         """Close the connection; the server rolls back any open transaction. Repeated calls do nothing."""
         connection, self._connection = self._connection, None
         if connection is not None and connection.open:
+            if connection.result is not None:
+                connection.result.unbuffered_active = False  # keep PyMySQL from draining the result when it is discarded
             connection.close()
 
 

@@ -271,3 +271,52 @@ def test_each_borrower_of_a_pool_gets_a_fresh_session(connect_args: Given, db: d
         with pool.connection() as mine:
             assert unread is not None and mine.query(SESSION, ("名",)) == fresh
     db.execute("DROP ROLE pooled")
+
+
+@pytest.mark.filterwarnings("error::pytest.PytestUnraisableExceptionWarning")
+@pytest.mark.parametrize("is_prepared", [False, True])
+def test_a_returned_connection_is_refused(connect_args: Given, is_prepared: bool) -> None:
+    with database.pool(**connect_args, size=1) as pool:
+        with pool.connection() as old:
+            with old.transaction() as ended:
+                pass
+            unfinished = old.transaction()
+            tx, past, changes = unfinished.__enter__(), old.as_of("2020-01-01"), old.changes()
+            rows = old.stream("SELECT %s UNION SELECT 2", (1,)) if is_prepared else old.stream("SELECT 1 UNION SELECT 2")
+            next(rows)
+        with pool.connection() as new, new.transaction():
+            for use in (
+                lambda: old.query("SELECT 1"), lambda: old.execute_many("DO %s", [(1,)]), lambda: old.stream("SELECT 1"),
+                lambda: tx.execute("DO 1"), lambda: ended.execute("DO 1"), lambda: past.query("SELECT 1"), rows.__next__,
+                rows.__next__, changes.__next__, old.ping, old.interrupt, old.shards.config, lambda: old.create_function("f", None),
+                lambda: unfinished.__exit__(None, None, None),
+            ):  # fmt: skip
+                with pytest.raises(database.InterfaceError, match="returned to its pool"):
+                    use()
+            rows.close()
+            old.close()
+            assert not old.open and new.query("SELECT @@in_transaction").scalar() == 1
+    del rows, use
+    gc.collect()
+
+
+def test_a_returned_asynchronous_connection_is_refused(connect_args: Given, caplog: pytest.LogCaptureFixture) -> None:
+    async def story() -> None:
+        async with aio.pool(**connect_args, size=1) as pool:
+            async with pool.connection() as old:
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(old.query("SELECT SLEEP(30) UNION SELECT SLEEP(30)"), 0.1)
+                async with old.transaction() as tx:
+                    pass
+                rows, unread, past = old.stream("SELECT 1 UNION SELECT 2"), old.stream("SELECT 1"), old.as_of("2020-01-01")
+                await anext(rows)
+            async with pool.connection() as new:
+                for use in (old.query("SELECT 1"), tx.execute("DO 1"), past.query("SELECT 1"), anext(rows), anext(unread)):
+                    with pytest.raises(database.InterfaceError, match="returned to its pool"):
+                        await use
+                await rows.close()
+                await old.close()
+                assert (await new.query("SELECT 1")).scalar() == 1
+
+    asyncio.run(story())
+    assert [record for record in caplog.records if record.name == "asyncio"] == []

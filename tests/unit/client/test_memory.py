@@ -63,7 +63,8 @@ def run(code: str, *arguments: str) -> subprocess.Popen[str]:
 OPEN = """
 import os, sys
 from pathlib import Path
-from fauna.client import database, memory
+from fauna import database
+from fauna.client import memory
 memory._root = lambda: Path(sys.argv[1])
 db = database.connect(path=":memory:", database="d")
 """
