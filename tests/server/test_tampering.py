@@ -200,10 +200,10 @@ EDITS = (
     Edit("where to go on pruning, within the chain", sql("shard-0.db", "UPDATE fauna_pruned SET looked = (SELECT max(height) FROM fauna_blocks) WHERE name = '{log}'"), "changes are recorded as pruned up to block", "shop.log"),
     Edit("a table that keeps all is said to be pruned", sql("shard-0.db", "INSERT INTO fauna_pruned VALUES ('{orders}', 5, 3, 3, 1)"), "history is recorded as kept from block 3", "shop.orders"),
     Edit("changes are passed off as pruned", lambda directory: _prune_by_hand(directory, "orders"), "the table's retention keeps changes forever", "shop.orders"),
-    Edit("a row whose change is pruned", sql("shard-0.db", "UPDATE {log} SET c2 = 'forged' WHERE c1 = (SELECT c1 FROM {log} WHERE c2 GLOB 'first *')"), "note is 'forged', but the chain records 'first ", "shop.log"),
+    Edit("a row whose change is pruned", sql("shard-0.db", "UPDATE {log} SET c2 = 'forged' WHERE c1 = (SELECT c1 FROM {log} WHERE c2 GLOB 'first *')"), "note is 'forged', but the row version records 'first ", "shop.log"),
     Edit("a row whose change is pruned is gone", sql("shard-0.db", "DELETE FROM {log} WHERE c1 = (SELECT c1 FROM {log} WHERE c2 GLOB 'second *')"), "the row is missing", "shop.log"),
     Edit("a version of a row whose change is pruned", lambda directory: _edit_version(directory, "log", "c2 = 'forged'", "c2 GLOB 'third *'"), "the row versions do not match the chain", "shop.log"),
-    Edit("an old version of a row whose change is pruned", lambda directory: _edit_version(directory, "log", "c2 = 'forged'", "c2 GLOB 'first *'"), "the chain records 'forged'", "shop.log"),
+    Edit("an old version of a row whose change is pruned", lambda directory: _edit_version(directory, "log", "c2 = 'forged'", "c2 GLOB 'first *'"), "the row version records 'forged'", "shop.log"),
     Edit("a hash for proofs", sql("shard-0.history.db", "UPDATE fauna_subtrees SET hash = zeroblob(32)"), "fauna_subtrees: the hash at level 8, position 0"),
     Edit("a hash of no blocks", sql("shard-0.history.db", "INSERT INTO fauna_subtrees VALUES (8, 9, zeroblob(32))"), "fauna_subtrees: 1 hashes belong to no blocks"),
     Edit("that a past was lost", sql("shard-0.history.db", "INSERT INTO fauna_lost VALUES ('{log}', 5)"), "the table is listed in fauna_lost", "shop.log"),
@@ -508,7 +508,7 @@ def test_damage_is_reported_and_repaired(copy: Path, tmp_path: Path, seed: int, 
     assert any("faunadb repair" in row.Msg_text for row in report)
     backup = ["backup", str(tmp_path / "backup"), "--data", str(copy)]
     assert main(backup) == 1 and table in capsys.readouterr().err and not (tmp_path / "backup" / "manifest.json").exists()
-    assert main(["repair", "--data", str(copy), "--json"]) == 0
+    assert main(["repair", "--data", str(copy), "--json", "--trust", "history"]) == 0
     done = json.loads(capsys.readouterr().out)
     assert (done["tables"], done["kept"]) == ([table], [f"{copy}/shard-{number}.db.damaged"])
     after = verify(copy, configure)
@@ -544,6 +544,58 @@ def test_a_damaged_page_names_its_table(tmp_path: Path, shards: int) -> None:
     assert main(["repair", "--data", str(data)]) == 0
     with database.connect(path=data, database="shop") as db:
         assert db.query("SELECT id FROM bad WHERE MATCH (v) AGAINST ('word2999')").scalar() == 2999
+
+
+@pytest.fixture
+def expired(tmp_path: Path) -> Path:
+    """A directory whose table `t` has rows with pruned changes, beside the pruned history of a truncated table."""
+    data = tmp_path / "data"
+    with database.connect(path=data, database="shop") as db:
+        db.execute("CREATE TABLE plain (id INT PRIMARY KEY)")
+        for name in ("t", "emptied"):
+            db.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, v TEXT) SYSTEM_VERSIONING_RETENTION = '1 SECOND'")
+            db.execute(f"INSERT INTO {name} SELECT seq, CONCAT('{name}-', seq, '-end') FROM seq_1_to_500")
+        db.execute("TRUNCATE emptied")
+        time.sleep(1.1)
+        db.query("CALL fauna.prune()")
+        assert [row.Msg_text for row in db.query("CHECK TABLE plain")] == ["OK"]
+    return data
+
+
+def misspell(path: Path) -> None:
+    path.write_bytes(path.read_bytes().replace(b"t-250-end", b"X-250-end"))
+
+
+def checked(data: Path) -> tuple[list[str], str]:
+    with database.connect(path=data, database="shop") as db:
+        return [row.Msg_type for row in db.query("CHECK TABLE t")], db.query("SELECT v FROM t WHERE id = 250").scalar()
+
+
+@pytest.mark.parametrize(("file", "trust"), [("shard-0.db", "history"), ("shard-0.history.db", "table")])
+def test_only_the_operator_decides_between_a_row_and_its_version(expired: Path, capsys, file: str, trust: str) -> None:
+    misspell(expired / file)
+    known = checked(expired)
+    assert known[0] == ["error"] and main(["repair", "--data", str(expired)]) == 1
+    assert re.search("(?s)(?=.*t-250-end)(?=.*X-250-end).*--trust", capsys.readouterr().err)
+    assert checked(expired) == known and main(["repair", "--data", str(expired), "--trust", trust]) == 0
+    assert checked(expired) == (["status"], "t-250-end")
+
+
+def test_damaged_row_versions_are_derived_again(expired: Path) -> None:
+    with (path := expired / "shard-0.history.db").open("r+b") as file:
+        file.seek(path.read_bytes().index(b"t-250-end") // 4096 * 4096)
+        file.write(bytes(4096))
+    assert main(["repair", "--data", str(expired)]) == 0
+    assert verify(expired, configure).clean and checked(expired) == (["status"], "t-250-end")
+
+
+def test_pruned_rows_are_checked_after_a_restore_or_reported_as_unchecked(expired: Path, tmp_path: Path) -> None:
+    backup, restored = str(tmp_path / "backup"), tmp_path / "restored"
+    assert main(["backup", backup, "--data", str(expired)]) == 0 and main(["restore", backup, "--data", str(restored)]) == 0
+    misspell(restored / "shard-0.db")
+    assert checked(restored)[0] == ["error"]
+    (restored / "shard-0.history.db").unlink()
+    assert verify(restored, configure).uncompared == {"shop.t"} and checked(restored)[0] == ["warning"]
 
 
 def test_a_damaged_chain_is_neither_backed_up_nor_repaired(

@@ -1,21 +1,23 @@
 """Offline repair: damaged tables are rebuilt from the chain, in a new copy of the shard's file.
 
 The chain is not changed, so checkpoints, backups and followers stay valid. The new files replace the damaged ones only if the
-whole directory then verifies, and those are kept as `shard-N.db.damaged`.
+whole directory then verifies, and those are kept as `shard-N.db.damaged`. Damaged row versions are set aside too,
+and derived again.
 """
 
 from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import apsw
 
+from fauna.backup import row_versions
 from fauna.backup.errors import BackupError
 from fauna.backup.progress import Step, Watcher, unwatched
 from fauna.catalog.sqlite.row_versions import CURRENT
@@ -32,13 +34,17 @@ from fauna.shard.sqlite.schema_edits import writable_schema
 from fauna.shard.sqlite_files import connect, engine_transaction
 from fauna.shard.statement_thread import leniently
 from fauna.verification.files import open_to_read, register, shard_files
-from fauna.verification.findings import Finding, Report
+from fauna.verification.findings import Finding, Report, Source
 from fauna.verification.names import Names, read_catalog
 from fauna.verification.verify import Request, verify
 
 KEPT_SUFFIX: Final = ".damaged"
+_DISPUTES_SHOWN_MAX: Final = 10
 _OF_TABLE: Final = "(tbl_name = ?1 OR tbl_name GLOB ?2)"  # with its full-text indexes
-_NO_REMEDY: Final = "The directory is unchanged: restore a backup, or save what is readable with faunadb export"
+_NO_REMEDY: Final = "The directory is unchanged: restore a backup, or save the undamaged tables with faunadb export"
+
+Trust = Literal["table", "history"]
+"""The side that is right where a row differs from its row version and the chain cannot decide."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,38 +56,84 @@ class Repaired:
     kept: Sequence[Path]
 
 
-def repair(data: Path, key: KeySource, watcher: Watcher = unwatched) -> Repaired:
+def repair(data: Path, key: KeySource, watcher: Watcher = unwatched, trust: Trust | None = None) -> Repaired:
     """Repair the shards of a directory that no process has open; raise BackupError, changing nothing, if that is impossible."""
     files = shard_files(data)
     with closing(open_directory(data, key)):
-        findings = _verified(data, watcher).findings
+        findings = _attributed(_damage(data, watcher), trust)
         if not findings:
             return Repaired((), (), ())
-        damaged = {number: {each.table for each in findings if each.shard == number} - {""} for number in files}
-        shards = sorted({each.shard for each in findings} & files.keys())
-        new = {files[number]: files[number].with_name(f"repaired-{number}.db") for number in shards}
+        in_shards, in_history = _tables_by_shard(findings, "shard", files), _tables_by_shard(findings, "history", files)
+        new = {files[number]: files[number].with_name(f"repaired-{number}.db") for number in in_shards}
         try:
             with closing(open_to_read(files[0], configure, at_rest=True)) as first:
                 names = Names(read_catalog(first))
-            for number in shards:
-                tables = sorted([names.physical(label) or label for label in damaged[number]])
-                _rebuild(files[number], new[files[number]], tables, watcher)
-            with _exchanged(new) as kept:
-                if left := _verified(data, watcher).findings:
+            for number, labels in in_shards.items():
+                tables = sorted([names.physical(label) or label for label in labels - {""}])
+                has_history = in_history.get(number, set()).isdisjoint(labels | {""})
+                _rebuild(files[number], new[files[number]], tables, watcher, has_history=has_history)
+            with _exchanged(new) as kept, _set_aside([versions_file(files[number]) for number in in_history]) as histories:
+                for path in filter(row_versions.is_pruned, [files[number] for number in in_history]):
+                    row_versions.build(path, watcher)
+                if left := _verified(data, watcher, Request(shards_only=True)).findings:
                     raise BackupError(str(left[0]))
         except (apsw.Error, FaunaError, OSError) as problem:
             raise BackupError(f"'{data}' cannot be repaired from its chain ({problem}). {_NO_REMEDY}") from None
         finally:
             for path in new.values():
                 remove_database(path)
-        return Repaired(findings, sorted(set().union(*damaged.values())), kept)
+        return Repaired(findings, sorted(set().union(*in_shards.values()) - {""}), [*kept, *histories])
 
 
-def _verified(data: Path, watcher: Watcher) -> Report:
+def _damage(data: Path, watcher: Watcher) -> list[Finding]:
+    """Return the findings in the shards' files and in the row versions."""
+    in_shards = [each for each in _verified(data, watcher, Request(shards_only=True)).findings if each.source != "history"]
+    return in_shards + [each for each in _verified(data, watcher, Request()).findings if each.source == "history"]
+
+
+def _attributed(findings: Sequence[Finding], trust: Trust | None) -> list[Finding]:
+    """Return the findings with a file to blame for each; raise BackupError if only the operator can name it."""
+    if trust is None and (disputed := [str(each) for each in findings if each.source == "either"]):
+        raise BackupError(
+            "\n".join(disputed[:_DISPUTES_SHOWN_MAX]) + "\nNothing was changed. Decide which values are right, for example from "
+            "a backup, and repeat the command with --trust table or --trust history"
+        )
+    blamed: Source = "history" if trust == "table" else "shard"
+    return [replace(each, source=blamed) if each.source == "either" else each for each in findings]
+
+
+def _tables_by_shard(findings: Sequence[Finding], source: Source, shards: Iterable[int]) -> dict[int, set[str]]:
+    found = {number: {each.table for each in findings if (each.shard, each.source) == (number, source)} for number in shards}
+    return {number: tables for number, tables in found.items() if tables}
+
+
+def _verified(data: Path, watcher: Watcher, request: Request) -> Report:
     def report(done: float, what: str) -> None:
         watcher(Step("verifying", round(done * 100), 100, "percent"))
 
-    return verify(data, configure, Request(shards_only=True), at_rest=True, on_progress=report)
+    return verify(data, configure, request, at_rest=True, on_progress=report)
+
+
+@contextmanager
+def _set_aside(paths: Sequence[Path]) -> Iterator[list[Path]]:
+    """Rename database files with their logs, and yield the new names. Undo that if the block fails."""
+    kept = {path: path.with_name(path.name + KEPT_SUFFIX) for path in paths}
+    for path, old in kept.items():
+        _rename(path, old)
+    try:
+        yield list(kept.values())
+    except BaseException:
+        for path, old in kept.items():
+            _rename(old, path)
+        raise
+
+
+def _rename(path: Path, new: Path) -> None:
+    remove_database(new)
+    for suffix in ("", "-wal", "-shm"):
+        with suppress(FileNotFoundError):
+            os.rename(f"{path}{suffix}", f"{new}{suffix}")
+    sync_directory(path.parent)
 
 
 @contextmanager
@@ -104,7 +156,7 @@ def _exchanged(new: Mapping[Path, Path]) -> Iterator[list[Path]]:
         raise
 
 
-def _rebuild(path: Path, new: Path, tables: Sequence[str], watcher: Watcher) -> None:
+def _rebuild(path: Path, new: Path, tables: Sequence[str], watcher: Watcher, *, has_history: bool) -> None:
     """Write a copy of a shard's file in which these tables have the rows that the chain gives them, and no page is lost."""
     draft = new.with_name(f"draft-{new.name}")
     scratch = (draft, versions_file(draft))
@@ -112,12 +164,13 @@ def _rebuild(path: Path, new: Path, tables: Sequence[str], watcher: Watcher) -> 
         remove_database(each)
     try:
         _copy(path, draft)
+        if has_history and row_versions.is_pruned(draft) and versions_file(path).exists():
+            _copy(versions_file(path), versions_file(draft))
+        if tables:
+            row_versions.build(draft, watcher)
         with closing(connect(draft)) as connection:
             register(connection, configure)
-            if connection.execute("SELECT 1 FROM fauna_pruned WHERE changes").fetchall() and versions_file(path).exists():
-                _copy(versions_file(path), versions_file(draft))  # the only other record of rows whose changes are pruned
             with closing(Versions(draft, lambda: connect(draft), configure)) as versions:
-                _index(versions, connection.execute("SELECT max(height) FROM fauna_blocks").get if tables else 0, watcher)
                 for table in tables:
                     _refill(connection, versions, table)
             copying.rewrite_file(connection, new, lambda done, total: watcher(Step(f"writing {path.name}", done, total)))
@@ -134,14 +187,6 @@ def _copy(path: Path, copy: Path) -> None:
         connection.wal_checkpoint(mode=apsw.SQLITE_CHECKPOINT_TRUNCATE)
     copying.must_have_room(path, copy.parent)
     shutil.copy(path, copy)
-
-
-def _index(versions: Versions, height: int, watcher: Watcher) -> None:
-    def report() -> bool:
-        watcher(Step("reading the chain", versions.height, height, "blocks"))
-        return False
-
-    versions.catch_up(height, stop=report)
 
 
 @leniently()  # a generated value that does not fit its column may have been accepted under IGNORE

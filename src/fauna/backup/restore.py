@@ -19,6 +19,7 @@ import apsw
 
 from fauna.access.secrets.shredded_keys import ShreddedKeys
 from fauna.backup import manifest as manifests
+from fauna.backup import row_versions
 from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import BLOCKS, Element, Manifest, shown_utc
@@ -218,6 +219,9 @@ class _RestoreRun:
         shards = self._shards()
         for shard in range(shards, len(heights)):
             self._directory.remove_shard_file(shard)  # it was added later
+        for shard in range(shards):
+            if row_versions.is_pruned(path := self._directory.shard_file(shard)):
+                row_versions.build(path, self._watcher)
         sync_directory(self._directory.path)
         return Restored(time_us, tuple(heights[:shards]), self._changes, self._prepared)
 

@@ -24,6 +24,11 @@ from fauna.settings import with_key
 
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--data", "--path", metavar="DIR", type=Path, required=True, help="the data directory to repair")
+    parser.add_argument(
+        "--trust",
+        choices=("table", "history"),
+        help="which is right if a row differs from its row version and its change is pruned",
+    )
     add_key(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document")
 
@@ -32,7 +37,7 @@ def run(args: argparse.Namespace) -> int:
     must_not_be_cache(args.data)
     progress = Progress("repair", quiet=args.json)
     try:
-        done = repair(args.data, with_key(args.data, vars(args)).key, progress_watcher(progress))
+        done = repair(args.data, with_key(args.data, vars(args)).key, progress_watcher(progress), args.trust)
     finally:
         progress.end()
     if args.json:

@@ -89,4 +89,6 @@ def _print(report: Report) -> None:
         found = f"{shard.height:,} blocks, {shard.changes:,} changes, {shard.rows:,} rows{past}"
         print(f"shard {shard.shard}: {found}; root {shard.root}")
     verdict = "everything matches the sealed history" if report.clean else f"{len(report.findings)} findings"
-    print(f"{verdict} ({report.seconds:.1f} s)")
+    if report.clean and report.uncompared:
+        verdict = f"no damage was found, but older rows of {', '.join(sorted(report.uncompared))} could not be checked"
+    print(f"{printable_lines(verdict)} ({report.seconds:.1f} s)")

@@ -37,7 +37,10 @@ def provide(link: Link, definers: Iterable[Definer], database: str) -> Iterator[
             if definer.host in hosts or "%" in hosts:
                 if definer.host not in hosts or not definer.host or not _is_stand_in(link, definer):
                     continue
-            elif not definer.host or not is_faunadb(link):
+            elif not definer.host:
+                yield f"the role {definer} does not exist, so its views and programs fail; create the role and import again"
+                continue
+            elif not is_faunadb(link):
                 yield f"{missing}; views and programs that run as it fail until you create it"
                 continue
             else:

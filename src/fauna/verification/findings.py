@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from fauna.errors import FaunaError
 
 FINDINGS_MAX: Final = 1_000
+UNCOMPARED: Final = "and its older rows could be compared with nothing; a historical query builds row versions for later checks"
 
+Source = Literal["shard", "history", "either"]
+"""The file that is wrong. "either": a row differs from its row version, and the change that would decide is pruned."""
 Stop = Callable[[], bool]
 """A callback that returns true when the verification is cancelled."""
 ProgressCallback = Callable[[float, str], None]
@@ -47,6 +50,7 @@ class Finding:
     transaction: str = ""
     table: str = ""
     key: str = ""
+    source: Source = "shard"
 
     def __str__(self) -> str:
         where = [f"shard {self.shard}"] if self.shard >= 0 else []
@@ -80,6 +84,7 @@ class Report:
 
     findings  at most `FINDINGS_MAX` problems; `more` is true if there are others
     notes     checks that were skipped, with the reason why that is expected
+    uncompared  the tables with older rows that could be compared with nothing, because their changes are pruned
     database  the database id, in hexadecimal
     roots     by (shard, height), the Merkle root over blocks 1 to height, for each requested height
     """
@@ -88,6 +93,7 @@ class Report:
     database: str = ""
     more: bool = False
     notes: list[str] = field(default_factory=list)
+    uncompared: set[str] = field(default_factory=set)
     shards: list[ShardReport] = field(default_factory=list)
     roots: dict[tuple[int, int], bytes] = field(default_factory=dict)
     seconds: float = 0.0
@@ -110,9 +116,10 @@ class Report:
         return {
             "clean": self.clean,
             "database": self.database,
-            "findings": [asdict(finding) for finding in self.findings],
+            "findings": [{name: it for name, it in asdict(each).items() if name != "source"} for each in self.findings],
             "more_findings": self.more,
             "notes": self.notes,
+            "uncompared": sorted(self.uncompared),
             "shards": [asdict(shard) for shard in self.shards],
             "roots": [{"shard": n, "height": h, "root": root.hex()} for (n, h), root in sorted(self.roots.items())],
             "seconds": round(self.seconds, 3),

@@ -41,20 +41,22 @@ class Names:
         """Format a row's key. `columns` are physical names, and `keys` the positions of the key columns."""
         return ", ".join([f"{self.column(table, columns[i])}={shown(row[i])}" for i in keys if i < len(row)])
 
-    def difference(self, table: str, columns: Sequence[str], sealed: Sequence[Stored], stored: Sequence[Stored]) -> str:
-        """Describe the columns in which the two rows differ."""
+    def difference(
+        self, table: str, columns: Sequence[str], sealed: Sequence[Stored], stored: Sequence[Stored], other: str
+    ) -> str:
+        """Describe the columns in which the two rows differ. `other` is the noun for the source of `sealed`."""
         if len(sealed) != len(stored) or len(columns) != len(sealed):
-            return f"the row has {len(stored)} columns, but the chain records {len(sealed)}"
+            return f"the row has {len(stored)} columns, but {other} records {len(sealed)}"
         parts = []
         for name, before, after in zip(columns, sealed, stored, strict=True):
             if (type(before), before) != (type(after), after) and not (before != before and after != after):
                 label = self.column(table, name)
                 if self._is_dropped(table, name):
-                    parts.append(f"the dropped column {name} differs from the chain")
+                    parts.append(f"the dropped column {name} differs from {other}")
                 elif table in _SECRET:
                     parts.append(label)
                 else:
-                    parts.append(f"{label} is {shown(after)}, but the chain records {shown(before)}")
+                    parts.append(f"{label} is {shown(after)}, but {other} records {shown(before)}")
         return "; ".join(parts) or "the difference cannot be displayed"
 
     def _is_dropped(self, table: str, name: str) -> bool:

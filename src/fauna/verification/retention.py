@@ -34,12 +34,10 @@ def check_retention(scope: Scope, shards: Mapping[int, ShardResults], now_us: in
 
 
 def _note_pruned(scope: Scope, shard: ShardResults, table: str, sums: TableSums) -> None:
-    rest = ""
-    if sums.pruned and table in shard.rows:
-        others = "its row versions" if table in shard.by_versions else "nothing"
-        rest = f"; older rows can be compared with {others}"
-    label = scope.names.table(table)
-    scope.report.notes.append(f"shard {shard.number}, pruned: {sums.pruned_all} changes of table {label}{rest}")
+    rest = "; older rows can be compared with its row versions" if table in shard.by_versions else ""
+    scope.report.notes.append(
+        f"shard {shard.number}, pruned: {sums.pruned_all} changes of table {scope.names.table(table)}{rest}"
+    )
 
 
 def _pruning_differences(scope: Scope, shard: ShardResults) -> list[tuple[str, int, str]]:

@@ -120,7 +120,7 @@ def _lost(scope: Scope, shard: ShardResults) -> set[str]:
         return set()
     dropped = schema_objects.dropped(shard.chain.schema)
     tables = shard.chain.states[shard.height].tables
-    for name, until_us in shard.versions_objects[3]:
+    for name, until_us in [each for each in shard.versions_objects[3] if scope.covers(str(each[0]))]:
         if not tables.get(str(name), NOTHING).pruned_all or dropped.get(str(name)) != until_us:
             what = "row versions: the table is listed in fauna_lost, but its history cannot have been lost"
             scope.find(shard.number, what, table=scope.names.table(str(name)))
@@ -137,7 +137,7 @@ def _rows_by_versions(scope: Scope, shard: ShardResults, table: str, now: int, k
         return  # the chain was sufficient, or the versions lag behind
     shard.by_versions.add(table)
     if (now + sums.alive - known.alive) % P != answer[1]:
-        _report_rows_by_versions(scope, shard, table)
+        _report_rows_by_versions(scope.of("either"), shard, table)
 
 
 def _report_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> None:

@@ -68,12 +68,17 @@ def report_row(
     sealed, stored = difference.sealed, difference.stored
     row = sealed if sealed is not None else stored
     assert row is not None
-    if sealed is None:
+    if scope.source == "either":
+        how = "the row is missing" if stored is None else "it has no row version"
+        if sealed is not None and stored is not None:
+            how = names.difference(table, columns, sealed, stored, "the row version")
+        what = f"differs from its row version, and its change is pruned, so either may be damaged: {how}"
+    elif sealed is None:
         what = "is not in the chain" if not block else "exists, but the chain says that it was removed"
     elif stored is None:
         what = "is missing"
     else:
-        what = f"is not as it was sealed: {names.difference(table, columns, sealed, stored)}"
+        what = f"is not as it was sealed: {names.difference(table, columns, sealed, stored, 'the chain')}"
     if block in shard.chain.damaged:
         what += " (the block itself is damaged)"
     scope.find(

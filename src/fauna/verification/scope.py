@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import apsw
 
 from fauna.verification.files import open_to_read
-from fauna.verification.findings import Finding, Report, Stop
+from fauna.verification.findings import Finding, Report, Source, Stop
 from fauna.verification.names import Names
 from fauna.verification.work import Setup, Worker
 
@@ -34,13 +34,18 @@ class Scope:
     has_one_shard: bool
     report: Report
     stop: Stop
+    source: Source = "shard"
+
+    def of(self, source: Source) -> Scope:
+        """Return the scope whose findings blame that file."""
+        return replace(self, source=source)
 
     def covers(self, table: str) -> bool:
         return self.only is None or table in self.only
 
     def find(self, shard: int, what: str, **where: Any) -> None:
         """Add a finding. The arguments are the fields of `Finding`."""
-        self.report.add(Finding(shard, what, **where))
+        self.report.add(Finding(shard, what, source=self.source, **where))
 
     def fresh(self, number: int) -> apsw.Connection:
         """Open a connection that sees a shard's latest commits, possibly newer than any worker's snapshot. The caller closes

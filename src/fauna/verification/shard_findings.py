@@ -59,10 +59,12 @@ def take(scope: Scope, shard: ShardResults, task: Task, answer: Any) -> None:
         for line in answer:
             what = "row versions: " if arguments[1] else ""
             table = scope.names.table(_table_of_index(arguments[2])) if arguments[2] else _table_in(scope, line)
-            scope.find(number, f"{what}the file's structure is damaged: {line}", table=table)
+            scope.of("history" if arguments[1] else "shard").find(
+                number, f"{what}the file's structure is damaged: {line}", table=table
+            )
     elif name == "check_subtrees":
         for line in answer:
-            scope.find(number, f"row versions: {line}")
+            scope.of("history").find(number, f"row versions: {line}")
     elif name == "read_engine":
         if isinstance(answer, str):
             scope.find(number, f"the engine's own tables cannot be read: {answer}")

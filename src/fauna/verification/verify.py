@@ -6,7 +6,7 @@ import os
 import secrets
 import time
 from collections.abc import Iterable, Mapping
-from contextlib import closing
+from contextlib import closing, nullcontext, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -19,7 +19,7 @@ from fauna.verification import wal_check
 from fauna.verification.across_shards import check_across, check_decisions
 from fauna.verification.engine_tables import check_engine, check_objects
 from fauna.verification.files import hold_offline, log_of, shard_files
-from fauna.verification.findings import CannotVerify, Finding, ProgressCallback, Report, Stop, Stopped, never
+from fauna.verification.findings import UNCOMPARED, CannotVerify, Finding, ProgressCallback, Report, Stop, Stopped, never
 from fauna.verification.names import Names, read_catalog
 from fauna.verification.retention import check_retention
 from fauna.verification.row_versions import check_pruned, check_row_versions
@@ -31,6 +31,7 @@ from fauna.verification.work import Setup, ShardView, Worker
 from fauna.verification.worker_pool import InProcessPool, SubprocessPool, WorkerPool
 
 _IN_PROCESS_BYTES_MAX: Final = 8 << 20
+_ATTEMPTS: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,11 +72,18 @@ def verify(
     stop        polled constantly; once it returns true, Stopped is raised
     """
     started = time.monotonic()
-    if at_rest is not None:
-        report = _Verification(directory, configure, request, at_rest, processes, stop, on_progress).run()
-    else:
-        with hold_offline(directory) as alone:
-            report = _Verification(directory, configure, request, alone, processes, stop, on_progress).run()
+    with hold_offline(directory) if at_rest is None else nullcontext(at_rest) as alone:
+        report = _Verification(directory, configure, request, alone, processes, stop, on_progress).run()
+        # Pruning may have come between the workers' snapshots, or been in the middle of a block.
+        for _ in range(0 if alone else _ATTEMPTS):
+            if tables := tuple(sorted([name for name in report.uncompared if "." in name])):
+                with suppress(CannotVerify):  # DDL has removed one of them
+                    again = _Verification(
+                        directory, configure, Request(tables, shards_only=True), False, 0, stop, on_progress
+                    ).run()
+                    report.findings += [each for each in again.findings if each not in report.findings]
+                    report.uncompared = again.uncompared
+    report.notes += [f"the changes of table {name} are pruned, {UNCOMPARED}" for name in sorted(report.uncompared)]
     report.seconds = time.monotonic() - started
     return report
 
@@ -91,12 +99,12 @@ class _Verification:
         self._progress = on_progress
         self._report = Report()
         self._files = shard_files(directory)
-        self._setup = Setup(self._files, secrets.token_bytes(32), configure, at_rest)
-        self._own = Worker(self._setup, stop)
         size = sum(path.stat().st_size for file in self._files.values() for path in (file, log_of(file)) if path.exists())
         if processes is None:
             processes = 0 if size < _IN_PROCESS_BYTES_MAX else os.cpu_count() or 1
         self._processes = processes
+        self._setup = Setup(self._files, secrets.token_bytes(32), configure, at_rest)
+        self._own = Worker(self._setup, stop, is_alone=not processes)
 
     def run(self) -> Report:
         self._report_progress(0.0, "opening the files")
@@ -169,7 +177,7 @@ class _Verification:
         for problem in sorted(
             {opened.versions_problem for opened in shard.seen if opened.versions_problem and not scope.shards_only}
         ):
-            scope.find(shard.number, f"the row versions cannot be read: {problem}")
+            scope.of("history").find(shard.number, f"the row versions cannot be read: {problem}")
         shard.report.height = shard.height
         return True
 
@@ -180,7 +188,7 @@ class _Verification:
             for problem in wal_check.problems(log_of(path)):
                 scope.find(number, problem)
             for problem in wal_check.problems(log_of(versions_file(path))):
-                scope.find(number, f"row versions: {problem}")
+                scope.of("history").find(number, f"row versions: {problem}")
 
     # -- reading and comparing
 
@@ -203,4 +211,7 @@ class _Verification:
         check_objects(scope, shard)
         check_rows(scope, shard)
         if shard.has_versions:
-            (check_pruned if scope.shards_only else check_row_versions)(scope, shard)
+            (check_pruned if scope.shards_only else check_row_versions)(scope.of("history"), shard)
+        tables = chain.states[shard.height].tables
+        left = [name for name in shard.rows.keys() - shard.by_versions if name in tables and tables[name].pruned]
+        self._report.uncompared |= {scope.names.table(name) for name in left}

@@ -105,8 +105,9 @@ class Engine:
 
 
 class Worker:
-    def __init__(self, setup: Setup, stop: Stop = never) -> None:
-        """Create a worker whose tasks raise Stopped once `stop` returns true."""
+    def __init__(self, setup: Setup, stop: Stop = never, *, is_alone: bool = False) -> None:
+        """Create a worker whose tasks raise Stopped once `stop` returns true. If it is alone, it needs no newer blocks."""
+        self._has_one_snapshot = is_alone or setup.at_rest
         self._setup = setup
         self._stop = stop
         self._hashes = Hashes(setup.key, self._defaults)
@@ -138,7 +139,7 @@ class Worker:
             connection.execute("BEGIN")
             opened.tables = _tables(connection)
             opened.height = int(_one(connection, "SELECT coalesce(max(height), 0) FROM fauna_blocks"))
-            self._blocks[number] = connection if self._setup.at_rest else self._reader(path)
+            self._blocks[number] = connection if self._has_one_snapshot else self._reader(path)
         except (apsw.Error, FaunaError, ValueError, TypeError) as problem:
             opened.problem = str(problem)
             return opened

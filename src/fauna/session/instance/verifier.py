@@ -11,7 +11,7 @@ from fauna.errors import error
 from fauna.execute.engine import configure
 
 if TYPE_CHECKING:
-    from fauna.verification.findings import Finding, Report
+    from fauna.verification.findings import Report
 
 _POLL_INTERVAL_S: Final = 0.1
 
@@ -36,9 +36,9 @@ class Verifier:
         finally:
             self._turn.release()
 
-    def damage(self, tables: Sequence[str], stop: Callable[[], bool]) -> list[Finding]:
+    def damage(self, tables: Sequence[str], stop: Callable[[], bool]) -> Report:
         """Return the damage in these tables and in the chain, like `verify`, after waiting for any other verification."""
-        from fauna.verification.findings import Stopped
+        from fauna.verification.findings import Report, Stopped
         from fauna.verification.verify import Request, verify
 
         while not self._turn.acquire(timeout=_POLL_INTERVAL_S):
@@ -46,8 +46,8 @@ class Verifier:
                 raise Stopped
         try:
             if self.run != self._of_directory:
-                return [finding for table in tables for finding in self.run(table, stop).findings]
-            return verify(self._directory, configure, Request(tuple(tables), shards_only=True), at_rest=False, stop=stop).findings
+                return Report([finding for table in tables for finding in self.run(table, stop).findings])
+            return verify(self._directory, configure, Request(tuple(tables), shards_only=True), at_rest=False, stop=stop)
         finally:
             self._turn.release()
 

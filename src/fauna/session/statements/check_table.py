@@ -10,17 +10,17 @@ from fauna.errors import REPAIR_ADVICE, error
 from fauna.session.state import State
 from fauna.shard.engine_errors import EngineError, NoSuchObject
 from fauna.shard.statement_thread import leniently
-from fauna.verification.findings import CannotVerify, Finding, Stopped
+from fauna.verification.findings import UNCOMPARED, CannotVerify, Report, Stopped
 
 _PROBLEMS_SHOWN_MAX: Final = 10
 
 
-def compared(session: State, tables: Sequence[Table]) -> Sequence[Finding]:
+def compared(session: State, tables: Sequence[Table]) -> Report:
     """Compare tables with the chain, which is read once for all of them. A database without a chain has no findings."""
     chain = session.instance.chain
     labels = [f"{table.schema}.{table.name}" for table in tables if not table.temporary]
     if chain is None or not chain.is_kept or not labels:
-        return ()
+        return Report()
     try:
         return session.instance.verifier.damage(labels, lambda: session.watch.stop_reason() is not None)
     except Stopped:
@@ -31,13 +31,15 @@ def compared(session: State, tables: Sequence[Table]) -> Sequence[Finding]:
         raise error("UNKNOWN_ERROR", f"the rows could not be compared with the chain: {problem}") from None
 
 
-def differences(session: State, label: str, findings: Sequence[Finding]) -> Iterator[str]:
-    """Yield the messages for a table. They quote no row, because the account may not be allowed to read it."""
+def differences(session: State, label: str, report: Report) -> Iterator[tuple[str, str]]:
+    """Yield the levels and messages for a table. They quote no row, because the account may not be allowed to read it."""
     details = f"CALL fauna.verify('{label}') has the details"
-    if any(each.table == label for each in findings):
-        yield f"The table does not match its chain; {details}" + (f". {REPAIR_ADVICE}" if session.remote is None else "")
-    elif any("." not in each.table for each in findings):
-        yield f"The table cannot be compared with its chain; {details}"
+    if any(each.table == label for each in report.findings):
+        yield "error", f"The table does not match its chain; {details}" + (f". {REPAIR_ADVICE}" if session.remote is None else "")
+    elif any("." not in each.table for each in report.findings):
+        yield "error", f"The table cannot be compared with its chain; {details}"
+    elif label in report.uncompared:
+        yield "warning", f"The table's changes are pruned, {UNCOMPARED}"
 
 
 def structure_problems(session: State, physical: str, *, is_temporary: bool) -> list[str]:

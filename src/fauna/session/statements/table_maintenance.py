@@ -101,7 +101,7 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         else:
             report = list(_admin_rows(session, statement.action, label, verb, relation))
             if isinstance(relation, Table) and not relation.temporary:
-                if errors := [(label, verb, "error", text) for text in check_table.differences(session, label, findings)]:
+                if errors := [(label, verb, *each) for each in check_table.differences(session, label, findings)]:
                     report = [*[row for row in report if row[2] != "status"], *errors]
             rows += report
     return table_result(("Table", "Op", "Msg_type", "Msg_text"), rows, session)
