@@ -59,8 +59,8 @@ MODULES = [
     plan/required_privileges plan/steps plan/writing result/__init__ result/packets router/backend/connection
     router/backend/replicas router/backend/response_parser router/backend/session router/backend/session_state router/commands
     router/dispatch router/offload router/prepared router/route_cache router/session
-    serving/awaited_calls serving/blocking_calls serving/driver serving/inline_syncs
-    serving/loop_driver serving/wakeups session/audit/rules session/binding session/diagnostics session/digest_plans
+    scheduler/awaited_calls scheduler/blocking_calls scheduler/driver scheduler/inline_syncs
+    scheduler/loop_driver scheduler/wakeups session/audit/rules session/binding session/diagnostics session/digest_plans
     session/embedded_shards session/fastpath/embedded_select session/fastpath/guard
     session/fastpath/point_write session/fastpath/select session/instance/table_locks session/lifecycle session/locking_reads
     session/next_transaction session/plan_cache session/plan_scope session/prepared_statement session/prepared_statements

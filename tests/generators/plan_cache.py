@@ -25,7 +25,7 @@ from fauna.errors import SqlError
 from fauna.parser import lexer, parse
 from fauna.parser.normalize import normalize
 from fauna.result import Result
-from fauna.serving.blocking_calls import BlockingCalls
+from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, plan_of
 from fauna.session.instance.instance import Instance

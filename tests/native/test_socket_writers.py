@@ -13,7 +13,7 @@ import pytest
 import uvloop
 
 from fauna import native
-from fauna.serving.writer import SocketWriters
+from fauna.scheduler.writer import SocketWriters
 from tests.harness import faunadb
 
 pytestmark = pytest.mark.skipif(

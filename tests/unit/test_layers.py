@@ -27,7 +27,7 @@ LAYERS = """
     router upgrade.cluster_catalog upgrade.query_cache upgrade.directory_check
     wire
     client database aio
-    serving
+    scheduler
     session upgrade.definitions
     follow resharding backup verification changes
     cluster rowstore binlog

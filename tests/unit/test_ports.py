@@ -7,7 +7,7 @@ import pytest
 import uvloop
 
 from fauna.errors import StartError
-from fauna.serving.ports import Port
+from fauna.scheduler.ports import Port
 
 
 def test_of_two_servers_that_start_together_only_one_listens():

@@ -113,7 +113,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def _advertised(args: argparse.Namespace) -> str:
     """Return the host at which the other nodes reach this one. An IPv6 address is in brackets."""
     from fauna.coordinator.addresses import coordinator_address
-    from fauna.serving.ports import advertised_address
+    from fauna.scheduler.ports import advertised_address
 
     host, port = (
         (args.host, None) if args.advertise_address is None else split_address(args.advertise_address, "--advertise-address")

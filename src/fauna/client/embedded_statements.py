@@ -17,7 +17,7 @@ from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind_all, decode
 from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
 from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
-from fauna.serving.blocking_calls import BlockingCalls
+from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.fastpath.embedded_select import CachedSelect, cached_select, select_again
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.session import Session

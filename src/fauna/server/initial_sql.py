@@ -250,7 +250,7 @@ def _pieces(script: Path, splitter: Splitter) -> Iterator[Piece]:
 
 def _execute(session: Session, text: str) -> Any:
     """Run a statement to the end of its last result, wait until its commit is durable, and return the last row."""
-    from fauna.serving.blocking_calls import BlockingCalls  # loaded on demand, to keep a server small
+    from fauna.scheduler.blocking_calls import BlockingCalls  # loaded on demand, to keep a server small
 
     calls = BlockingCalls()
     result, last = calls.result(partial(session.execute, text, inline=False)), None

@@ -21,8 +21,8 @@ from fauna import background
 from fauna.access.server_keys import new_rsa_key
 from fauna.errors import error
 from fauna.link.address import Address
+from fauna.scheduler.ports import Port
 from fauna.server.standalone import Backend, prepare_process
-from fauna.serving.ports import Port
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance

@@ -44,12 +44,12 @@ from fauna.router.session import RouterSession, Shared
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.mover import ClusterMover
 from fauna.rowstore.direct_writes import DirectPlans
+from fauna.scheduler.ports import Ports, advertised_address
 from fauna.server.initial_sql import InitialSql, scripts_in
 from fauna.server.initial_sql_mark import ClusterMark
 from fauna.server.monitors import QueryNodeMonitor
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process
 from fauna.server.web_front_end import Membership, start_web
-from fauna.serving.ports import Ports, advertised_address
 from fauna.session.audit.rules import rules_of
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler

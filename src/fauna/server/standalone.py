@@ -32,11 +32,11 @@ from fauna.execute.engine import open_directory
 from fauna.link.address import Address
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
+from fauna.scheduler.memory import allow_deep_calls, pin_mmap_threshold
+from fauna.scheduler.ports import Ports
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.monitors import ServerMonitor
 from fauna.server.secret_files import check_secret_files, environment_warnings
-from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
-from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from fauna import background
 from fauna.metrics.endpoints import Monitor
-from fauna.serving.ports import Port
+from fauna.scheduler.ports import Port
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.web.login import Logins

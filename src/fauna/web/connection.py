@@ -16,7 +16,7 @@ from uvicorn.protocols.http.httptools_impl import STATUS_LINE, HttpToolsProtocol
 from uvicorn.server import ServerState
 
 from fauna.errors import error
-from fauna.serving.ports import host_of
+from fauna.scheduler.ports import host_of
 from fauna.settings import Settings
 from fauna.web.messages import HttpError, bad_request, error_response
 

@@ -12,7 +12,7 @@ from starlette.types import ASGIApp
 from uvicorn import Config
 from uvicorn.server import ServerState
 
-from fauna.serving.ports import HTTPS_HINT, Port
+from fauna.scheduler.ports import HTTPS_HINT, Port
 from fauna.settings import Settings
 from fauna.web.connection import NEVER_S, Connection
 

@@ -12,7 +12,7 @@ from starlette.responses import Response
 from starlette.types import Message, Receive, Scope, Send
 
 from fauna.errors import FaunaError, SqlError, error
-from fauna.serving.tls import certificate_names
+from fauna.scheduler.tls import certificate_names
 from fauna.session.client_info import Certificate
 
 PARAMETERS_MAX: Final = 100

@@ -16,7 +16,7 @@ from starlette.responses import Response
 
 from fauna.cluster.tls import CERTIFICATE, KEY
 from fauna.metrics.endpoints import LIVENESS, PATHS, Monitor
-from fauna.serving.ports import Port
+from fauna.scheduler.ports import Port
 from fauna.settings import Settings
 from fauna.web.application import application, route
 from fauna.web.listener import Listener

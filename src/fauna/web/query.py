@@ -21,8 +21,8 @@ from fauna.changes.json_values import to_json
 from fauna.errors import SqlError, error, unsupported
 from fauna.link.stored_values import bind
 from fauna.result import LocalInfile, Result
-from fauna.serving.awaited_calls import AwaitedCalls
-from fauna.serving.loop_driver import Workers
+from fauna.scheduler.awaited_calls import AwaitedCalls
+from fauna.scheduler.loop_driver import Workers
 from fauna.session.client_info import ClientInfo
 from fauna.session.statement import Params
 from fauna.sqltypes import OWN_FORMS, ResultColumn, SqlType, Stored

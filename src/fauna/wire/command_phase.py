@@ -3,7 +3,7 @@
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_command_phase.html
 
 A typical command stays in one call chain: its handler calls the session, and `Execution.send_result` writes the result.
-Suspending and resuming a command is the driver's job (`serving.driver`).
+Suspending and resuming a command is the driver's job (`scheduler.driver`).
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.errors import FatalError, SqlError, error
-from fauna.serving.loop_driver import LoopDriver
+from fauna.scheduler.loop_driver import LoopDriver
 from fauna.wire import replies
 from fauna.wire.backend import Session
 from fauna.wire.client_charsets import ClientCharsets

@@ -16,11 +16,11 @@ from typing import Any, Final, Protocol, cast
 from fauna.access.passwords import new_nonce
 from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
-from fauna.serving.inline_syncs import InlineSyncs
-from fauna.serving.offload import Offloads
-from fauna.serving.ports import host_of
-from fauna.serving.workers import Workers
-from fauna.serving.writer import SocketWriters
+from fauna.scheduler.inline_syncs import InlineSyncs
+from fauna.scheduler.offload import Offloads
+from fauna.scheduler.ports import host_of
+from fauna.scheduler.workers import Workers
+from fauna.scheduler.writer import SocketWriters
 from fauna.session.charset import UTF8MB4
 from fauna.session.status.global_counters import Counters
 from fauna.settings import Settings

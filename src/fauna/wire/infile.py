@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from fauna.errors import error
 from fauna.result import LocalInfile, Result
-from fauna.serving.loop_driver import raise_
+from fauna.scheduler.loop_driver import raise_
 from fauna.sqltypes import MustWait
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.framing import frame

@@ -6,7 +6,7 @@ import ssl
 from collections.abc import Callable
 from typing import Any
 
-from fauna.serving.tls import TlsLayer
+from fauna.scheduler.tls import TlsLayer
 from fauna.session.client_info import Certificate
 from fauna.wire.framing import Compression
 

@@ -14,8 +14,8 @@ from functools import partial
 from typing import Final
 
 from fauna.result.offload import Offload, OffloadedSocket
-from fauna.serving.offload import Offloads
-from fauna.serving.writer import SocketWriter
+from fauna.scheduler.offload import Offloads
+from fauna.scheduler.writer import SocketWriter
 from fauna.wire.incoming import Incoming
 from fauna.wire.layers import Layers
 

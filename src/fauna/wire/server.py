@@ -14,11 +14,11 @@ from typing import Any, Final
 
 from fauna.access.server_keys import Keys, load_keys
 from fauna.errors import SqlError, error
-from fauna.serving.inline_syncs import InlineSyncs
-from fauna.serving.offload import Offloads
-from fauna.serving.ports import Port
-from fauna.serving.workers import Workers, submit
-from fauna.serving.writer import SocketWriters
+from fauna.scheduler.inline_syncs import InlineSyncs
+from fauna.scheduler.offload import Offloads
+from fauna.scheduler.ports import Port
+from fauna.scheduler.workers import Workers, submit
+from fauna.scheduler.writer import SocketWriters
 from fauna.session.status.global_counters import Counters
 from fauna.settings import Settings, variables
 from fauna.wire import open_files

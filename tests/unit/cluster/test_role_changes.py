@@ -16,7 +16,7 @@ from fauna.cluster.mariadb.lag import ReplicationLag
 from fauna.cluster.role_changes import KEPT_MAX, RoleChanges, read_role_changes
 from fauna.cluster.topology import Group, Member, State
 from fauna.coordinator.protocol import CoordinatorUnreachable
-from fauna.serving.ports import advertised_address
+from fauna.scheduler.ports import advertised_address
 from fauna.txn.decision_log.log import LocalCoordinator
 
 

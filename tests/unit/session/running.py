@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from fauna.result import Result
-from fauna.serving.blocking_calls import BlockingCalls
+from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.session import Session
 from fauna.session.statement import Params
 

@@ -16,8 +16,8 @@ import pytest
 
 from fauna import native
 from fauna.errors import SqlError
-from fauna.serving import inline_syncs
-from fauna.serving.wakeups import Wakeups
+from fauna.scheduler import inline_syncs
+from fauna.scheduler.wakeups import Wakeups
 from fauna.shard.sqlite.wal.group_commit import CommitTicket, GroupCommit
 
 UNSYNCABLE = Path("/dev/null")  # fdatasync says EINVAL

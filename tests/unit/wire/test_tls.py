@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fauna.access.server_keys import CERTIFICATE_FILE, load_keys
-from fauna.serving.tls import TlsLayer
+from fauna.scheduler.tls import TlsLayer
 
 
 def test_the_end_is_told(keys_directory: Path) -> None:

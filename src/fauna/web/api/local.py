@@ -20,7 +20,7 @@ from fauna.errors import SqlError, error, unsupported
 from fauna.link.stored_values import bind_all
 from fauna.metrics.endpoints import Monitor
 from fauna.result import LocalInfile, Result
-from fauna.serving.blocking_calls import BlockingCalls
+from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.diagnostics import Diagnostics
 from fauna.session.instance.instance import Instance

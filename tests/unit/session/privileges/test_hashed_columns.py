@@ -11,7 +11,7 @@ import pytest
 from fauna.access.secrets.hashed_text import Cost, hash_of, is_hash
 from fauna.catalog.schema import MASK
 from fauna.errors import SqlError
-from fauna.serving.blocking_calls import BlockingCalls
+from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session import session as session_module
 from fauna.session.session import Session
 from fauna.sqltypes import MustWait, varbinary, varchar

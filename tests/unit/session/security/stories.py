@@ -15,7 +15,7 @@ from typing import Any
 from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.result import Result
-from fauna.serving.blocking_calls import BlockingCalls
+from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session

@@ -8,7 +8,7 @@ from typing import Any
 
 from fauna.errors import SqlError
 from fauna.result import LocalInfile, Result
-from fauna.serving.loop_driver import LoopDriver, Workers
+from fauna.scheduler.loop_driver import LoopDriver, Workers
 
 
 class AwaitedCalls(LoopDriver):

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from fauna.result import Result
-from fauna.serving.driver import Driver
+from fauna.scheduler.driver import Driver
 from fauna.sqltypes import MustWait, Ticket
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from fauna.errors import SqlError
 from fauna.result import LocalInfile, Result
-from fauna.serving.driver import Driver
+from fauna.scheduler.driver import Driver
 from fauna.sqltypes import MustWait, Ticket
 
 

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from fauna.errors import error
-from fauna.serving.wakeups import Wakeups
+from fauna.scheduler.wakeups import Wakeups
 
 
 class Workers:
