@@ -52,9 +52,6 @@ def _key(shard: int) -> str:
     return f"role-changes/{shard}"
 
 
-ROLE_CHANGES: Final = _key(0)
-
-
 def read_role_changes(coordinator: Coordinator) -> list[RoleChange]:
     """Return the stored role changes of all shards, oldest first."""
     shards = range(shard_count(coordinator))

@@ -23,8 +23,6 @@ EVICTED: Final = -1
 """The version in the StaleCatalog of a command that another session has interrupted; see `metadata.waiting_statements`."""
 _EVICTION_S_MAX: Final = 10.0  # an interruption that comes later after a catalog change is an administrator's
 _AGAIN_S: Final = 0.1
-# Access denied, and an unknown database, column, table or routine.
-_OF_THE_CATALOG: Final = frozenset({1044, 1142, 1143, 1227, 1370, 1049, 1054, 1146, 1305})
 
 
 class StaleCatalog(SqlError):
@@ -37,11 +35,6 @@ class StaleCatalog(SqlError):
         refusal = error("TABLE_DEF_CHANGED")
         super().__init__(refusal.errno, refusal.sqlstate, refusal.message)
         self.version = version
-
-
-def may_be_stale(problem: SqlError) -> bool:
-    """Return whether routing may have failed only because the node has not loaded a DDL statement or GRANT yet."""
-    return problem.errno in _OF_THE_CATALOG
 
 
 class CatalogVersion:

@@ -63,10 +63,6 @@ class Kills:
         number = int((await ask(f"SELECT number FROM {_NODES} WHERE name = {name}"))[0][0] or 0) % _NODES_MAX
         self.ids = range(number * IDS_PER_NODE + 1, (number + 1) * IDS_PER_NODE)
 
-    async def has_other_nodes(self) -> bool:
-        """Tell whether another query node has ever started."""
-        return len(await self._control.ask(f"SELECT 1 FROM {_NODES} LIMIT 2")) > 1
-
     # --- a client of this node's runs KILL ---------------------------------------------------------------------------------
 
     async def elsewhere(self, connection: int, account: Name | None, *, query_only: bool) -> None:

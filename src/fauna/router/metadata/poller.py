@@ -1,8 +1,7 @@
 """The metadata poller, which checks the replica group for changed accounts and definitions, and for KILL requests.
 
 The proxy refuses commands of a node whose catalog is outdated.  Polling covers the changes that it does not hear of: those of a
-query node that died before telling it, and all changes while a proxy or query node of the previous release runs.  A node that has
-failed to poll for STALE_S blocks all statements until it succeeds.
+query node that died before telling it.  A node that has failed to poll for STALE_S blocks all statements until it succeeds.
 """
 
 from __future__ import annotations

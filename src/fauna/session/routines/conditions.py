@@ -10,7 +10,6 @@ from fauna.plan.context import Warning_
 from fauna.sql.routines.code import Handler, Handlers
 
 _STATES: Final = {errno: sqlstate for errno, sqlstate, _ in CONDITIONS.values()}
-NO_DATA: Final = 1329
 
 
 class Caught(NamedTuple):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.privileges import RequiredPrivilege
@@ -10,7 +10,6 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error, unsupported
-from fauna.parser import ast
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.definers import as_definer
 from fauna.session.routines import rows
@@ -19,7 +18,6 @@ from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, RoutineEnvironment
 from fauna.sql.bind.expressions.stored_functions import variable_type
 from fauna.sql.information_schema import routines
-from fauna.sql.routines import code
 from fauna.sql.routines.code import Target
 from fauna.sql.routines.stored import code_of
 from fauna.sqltypes import NULL_TYPE
@@ -36,32 +34,6 @@ def linked(session: State, routine: Procedure) -> Linked:
 def _linked(session: State, routine: Procedure) -> Linked:
     returns = variable_type(routine.returns.sql_type, routine.returns.text) if routine.returns is not None else None
     return Linked(code_of(routine), surroundings_of(session, routine), routine.name, returns)
-
-
-def statements_of(session: State, routine: Procedure) -> Iterator[ast.Statement]:
-    """Yield the statements that the routine may run, with markers in place of its variables."""
-    for each in linked(session, routine).code.instructions:
-        if isinstance(each, code.Run):
-            yield each.statement
-        elif isinstance(each, code.Open):
-            yield each.query
-        elif isinstance(each, code.CallRoutine):
-            yield ast.CallProcedure(each.name, tuple([_node_of(argument) for argument in each.arguments]))
-        for expression in _expressions([getattr(each, part) for part in each.__slots__]):
-            yield ast.Do((expression.node,))
-
-
-def _node_of(argument: code.Expression | int) -> ast.Expr:
-    return argument.node if isinstance(argument, code.Expression) else ast.Marker(0)
-
-
-def _expressions(parts: Iterable[object]) -> Iterator[code.Expression]:
-    """Yield all expressions of an instruction at any depth; each may contain a subquery."""
-    for part in parts:
-        if isinstance(part, code.Expression):
-            yield part
-        elif isinstance(part, tuple):
-            yield from _expressions(part)
 
 
 def surroundings_of(session: State, routine: Procedure) -> RoutineEnvironment:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final, NamedTuple
 from typing import Literal as OneOf
 
@@ -13,15 +12,6 @@ from fauna.parser.ast import routines as tree
 from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
 from fauna.parser.trees import walk
-
-_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and each.__module__ == tree.__name__])
-
-
-def plain_statements(body: ast.Statement) -> Iterator[ast.Statement]:
-    """Yield the ordinary SQL statements in a body."""
-    for node in walk(body):
-        if isinstance(node, ast.Statement) and not isinstance(node, _OF_BODIES):
-            yield node
 
 
 class Place(NamedTuple):
