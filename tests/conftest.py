@@ -177,7 +177,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if "mariadb_server" in getattr(item, "fixturenames", ()) or "[mariadb" in item.name:
             item.add_marker(pytest.mark.oracle)
     if os.environ.get("FAUNA_QUERY_NODE"):
-        from tests.golden.test_query_node import PRIVILEGE_DIFFERENCES
+        from tests.golden.deployments import PRIVILEGE_DIFFERENCES
 
         for item in items:
             if item.name in PRIVILEGE_DIFFERENCES:

@@ -20,5 +20,5 @@ and its result is shown as `b: …` below the statement that unblocked it.  Warn
 The line `@metadata full` adds each column's length, flags and character set to the results of the rest of the script.
 
 `python -m tests.golden.run --rewrite` records the results again, always from MariaDB.  FaunaDB's deliberate differences are
-listed only in known_differences.toml, each with its reason.
+listed in known_differences.toml, and those of shards and clusters in deployments.py, each with its reason.
 """

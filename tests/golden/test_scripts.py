@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import running_mariadb
-from tests.golden import compatibility, run, script
+from tests.golden import compatibility, deployments, run, script
 from tests.harness import Server
 
 SHOWN_DIFFERENCES = 12
@@ -46,6 +46,23 @@ def test_known_differences_are_still_there() -> None:
     """A difference that is gone must leave the list, and each says why it is one."""
     assert not run.obsolete_differences()
     assert all(entry["reason"].strip() for entry in run.all_known_differences())
+
+
+def test_each_difference_of_a_deployment_names_one_statement() -> None:
+    for known in deployments.SHARDS, deployments.QUERY_NODE, deployments.PLANNED, deployments.CLUSTER_SHARDS:
+        for name, statements in known.items():
+            assert len(deployments.different_lines(name, known)) == len(statements), name
+    assert {*deployments.NOT_ON_SHARDS, *deployments.NOT_ON_CLUSTER_SHARDS} <= set(script.names())
+    privilege_tests = (Path(__file__).parents[1] / "oracle" / "test_privilege_changes.py").read_text(encoding="utf-8")
+    assert [name for name in deployments.PRIVILEGE_DIFFERENCES if f"def {name.partition('[')[0]}(" not in privilege_tests] == []
+
+
+def test_a_name_follows_its_statement_and_must_identify_it() -> None:
+    story = script.parse("story", "# added later\n> COMMIT\nOK\n> DO 1\nOK\n> COMMIT\nOK\n")
+    assert [deployments.line_of(story, name) for name in ("DO", ("COMMIT", 2))] == [4, 6]
+    for name in "ROLLBACK", "COMMIT", ("COMMIT", 3):
+        with pytest.raises(LookupError):
+            deployments.line_of(story, name)
 
 
 @pytest.mark.parametrize("name", script.names())

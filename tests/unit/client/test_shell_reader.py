@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Callable
+
 import pytest
 
+from fauna.client.shell import completion_context
 from fauna.client.shell.completion_context import wanted
 from fauna.client.shell.names import Names
 from fauna.client.shell.reader import Command, Reader, complete, lines_of, pieces
@@ -76,6 +80,21 @@ def test_files_after_source() -> None:
     assert (place.kind, place.start) == ("file", "/tmp/a")
 
 
-def test_a_long_text_is_looked_at_quickly() -> None:
-    for text in ("select '" + "a" * 1_000_000, "select " + "a, " * 300_000, "(" * 100_000, "from a " * 100_000):
+def test_a_long_text_is_looked_at_quickly(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The regular expressions are given a bounded number of characters, however long the text is."""
+    scanned: list[int] = []
+
+    class Counted:
+        def __init__(self, pattern: re.Pattern[str]) -> None:
+            self.pattern = pattern
+
+        def __getattr__(self, method: str) -> Callable[..., object]:
+            return lambda *texts: scanned.append(len(texts[-1])) or getattr(self.pattern, method)(*texts)
+
+    for name, value in list(vars(completion_context).items()):
+        if isinstance(value, re.Pattern):
+            monkeypatch.setattr(completion_context, name, Counted(value))
+    for text in ("select '" + "a" * 1_000_000, "select " + "a, " * 300_000, "(" * 1_000_000, "from a " * 100_000):
+        scanned.clear()
         wanted(text, text)
+        assert 0 < sum(scanned) <= 200_000

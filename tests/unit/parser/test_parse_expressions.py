@@ -11,6 +11,7 @@ from fauna.parser import ast, lexer, parse, parse_expression
 from fauna.parser.ast import Binary, Call, Literal, LiteralKind, Name, UnitArg
 from fauna.parser.deparse import deparse
 from tests.harness import Server
+from tests.unit.session.work import Meter
 from tests.unit.sql.constant_expressions import NotComparable, random_expression, value
 
 
@@ -138,10 +139,13 @@ def test_parentheses_around_queries(text: str) -> None:
 
 
 def test_nested_subqueries_are_parsed_once() -> None:
-    text = "1"
-    for _ in range(12):
-        text = f"(((SELECT {text}) + 1) + 1)"
-    parse_expression(text)
+    def calls(depth: int) -> int:
+        text = "(((SELECT " * depth + "1" + ") + 1) + 1)" * depth
+        return Meter().of(lambda: parse_expression(text)).calls
+
+    calls(1)  # fills caches
+    shallow = calls(6)
+    assert 1.5 * shallow < calls(12) < 2.5 * shallow
 
 
 @pytest.mark.parametrize(
