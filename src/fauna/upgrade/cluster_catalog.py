@@ -4,6 +4,12 @@
     finish     MariaDB loses its triggers, routines and events, and the old tables are dropped. This is repeated after a crash.
 
 A new cluster takes the same path with nothing to import.  The caller holds the DDL lock.
+
+Only a backup leads back.  Stored programs then run on the query nodes, with FaunaDB's differences, and the import does not
+try them.  It logs the objects that only MariaDB understands, refused variables, missing collations, functions that keep
+their precedence over a built-in, inexact defaults, and events that stay `SLAVESIDE_DISABLED`.  Without a log line:
+triggers and events get `root` as their definer, a renamed view becomes `SQL SECURITY INVOKER`, a table without a key gets
+no `fauna_row`, and `FOR SYSTEM_TIME` reads the chain instead of MariaDB's row versions.
 """
 
 from __future__ import annotations
