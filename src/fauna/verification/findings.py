@@ -9,7 +9,7 @@ from typing import Any, Final, Literal
 from fauna.errors import FaunaError
 
 FINDINGS_MAX: Final = 1_000
-UNCOMPARED: Final = "and its older rows could be compared with nothing; a historical query builds row versions for later checks"
+UNCOMPARED: Final = "and its older rows could be compared with nothing; run CALL fauna.prune(), and check again"
 
 Source = Literal["shard", "history", "either"]
 """The file that is wrong. "either": a row differs from its row version, and the change that would decide is pruned."""
