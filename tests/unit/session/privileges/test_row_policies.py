@@ -418,3 +418,24 @@ def test_a_temporary_table_does_not_change_a_policy(as_: As) -> None:
     run_on(eve, "CREATE TEMPORARY TABLE free (id INT)")
     run_on(eve, "INSERT INTO free VALUES (1), (2)")
     assert ids(eve, "SELECT id FROM notes") == [4]
+
+
+def test_a_condition_sees_the_variable_of_the_previous_allowed_row(as_: As) -> None:
+    ann = as_("ann")
+    run_on(ann, "SET @s = 0")
+    assert list(run_on(ann, "SELECT id, @s := @s + v FROM notes WHERE @s < 5 ORDER BY id DESC").rows) == [(2, 20)]
+    run_on(ann, "SET @s = 0")
+    run_on(ann, "UPDATE notes SET v = (@s := @s + 50) WHERE @s + v < 60")
+    assert list(run_on(as_("root"), "SELECT v FROM notes ORDER BY id").rows) == [(50,), (20,), (30,), (40,)]
+    for depends_on_plan in (
+        "SELECT @s := @s + v FROM notes WHERE @s < 5 ORDER BY u",
+        "SELECT @s := @s + v FROM notes JOIN teams ON teams.id = notes.id WHERE @s < 5 ORDER BY v",
+        "SELECT @s := @s + v FROM (SELECT v FROM notes WHERE @s < 5) x",
+        "SELECT @s := @s + 1 FROM notes WHERE @s < 5 GROUP BY v",
+        "UPDATE notes SET u = (@s := @s + 1) WHERE u > 0 AND @s + v < 60",
+        "UPDATE notes SET v = (@s := @s + 1) WHERE @s < 2 OR v < 0",
+        "UPDATE notes SET v = @s WHERE (@s := @s + 1) < 3",
+    ):
+        with pytest.raises(SqlError, match="depends on the query plan") as refusal:
+            run_on(ann, depends_on_plan)
+        assert refusal.value.errno == 1235

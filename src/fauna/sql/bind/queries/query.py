@@ -92,6 +92,7 @@ from fauna.sql.bind.queries.system_time import bind_period, past_table, session_
 from fauna.sql.bind.queries.ties import with_ties
 from fauna.sql.bind.queries.times import Period
 from fauna.sql.bind.queries.union_types import as_member, union_type
+from fauna.sql.bind.queries.variable_conditions import depends_on_plan, is_fed_back, tests_of_query
 from fauna.sql.bind.queries.view_order import inherited_order
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.secrets.conditions import view_on_authority
@@ -286,6 +287,13 @@ class QueryBinder:
         ties = select.limit is not None and select.limit.ties
         sorts_first = may_sort_first(self.context, bound)
         staged = in_stages(self.context, bound, scope, partial(self._as_first_stage, select))
+        tests = tests_of_query(self.context, bound, is_sorted=bool(select.order_by), is_subquery=parent is not None)
+        if tests is not None and staged is None and not ties:
+            late = [behind(scope.outer, term) for term in tests.late]
+            rest = replace(tests.select, having=tests.select.having and behind(scope.outer, tests.select.having))
+            return tests._replace(select=rest, late=late).staged(self.context, partial(self._as_first_stage, select))
+        if tests is not None and is_fed_back(bound):
+            raise depends_on_plan()
         if staged is not None:
             return sorted_first(self.context, staged) if sorts_first else staged
         if having is not None and not aggregate:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 from fauna.catalog.schema import Table, View
 from fauna.errors import error
@@ -17,6 +18,7 @@ from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.sql.bind.bound_trees import derived_sources
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.expressions.instants import ordered_by_instants
 from fauna.sql.bind.expressions.volatile import any_volatile
 from fauna.sql.bind.queries.access import access_rules
 from fauna.sql.bind.queries.inner_locks import is_pure, locks_found_alone, reads_others
@@ -25,6 +27,7 @@ from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.queries.rownum import with_rownum_as_limit
 from fauna.sql.bind.queries.search_conditions import conditions_of_write
 from fauna.sql.bind.queries.sorted_first import sorted_first
+from fauna.sql.bind.queries.variable_conditions import tests_of_write
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secrets.masks import check_conditions
 from fauna.sql.bind.security.barrier import fenced, is_leakproof_over
@@ -66,7 +69,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         returning, returned = returned_columns(context, queries, scope.sources[0], statement.returning)
         returned = views.substituted(returned)
     direct = not (statement.order_by or statement.limit or statement.targets or ctes or needs_query(returned))
-    if isinstance(source, TableSource) and direct and not (context.remote and returned):
+    if isinstance(source, TableSource) and direct and not (returned and (context.remote or context.users.assignments)):
         compiler = context.compiler
         written = compiler.statement(Delete(source, where, unqualified(returned)))
         reads = accesses(access_rules(BoundSelect((), source, where)))
@@ -132,7 +135,9 @@ def _rowwise_delete(
     wanted = matching_alone(context, source, where, statement, returned) if split is None else None
     found_alone, reads_more = locks_found_alone(context, targets), reads_others(context, whole, targets)
     searched = conditions_of_write(context, whole, targets[0]) if found_alone and not reads_more else ()
-    if split is None:
+    if split is None and (tests := tests_of_write(context, whole, is_sorted=bool(statement.order_by), assigned=())) is not None:
+        select = tests.staged(context, partial(ordered_by_instants, context))
+    elif split is None:
         select = sorted_first(context, whole) if returned else whole
     else:
         order = rows.order_by or key_order(targets[0])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import combinations
 
 from fauna.catalog.schema import Column, Table
@@ -37,7 +38,7 @@ from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.assignment import assigned, with_on_update
 from fauna.sql.bind.expressions.dispatch import ExpressionBinder, reads_row
-from fauna.sql.bind.expressions.instants import in_session_zone
+from fauna.sql.bind.expressions.instants import in_session_zone, ordered_by_instants
 from fauna.sql.bind.expressions.volatile import AssignedValues, any_volatile
 from fauna.sql.bind.queries.access import access_rules
 from fauna.sql.bind.queries.inner_locks import is_pure, locks_found_alone, reads_others
@@ -46,6 +47,7 @@ from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.queries.rownum import with_rownum_as_limit
 from fauna.sql.bind.queries.search_conditions import conditions_of_write
 from fauna.sql.bind.queries.sorted_first import sorted_first
+from fauna.sql.bind.queries.variable_conditions import tests_of_write
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secrets.masks import check_conditions, check_written, without_mask
 from fauna.sql.bind.security.barrier import fenced, is_leakproof, is_leakproof_over
@@ -146,7 +148,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     check_conditions(context, rows)
-    plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore)
+    plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore, is_sorted=bool(statement.order_by))
     return replace(plan, notes=tuple(context.notes), match=match, is_multi=several, joins=joins)
 
 
@@ -379,6 +381,7 @@ def _rowwise_update(
     sets: dict[str, list[tuple[Column, Typed]]],
     *,
     ignore: bool,
+    is_sorted: bool,
 ) -> RowwiseUpdatePlan:
     """Plan a row-by-row UPDATE.  rows: selects the rows to change, without outputs.  written, sets: by table alias."""
     tables = {alias: each.source for alias, each in written.items()}
@@ -425,7 +428,10 @@ def _rowwise_update(
     volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
     # A value that does not fit its column is no error in a row that LIMIT leaves out.
     limited = rows.limit is not None and bool(rows.order_by) and not all(is_leakproof(output.expr) for output in outputs)
-    if context.users.assignments or volatile or limited or splits:
+    assigned = [column for alias, chosen in sets.items() for column, value in chosen if not _is_unchanged(alias, column, value)]
+    if (tests := tests_of_write(context, select, is_sorted=is_sorted, assigned=assigned)) is not None:
+        select = tests.staged(context, partial(ordered_by_instants, context))
+    elif context.users.assignments or volatile or limited or splits:
         order = rows.order_by or tuple(key for alias in sets for key in scan_order(tables[alias]) or [OrderKey(rowid_of(alias))])
         select = sorted_first(context, replace(select, order_by=order), always=volatile or limited)
     sources = [tables[alias] for alias in sets]
