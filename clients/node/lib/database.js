@@ -26,10 +26,11 @@ function uniqueNames(given) {
 
 /** A pool of connections to a server, opened on demand.  One object serves a whole program. */
 class Database extends Queries {
-  constructor(pool, acquireTimeout, closed) {
+  constructor(pool, { acquireTimeout, conversions }, closed) {
     super();
     this._pool = pool;
     this._acquireTimeout = acquireTimeout;
+    this._conversions = conversions;
     this._closed = closed;
     this._ended = null;
     this.shard = { config: (table, number) => this._use((connection) => shardConfig(connection, table, number)) };
@@ -104,7 +105,7 @@ class Database extends Queries {
   /** Waits up to acquireTimeout for a free connection.  One that arrives later is returned to the pool. */
   async _connection() {
     if (this._ended) throw new Error('the connection is closed');
-    const coming = borrow(this._pool);
+    const coming = borrow(this._pool, this._conversions);
     let timer;
     const late = new Promise((_, reject) => {
       timer = setTimeout(() => {
@@ -125,8 +126,8 @@ class Database extends Queries {
 }
 
 async function open(given, closed) {
-  const { pool, acquireTimeout } = options.read(given);
-  const db = new Database(mysql.createPool(pool), acquireTimeout, closed);
+  const { pool, ...rest } = options.read(given);
+  const db = new Database(mysql.createPool(pool), rest, closed);
   try {
     await db._use(() => {});
   } catch (problem) {

@@ -1,5 +1,7 @@
 'use strict';
 
+const { ConnectionConfig } = require('mysql2');
+
 const DIALECTS = ['mysql', 'mariadb'];
 
 /** Default options for mysql2: exact values and bounded queues. */
@@ -14,7 +16,10 @@ const DEFAULTS = {
 
 const ACQUIRE_TIMEOUT_MS = 30_000;
 
-/** Returns `{ pool, acquireTimeout }`: the options of mysql2's pool, and the time to wait for a connection, in ms. */
+/**
+ * Returns `pool`, the options of mysql2's pool; `acquireTimeout`, the time to wait for a connection, in ms; and `conversions`:
+ * whether instants are written in the session's time zone, and whether this package parses JSON instead of mysql2.
+ */
 function read(options) {
   const given = typeof options === 'string' ? { uri: options } : options;
   if (given === null || typeof given !== 'object') {
@@ -30,7 +35,11 @@ function read(options) {
   const tls = rest.tls ?? new URLSearchParams(rest.uri?.split('?')[1]).get('tls');
   if (tls && !['off', 'prefer'].includes(tls) && !rest.ssl) throw new TypeError("tls is not supported: use mysql2's option ssl");
   for (const name of Object.keys(rest)) if (rest[name] === undefined || rest[name] === null) delete rest[name];
-  return { pool: { ...DEFAULTS, ...rest }, acquireTimeout };
+  const pool = { ...DEFAULTS, ...rest };
+  const { timezone, jsonStrings, typeCast = true } = { ...(rest.uri && ConnectionConfig.parseUrl(rest.uri)), ...rest };
+  // mysql2 reads a Date in the zone of `timezone`, so one that is written back must be in that zone too.
+  const conversions = { inSessionZone: !timezone && pool.dateStrings === true, parsesJson: !jsonStrings && typeCast === true };
+  return { pool: conversions.parsesJson ? { ...pool, jsonStrings: true } : pool, acquireTimeout, conversions };
 }
 
 module.exports = { read };

@@ -4,6 +4,9 @@
 // which the server would compare as the zero date or as 0.
 
 const { isAnyArrayBuffer, isBoxedPrimitive, isDate } = require('node:util').types;
+const { TypedParameter } = require('mysql2');
+const { conversionsOf } = require('./session.js');
+const { localTimes } = require('./session_zone.js');
 
 const MICROSECONDS = { smallestUnit: 'microsecond', roundingMode: 'trunc' };
 const INSTANT = /^[-+]?\d{4,6}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[-+]\d\d:\d\d)$/;
@@ -66,12 +69,21 @@ function unwrapped(value) {
   return INSTANT.test(form) ? Temporal.Instant.from(form) : unwrapped(form);
 }
 
-/** Returns the parameter for mysql2.  An instant is written as mysql2 writes a Date: in the zone of its option `timezone`. */
-function parameter(given, timezone) {
-  const value = unwrapped(given);
-  if (!(value instanceof Temporal.Instant)) return value;
-  const zone = { local: Temporal.Now.timeZoneId, Z: () => 'UTC' }[timezone]?.() ?? timezone;
-  return calendarText(value.toZonedDateTimeISO(zone).toPlainDateTime());
+/** Returns the parameters for mysql2, which would send an integer as a DOUBLE, whose text may have an exponent. */
+async function parameters(connection, given) {
+  const { inSessionZone } = conversionsOf(connection);
+  const values = given.map(unwrapped).map((value) => (inSessionZone && isDate(value) ? Temporal.Instant.fromEpochMilliseconds(value.getTime()) : value));
+  const isInstant = (value) => value instanceof Temporal.Instant;
+  const local = inSessionZone ? await localTimes(connection, values.filter(isInstant)) : inZone(connection.connection.config.timezone);
+  return values.map((value) => {
+    if (isInstant(value)) return calendarText(local(value));
+    return Number.isSafeInteger(value) && !Object.is(value, -0) ? TypedParameter.LONGLONG(value) : value;
+  });
 }
 
-module.exports = { isPlain, parameter, unwrapped };
+/** Returns a function that gives an instant's local time as mysql2 writes a Date: in the zone of its option `timezone`. */
+function inZone(timezone) {
+  return (instant) => instant.toZonedDateTimeISO({ local: Temporal.Now.timeZoneId, Z: () => 'UTC' }[timezone]?.() ?? timezone).toPlainDateTime();
+}
+
+module.exports = { isPlain, kindOf, parameters, unwrapped };

@@ -1,6 +1,7 @@
 'use strict';
 
 const { batches } = require('./batches.js');
+const { jsonParser } = require('./json_columns.js');
 const { isPlain, unwrapped } = require('./parameters.js');
 const { explained, run, toPrepare } = require('./statement.js');
 const { remember, selectRows } = require('./stored_values.js');
@@ -89,8 +90,10 @@ async function* scan(connection, name) {
   // mysql2 reports a fatal error, such as a refused column name or a lost connection, to the connection and not to the stream.
   const fail = (problem) => stream.destroy(problem);
   connection.connection.on('error', fail);
+  let parse;
+  stream.once('fields', (fields) => { parse = jsonParser(connection, fields); });
   try {
-    for await (const row of stream) yield remember(table, row);
+    for await (const row of stream) yield remember(table, parse(row));
   } catch (problem) {
     throw explained(problem);
   } finally {

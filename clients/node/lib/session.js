@@ -12,7 +12,7 @@ const QUERY = /^[\s(]*(?:SELECT|SHOW)\b/i;
 const HARMLESS_CALL = /\b(?:SELECT|FROM|JOIN|ON|USING|WHERE|AND|OR|NOT|IN|EXISTS|COUNT|SUM|AVG|MIN|MAX|CAST|COALESCE)\s*\(/gi;
 const MAY_LEAVE_STATE = /@|\/\*|--|#|[^\s(,=<>+*/-]\s*\(|\b(?:VALUE|NEXTVAL|SQL_CALC_FOUND_ROWS)\b/i; // a variable, a comment or a call
 
-const sessions = new WeakMap(); // connection -> { context, left }
+const sessions = new WeakMap(); // connection -> { context, left, conversions }
 
 function leftBy(sql) {
   if (!OF_ROWS.test(sql)) return CONTEXT;
@@ -25,6 +25,9 @@ function noteStatement(connection, sql) {
   session.left = Math.max(session.left, leftBy(sql));
 }
 
+/** Returns the `conversions` of the options that the connection was opened with. */
+const conversionsOf = (connection) => sessions.get(connection.connection).conversions;
+
 async function contextOf(connection) {
   const [rows] = await connection.query('SELECT DATABASE(), CURRENT_ROLE() LIMIT 1');
   return JSON.stringify([rows, connection.connection.clientEncoding]);
@@ -36,12 +39,12 @@ async function autocommit(connection) {
 }
 
 /** Returns a connection of mysql2's pool, with a fresh session. */
-async function borrow(pool) {
+async function borrow(pool, conversions) {
   const connection = await pool.getConnection();
   if (sessions.has(connection.connection)) return connection;
   try {
     await autocommit(connection);
-    sessions.set(connection.connection, { context: await contextOf(connection), left: NOTHING });
+    sessions.set(connection.connection, { context: await contextOf(connection), left: NOTHING, conversions });
     return connection;
   } catch (problem) {
     connection.destroy();
@@ -65,4 +68,4 @@ async function giveBack(connection) {
   }
 }
 
-module.exports = { borrow, giveBack, noteStatement };
+module.exports = { borrow, conversionsOf, giveBack, noteStatement };

@@ -1,6 +1,8 @@
 'use strict';
 
-const { parameter } = require('./parameters.js');
+const { intervalAmount } = require('./intervals.js');
+const { jsonParser } = require('./json_columns.js');
+const { kindOf, parameters } = require('./parameters.js');
 const { noteStatement } = require('./session.js');
 
 // Matches strings, quoted names and comments, in which a question mark is not a placeholder, or else a placeholder.
@@ -42,6 +44,14 @@ function list(values, flat) {
     .join(', ');
 }
 
+/** Returns the values, with each Duration that stands for an interval as an amount of its unit. */
+function withIntervals(sql, values) {
+  const isDuration = (value) => kindOf(value) === 'Temporal.Duration';
+  if (!values.some(isDuration)) return values;
+  const parts = sql.replace(TOKEN, (token) => (token === '?' ? token : ' ')).split('?');
+  return values.map((value, at) => (isDuration(value) ? (intervalAmount(value, parts.slice(0, at + 1).join('?'), parts[at + 1] ?? '') ?? value) : value));
+}
+
 const CHANGES_MEANING = /\bUSE\b(?!\s+(?:INDEX|KEY)\b)|\bSET\b[^]{0,1000}\b(?:sql_mode|NAMES|collation_connection)\b/i;
 const generations = new WeakMap(); // connection -> the number of such statements on it
 
@@ -80,7 +90,7 @@ async function run(connection, sql, params, { rowsAsArray = false } = {}) {
     if (params === undefined || params === null) answer = await connection.query(sql);
     else {
       const [text, given] = arrange(sql, params);
-      const values = given.map((value) => parameter(value, connection.connection.config.timezone));
+      const values = await parameters(connection, withIntervals(text, given));
       answer = await (values.length ? connection.execute({ sql: toPrepare(connection, text), rowsAsArray }, values) : connection.query(text));
     }
   } catch (problem) {
@@ -91,10 +101,11 @@ async function run(connection, sql, params, { rowsAsArray = false } = {}) {
   const [result, fields] = answer;
   if (!Array.isArray(result)) return { rows: [], columns: [], header: result };
   const several = Array.isArray(fields) && fields.some((each) => each === undefined || Array.isArray(each));
-  if (!several) return { rows: result, columns: names(fields), header: null };
+  const parsed = (rows, described) => ({ rows: rows.map(jsonParser(connection, described ?? [], { rowsAsArray })), columns: names(described) });
+  if (!several) return { ...parsed(result, fields), header: null };
   const first = result.findIndex(Array.isArray);
   const header = result.findLast((each) => !Array.isArray(each)) ?? null;
-  return first < 0 ? { rows: [], columns: [], header } : { rows: result[first], columns: names(fields[first]), header };
+  return first < 0 ? { rows: [], columns: [], header } : { ...parsed(result[first], fields[first]), header };
 }
 
 const names = (fields) => (fields ?? []).map((field) => field.name);

@@ -436,3 +436,42 @@ test('Temporal and other value objects are sent as values', async () => {
   const then = Temporal.PlainDateTime.from(now).toZonedDateTime('UTC');
   for (const moment of [then, then.toInstant()]) assert.equal((await db.asOf(moment).query('SELECT * FROM t')).length, 2);
 });
+
+test('a duration in INTERVAL is an amount of its unit', async () => {
+  const add = async (form, text) => (await db.query(`SELECT CAST(TIMESTAMP'2026-01-01 00:00:00' + ${form} AS DATETIME(1)) AS x`, [Temporal.Duration.from(text)]))[0].x;
+  for (const [unit, text, sum] of [
+    ['DAY', 'P2D', '2026-01-03 00:00:00.0'], ['day', 'P9W', '2026-03-05 00:00:00.0'], ['MINUTE', 'PT15M', '2026-01-01 00:15:00.0'],
+    ['SECOND', '-PT90.5S', '2025-12-31 23:58:29.5'], ['MONTH', 'P1Y1M', '2027-02-01 00:00:00.0'], ['HOUR_SECOND', 'PT90M', '2026-01-01 01:30:00.0'],
+  ]) {
+    assert.equal((await add(`INTERVAL /* ? */ ? ${unit}`, text)).padEnd(21, '.0'), sum);
+  }
+  for (const [form, text] of [
+    ['INTERVAL ? DAY', 'PT1H'], ['INTERVAL ? DAY', 'P1M'], ['INTERVAL ? MONTH', 'P30D'], ['INTERVAL ? DAY_HOUR', 'P1D'],
+    ['INTERVAL 2 * (?) DAY', 'P1D'], ['INTERVAL ? * 2 DAY', 'P1D'], ['ADDDATE(NOW(), ?)', 'P1D'],
+  ]) {
+    await assert.rejects(add(form, text), { name: 'TypeError', message: /cannot be expressed/ });
+  }
+});
+
+test('an integer is stored with all its digits', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (s VARCHAR(30))');
+  await db.execute('INSERT INTO t VALUES (?), (?), (?)', [4111111111111111, -1e15, 0.5]);
+  assert.deepEqual((await db.query('SELECT s FROM t')).map(({ s }) => s).sort(), ['-1000000000000000', '0.5', '4111111111111111']);
+});
+
+test('a TIMESTAMP stores the instant, whatever the zones of client and session', async (t) => {
+  const { TZ } = process.env;
+  t.after(() => (TZ === undefined ? delete process.env.TZ : (process.env.TZ = TZ)));
+  process.env.TZ = 'America/New_York';
+  const instant = Temporal.Instant.from('2026-07-01T23:30:00.125Z');
+  await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, ts TIMESTAMP(3) NULL)');
+  for (const zone of ['SYSTEM', '+05:30']) {
+    await db.transaction(async (tx) => {
+      await tx.execute('SET time_zone = ?', [zone]);
+      await tx.execute('REPLACE INTO t VALUES (1, ?), (2, ?)', [instant, new Date(instant.epochMilliseconds)]);
+      await tx.write.table('t', [{ id: 3, ts: instant }, ...(await tx.read.table('t', [1, 2]))]);
+      const rows = await tx.query('SELECT UNIX_TIMESTAMP(ts) AS u FROM t WHERE ts = ?', [instant]);
+      assert.deepEqual(rows.map(({ u }) => u * 1000), Array(3).fill(instant.epochMilliseconds));
+    });
+  }
+});
