@@ -7,8 +7,8 @@ from collections.abc import Iterator
 import pytest
 
 from tests.api.client import Client
+from tests.api.million_rows import read_a_million_rows
 from tests.api.statement_cases import *  # noqa: F403
-from tests.api.test_scale import read_a_million_rows
 from tests.harness.local_cluster import LocalCluster, running, until
 
 pytestmark = pytest.mark.long

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 import random
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import closing
@@ -27,25 +25,14 @@ from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from fauna.txn.retention import Retention
+from tests.backup.commands import faunadb_command
 from tests.backup.workload import content, differences, opened, restored
 from tests.harness import Server, faunadb
+from tests.unit.changes.streams import node_of
 
 pytestmark = pytest.mark.configurations("shards")
 
 DEADLINE_S = 60.0
-
-
-def faunadb_command(*arguments: str, server: Server | None = None, **variables: str) -> subprocess.CompletedProcess[str]:
-    environment = faunadb.environment() | variables
-    if server is not None:
-        arguments = (*arguments, "--port", str(server.port))
-        environment["FAUNADB_PASSWORD"] = server.password
-    done = subprocess.run(
-        [sys.executable, "-m", "fauna", *arguments], capture_output=True, text=True, check=False, timeout=120, env=environment,
-        stdin=subprocess.DEVNULL, cwd="/",
-    )  # fmt: skip
-    assert "Traceback" not in done.stderr
-    return done
 
 
 @pytest.fixture
@@ -233,11 +220,6 @@ def db(tmp_path: Path, shards: int) -> Iterator[Database]:
     connection.execute("USE shop")
     yield connection
     connection.close()
-
-
-def node_of(db: Database) -> Instance:
-    node: Instance = db._link._session.instance  # type: ignore[attr-defined]
-    return node
 
 
 def rows_of(data: Path, sql: str) -> list[tuple[Any, ...]]:

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import pymysql
+import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -157,3 +158,8 @@ def three_nodes(small: bool = False) -> Iterator[Nodes]:
         for name in "abc" if small else "":
             subprocess.run(["umount", "--lazy", directory / name], check=True)
         shutil.rmtree(directory, ignore_errors=True)
+
+
+PROGRAMS = {"mariadbd": "mariadb-server", "mariadb-backup": "mariadb-backup", "mariadb-binlog": "mariadb-client"}
+_MISSING = [package for program, package in PROGRAMS.items() if shutil.which(program, path="/usr/bin:/usr/sbin") is None]
+NEEDS_PROGRAMS = pytest.mark.skipif(bool(_MISSING), reason=f"not installed: {', '.join(_MISSING)} (apt install)")

@@ -32,9 +32,10 @@ from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
 from fauna.progress import Progress
 from fauna.txn.decision_log.log import LocalCoordinator
-from tests.cluster.replica_group import Nodes, three_nodes, until
-from tests.cluster.test_replica_group import pytestmark  # noqa: F401
+from tests.cluster.replica_group import NEEDS_PROGRAMS, Nodes, three_nodes, until
 from tests.server.worker import Worker
+
+pytestmark = NEEDS_PROGRAMS
 
 ACCOUNTS, START = 20, 100
 SECRET = passphrase("a secret of the backup's own", "the test")

@@ -20,7 +20,7 @@ from tests.harness import faunadb
 from tests.harness.local_cluster import LocalCluster, until
 from tests.harness.monitoring import health, scrape
 from tests.harness.server import free_port
-from tests.router.test_statements import run
+from tests.harness.statements import run
 
 COORDINATOR = "etcd"
 

@@ -26,11 +26,9 @@ from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
 from fauna.errors import SqlError
 from fauna.router.backend.reachability import Reachability
-from tests.cluster.replica_group import Nodes, connect_through_proxy, make_certificates, three_nodes, until
+from tests.cluster.replica_group import NEEDS_PROGRAMS, Nodes, connect_through_proxy, make_certificates, three_nodes, until
 
-PROGRAMS = {"mariadbd": "mariadb-server", "mariadb-backup": "mariadb-backup", "mariadb-binlog": "mariadb-client"}
-_MISSING = [package for program, package in PROGRAMS.items() if shutil.which(program, path="/usr/bin:/usr/sbin") is None]
-pytestmark = pytest.mark.skipif(bool(_MISSING), reason=f"not installed: {', '.join(_MISSING)} (apt install)")
+pytestmark = NEEDS_PROGRAMS
 
 
 @pytest.fixture(scope="module")

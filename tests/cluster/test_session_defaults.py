@@ -5,8 +5,9 @@ import shutil
 from fauna.cluster.mariadb.process import Place
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.settings import RESET
-from tests.cluster.replica_group import free_port
-from tests.cluster.test_replica_group import pytestmark  # noqa: F401
+from tests.cluster.replica_group import NEEDS_PROGRAMS, free_port
+
+pytestmark = NEEDS_PROGRAMS
 
 
 def test_they_are_reset_with_a_warning(tmp_path, caplog):

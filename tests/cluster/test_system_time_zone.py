@@ -8,9 +8,10 @@ from fauna.cluster.mariadb.sql import ServerFailed
 from fauna.ddl.mariadb.system_zone import replicated_check
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import now
-from tests.cluster.replica_group import three_nodes, until
-from tests.cluster.test_replica_group import pytestmark  # noqa: F401
+from tests.cluster.replica_group import NEEDS_PROGRAMS, three_nodes, until
 from tests.router.shards.support import run
+
+pytestmark = NEEDS_PROGRAMS
 
 BERLIN = "CET-1CEST,M3.5.0,M10.5.0/3"
 NOON = "2026-07-01 12:00:00"

@@ -20,7 +20,7 @@ sa = pytest.importorskip("sqlalchemy")
 from sqlalchemy import orm  # noqa: E402
 from sqlalchemy.ext import asyncio as sa_asyncio  # noqa: E402
 
-from tests.drivers.test_sqlalchemy import Base, reflect, write_and_read  # noqa: E402
+from tests.drivers.sqlalchemy_story import Base, reflect, write_and_read  # noqa: E402
 
 
 def test_orm(url: str) -> None:

@@ -8,8 +8,8 @@ from textwrap import dedent
 
 import pytest
 
+from tests.documents.following import CLUSTER, PATIENCE_S, ROOT, SYSTEM_PATH, follow
 from tests.documents.reader import README_SERVER
-from tests.documents.test_examples import CLUSTER, PATIENCE_S, ROOT, SYSTEM_PATH, follow
 
 EXAMPLES = ROOT / "examples"
 # What the README's commands must print, in this order.

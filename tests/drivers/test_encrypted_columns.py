@@ -11,7 +11,7 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.drivers import node_driver, story, test_asyncmy
+from tests.drivers import asyncmy_story, node_driver, story
 from tests.harness import Server, faunadb
 
 
@@ -33,7 +33,7 @@ def encrypting(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture
 def database(encrypting: Server, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
     monkeypatch.setattr(story, "CREATE", secret(story.CREATE))
-    monkeypatch.setattr(test_asyncmy, "CREATE", story.CREATE)
+    monkeypatch.setattr(asyncmy_story, "CREATE", story.CREATE)
     with encrypting.database("drivers"):
         yield encrypting
 
@@ -61,7 +61,7 @@ def test_mysql_connector(database: Server) -> None:
 
 
 def test_asyncmy_s(database: Server) -> None:
-    asyncio.run(test_asyncmy._story(database))
+    asyncio.run(asyncmy_story.tell(database))
 
 
 def test_mysql2(database: Server) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.drivers.programs.test_mariadb_client import client
+from tests.drivers.programs.mariadb_client import client
 from tests.harness import Server
 
 SCHEMA = """

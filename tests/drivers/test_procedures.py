@@ -10,18 +10,8 @@ import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
+from tests.drivers.result_sets import results
 from tests.harness import Server
-
-
-def results(cursor: Any, sql: str) -> list[tuple[tuple[Any, ...], ...]]:
-    """The rows of every result set."""
-    cursor.execute(sql)
-    found = []
-    while True:
-        if cursor.description:
-            found.append(cursor.fetchall())
-        if not cursor.nextset():
-            return found
 
 
 @pytest.fixture

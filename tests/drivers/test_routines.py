@@ -9,8 +9,8 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.drivers.programs.test_mariadb_client import client
-from tests.drivers.test_procedures import results
+from tests.drivers.programs.mariadb_client import client
+from tests.drivers.result_sets import results
 from tests.golden import script
 from tests.harness import Server
 

@@ -6,7 +6,7 @@ import pytest
 
 from fauna import native
 from fauna.wire.offload import STREAK_MAX
-from tests.drivers.test_status_counters import gained, status
+from tests.drivers.status_counters import gained, status
 from tests.harness import faunadb
 
 pytestmark = pytest.mark.configurations("running")

@@ -130,7 +130,7 @@ def test_traffic_is_counted(server: Server) -> None:
         before = counted()
         cursor.execute(f"SELECT LENGTH('{'x' * 50_000}')")
         cursor.execute("SELECT REPEAT('x', 200000)")
-        cursor.execute("DO 0")  # a reply may be counted after it is sent, but before the connection's next statement runs
+        cursor.execute("DO 0")  # sent bytes count once TCP has acknowledged them, which the next request does
         during = counted()
     assert before["Bytes_received"] + 50_000 <= during["Bytes_received"] <= before["Bytes_received"] + 60_000
     assert before["Bytes_sent"] + 200_000 <= during["Bytes_sent"] <= before["Bytes_sent"] + 210_000

@@ -13,10 +13,9 @@ import pytest
 from fauna import database
 from fauna.cli import main
 from fauna.printable import LogFormatter
+from tests.exporting.samples import TABLE, VALUE
 
 DATABASE = "sh\\'op"
-TABLE = "t\\' OR ran() #"
-VALUE = "a\x1b[2Jb\x9b2Jc\rd"
 ROWS = [{"=1+1": 1, "a;=1+1": VALUE}]
 
 

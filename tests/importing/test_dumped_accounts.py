@@ -5,7 +5,7 @@ import pytest
 from fauna.catalog.literals import quote_text
 from fauna.cli import main
 from tests.harness import faunadb
-from tests.importing.test_mysql_server import uri
+from tests.importing.sources import uri
 
 APP = "CREATE USER `app`@`%` IDENTIFIED BY 'pw';\nGRANT SELECT ON `s`.* TO `app`@`%`;\n"
 

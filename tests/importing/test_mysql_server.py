@@ -17,10 +17,7 @@ from fauna.importing.server import snapshot as mysql_server
 from fauna.link.exceptions import Error
 from tests.harness import Server
 from tests.importing import sample
-
-
-def uri(server: Server, name: str = "") -> str:
-    return f"mysql://root:{server.password}@{server.host}:{server.port}/{name}"
+from tests.importing.sources import uri
 
 
 @pytest.fixture

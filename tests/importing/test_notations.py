@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import os
-import sqlite3
 import threading
 import zipfile
-from contextlib import closing
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -20,28 +18,7 @@ from fauna.importing import literals
 from fauna.importing.files import numbers
 from fauna.importing.files.number_formats import code_text, unit_of
 from tests.importing.importer import Importer
-
-
-def workbook(importer: Importer, *cells: tuple[Any, str], book: Workbook | None = None) -> Path:
-    """Write the columns `id` and `v`; each cell of `v` is a value and its number format."""
-    book = book or Workbook()
-    book.active["A1"], book.active["B1"] = "id", "v"
-    for line, (value, number_format) in enumerate(cells, 2):
-        book.active.cell(line, 1, line)
-        book.active.cell(line, 2, value).number_format = number_format
-    book.save(importer.file("t.xlsx"))
-    return importer.directory / "t.xlsx"
-
-
-def sqlite_file(importer: Importer, script: str) -> Path:
-    path = importer.file("t.sqlite")
-    with closing(sqlite3.connect(path)) as file:
-        file.executescript(script)
-    return path
-
-
-def values(importer: Importer) -> list[Any]:
-    return [value for (value,) in importer.texts("SELECT v FROM x.t")]
+from tests.importing.sources import sqlite_file, values, workbook
 
 
 @pytest.mark.parametrize(

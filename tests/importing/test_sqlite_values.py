@@ -9,7 +9,7 @@ import pytest
 
 from fauna.cli import main
 from tests.importing.importer import Importer
-from tests.importing.test_notations import sqlite_file
+from tests.importing.sources import sqlite_file
 
 
 def test_sqlite_values(importer: Importer) -> None:

@@ -14,7 +14,7 @@ from openpyxl.worksheet.formula import ArrayFormula
 from openpyxl.worksheet.hyperlink import Hyperlink
 
 from tests.importing.importer import Importer
-from tests.importing.test_notations import values, workbook
+from tests.importing.sources import values, workbook
 
 
 @pytest.mark.parametrize(

@@ -122,3 +122,16 @@ class Pair:
 def followed(source: Server, *options: str) -> Iterator[Pair]:
     with faunadb.follow(source, *options, ready=False) as ledger:
         yield Pair(source, ledger.wait_ready(600))
+
+
+def rows(pair: Pair, sql: str) -> tuple[tuple[object, ...], ...]:
+    return pair.ledger.query(sql, database="d")
+
+
+@contextmanager
+def lagging(pair: Pair) -> Iterator[None]:
+    """Let the ledger read the block's statements only after the last of them."""
+    pair.ledger.stop()
+    yield
+    pair.ledger.restart()
+    pair.must_be_equal()

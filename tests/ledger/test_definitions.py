@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import closing, contextmanager, nullcontext
+from contextlib import closing, nullcontext
 
 import pymysql
 import pytest
 
-from tests.ledger.pair import Pair, ask, followed, run
+from tests.ledger.pair import Pair, ask, followed, lagging, rows, run
 
 pytestmark = pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
 FAMILY = """CREATE TABLE p (id INT PRIMARY KEY); INSERT INTO p VALUES (1), (2);
@@ -35,19 +34,6 @@ EQUAL = {
     "parent": ("ALTER TABLE p ADD n INT(3) ZEROFILL, ADD UNIQUE (n)", "c", SECOND),
     "settings": ('SET sql_mode = \'ANSI_QUOTES\'; ALTER TABLE "c" ADD IF NOT EXISTS r INT CHECK ("r" > 0)', "c", SECOND),
 }
-
-
-def rows(pair: Pair, sql: str) -> tuple[tuple[object, ...], ...]:
-    return pair.ledger.query(sql, database="d")
-
-
-@contextmanager
-def lagging(pair: Pair) -> Iterator[None]:
-    """Let the ledger read the block's statements only after the last of them."""
-    pair.ledger.stop()
-    yield
-    pair.ledger.restart()
-    pair.must_be_equal()
 
 
 @pytest.mark.parametrize("name", [*DIFFERING, *EQUAL])

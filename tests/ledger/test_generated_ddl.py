@@ -7,8 +7,7 @@ from contextlib import closing
 import pymysql
 import pytest
 
-from tests.ledger.pair import Pair, ask
-from tests.ledger.test_definitions import rows
+from tests.ledger.pair import Pair, ask, rows
 
 pytestmark = pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
 # A script of a latin1 client, and the tables with their rows afterwards.

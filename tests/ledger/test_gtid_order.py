@@ -6,8 +6,7 @@ import pytest
 
 from tests.harness import faunadb
 from tests.harness.server import Server
-from tests.ledger.pair import Pair, followed, run
-from tests.ledger.test_definitions import rows
+from tests.ledger.pair import Pair, followed, rows, run
 
 
 @pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)

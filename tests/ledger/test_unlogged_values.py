@@ -13,8 +13,7 @@ from fauna.ledger.start import check
 from fauna.link.address import address_of
 from tests.harness import faunadb
 from tests.harness.server import Server
-from tests.ledger.pair import Pair, ask, followed, run, uri
-from tests.ledger.test_definitions import lagging, rows
+from tests.ledger.pair import Pair, ask, followed, lagging, rows, run, uri
 
 pytestmark = pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
 ROWS = "INSERT INTO t (id, x) VALUES (1, 1), (2, 2); DELETE FROM t WHERE id = 2"

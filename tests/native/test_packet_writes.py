@@ -14,7 +14,6 @@ from tests.extent import extent
 from tests.harness import Server
 from tests.native.conversation import Both
 from tests.native.random_statements import COLUMNS, KEY, Column, any_value, execution
-from tests.native.test_same_replies import servers  # noqa: F401 (a fixture)
 
 ROUNDS = extent(3, 6)
 
@@ -36,7 +35,7 @@ class Writing:
 
 
 @pytest.mark.parametrize("mode", ["DEFAULT", "''"])
-def test_every_column(servers: tuple[Server, Server], mode: str) -> None:  # noqa: F811
+def test_every_column(servers: tuple[Server, Server], mode: str) -> None:
     both, dice = Both(servers, protocol.CLIENT_FOUND_ROWS if mode == "''" else 0), random.Random(7)
     writing = Writing(both, dice)
     for statement in ("CREATE OR REPLACE DATABASE packets", "USE packets", f"SET sql_mode = {mode}"):
@@ -60,7 +59,7 @@ def test_every_column(servers: tuple[Server, Server], mode: str) -> None:  # noq
     both.close()
 
 
-def test_what_changes_between_two_runs(servers: tuple[Server, Server]) -> None:  # noqa: F811
+def test_what_changes_between_two_runs(servers: tuple[Server, Server]) -> None:
     """The packet is enough only as long as all else is as it was."""
     both, dice = Both(servers, 0), random.Random(8)
     writing = Writing(both, dice)
@@ -91,7 +90,7 @@ def test_what_changes_between_two_runs(servers: tuple[Server, Server]) -> None: 
     both.close()
 
 
-def test_what_a_function_leaves(servers: tuple[Server, Server]) -> None:  # noqa: F811
+def test_what_a_function_leaves(servers: tuple[Server, Server]) -> None:
     """LAST_INSERT_ID(n) is for the session, as in a table that numbers are taken from."""
     both, dice = Both(servers, 0), random.Random(3)
     writing = Writing(both, dice)

@@ -19,8 +19,8 @@ from fauna.cluster.tls import client_context, server_context
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.response_parser import DONE, FIRST, ResponseParser
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
-from tests.unit.cluster.test_tls_connection import cluster as certificates_in
-from tests.unit.router.test_response_parser import CASES, COLUMN, END, ok, packets
+from tests.unit.cluster.certificates import cluster as certificates_in
+from tests.unit.router.responses import CASES, COLUMN, END, ok, packets
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
 STATEMENTS = (Relayed(0, 0, b"", b"SELECT \x01, \x07", True), Relayed(5, 9, b"\x08\0", b"", False))

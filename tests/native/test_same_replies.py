@@ -5,19 +5,16 @@ from __future__ import annotations
 import contextlib
 import random
 import struct
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable
 from typing import Final
 
-import apsw
 import pytest
 
-from fauna import native
 from fauna.session.status.session_counters import OFFLOADED
 from fauna.wire import protocol
 from fauna.wire.offload import BREAK_EVEN, STREAK_MIN
 from tests.extent import extent
-from tests.harness import Server, faunadb
+from tests.harness import Server
 from tests.native.conversation import CLOSED, Both, Different
 from tests.native.random_statements import (
     CLIENT_SETS,
@@ -178,18 +175,6 @@ class Client:
 
     def close(self) -> None:
         self._both.close()
-
-
-@pytest.fixture(scope="module")
-def servers() -> Iterator[tuple[Server, Server]]:
-    """Start one server with the C extension and one without."""
-    with apsw.Connection(":memory:") as connection:
-        if native.library(connection) is None:
-            pytest.skip("the C of fauna.native is not compiled")
-    with ThreadPoolExecutor() as pool:  # a server ends with the thread that started it
-        starting = [pool.submit(faunadb.start, "--native", on) for on in ("on", "off")]
-        with starting[0].result() as one, starting[1].result() as other:
-            yield one, other
 
 
 def fill(servers: tuple[Server, Server]) -> None:

@@ -10,7 +10,8 @@ import pymysql
 import pytest
 
 from tests.harness import Server
-from tests.oracle.test_privileges import PASSWORD, connected, outcome, run
+from tests.harness.statements import run
+from tests.oracle.privileges import PASSWORD, connected, outcome
 
 SCHEMA = (
     "CREATE DATABASE shop", "CREATE DATABASE other",

@@ -8,9 +8,9 @@ import pymysql
 import pytest
 
 from tests.harness import Server
-from tests.oracle.test_privileges import HIDDEN, TOLD, answers
+from tests.harness.statements import run
+from tests.oracle.privileges import HIDDEN, TOLD, answers
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
 
 
 @pytest.fixture

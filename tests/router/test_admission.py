@@ -20,9 +20,9 @@ from fauna.router.backend.session_state import Prepared
 from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
 from fauna.wire.framing import frame
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
-from tests.router.test_unread_replies import FixedPrimary
+from tests.router.fixed_primary import FixedPrimary
 
 ROOM = 16
 

@@ -17,9 +17,10 @@ from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.router.plain_text import in_mode, without_comments
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_failover import failover
-from tests.router.test_statements import run
+from tests.router.failovers import failover
+from tests.router.refusals import errno
 
 SETUP = (
     "CREATE OR REPLACE DATABASE app", "CREATE OR REPLACE DATABASE secret", "CREATE OR REPLACE DATABASE own",
@@ -64,16 +65,6 @@ def connect(cluster: Cluster, **options: Any) -> pymysql.Connection:
 def fail_over(cluster: Cluster) -> None:
     with failover(cluster):
         pass
-
-
-def errno(connection: pymysql.Connection, *statements: str) -> int:
-    """Return the error of the last statement, whose message must not quote a hidden value."""
-    if statements[:-1]:
-        run(connection, *statements[:-1])
-    with pytest.raises(pymysql.MySQLError) as refused:
-        run(connection, statements[-1])
-    assert "HIDDEN" not in str(refused.value) and "BOB" not in str(refused.value)
-    return int(refused.value.args[0])
 
 
 @pytest.mark.parametrize(

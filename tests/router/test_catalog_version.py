@@ -20,8 +20,8 @@ from fauna.router.backend.text_rows import rows_of
 from fauna.wire import protocol
 from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import Cluster, cluster
-from tests.router.test_relay_threads import ADDS, BY_KEY, LONGLONG, STRING, Asker, fill, refusal, runs_there
-from tests.router.test_unread_replies import FixedPrimary
+from tests.router.fixed_primary import FixedPrimary
+from tests.router.relaying import ADDS, BY_KEY, LONGLONG, STRING, Asker, fill, refusal, runs_there
 
 
 @pytest.fixture(scope="module")

@@ -7,7 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
-from tests.router.shards.support import errno, run, until
+from tests.harness.statements import errno
+from tests.router.shards.support import run, until
 
 BERLIN = "CONVERT_TZ(d, '+00:00', 'Europe/Berlin')"
 

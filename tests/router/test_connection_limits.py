@@ -11,7 +11,8 @@ import pytest
 from pymysql.constants.CLIENT import MULTI_STATEMENTS
 
 from tests.harness import faunadb
-from tests.router.shards.support import errno, run, until
+from tests.harness.statements import errno
+from tests.router.shards.support import run, until
 
 ACCOUNT = {"user": "limited", "password": "pw", "database": "limits"}
 

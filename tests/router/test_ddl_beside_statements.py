@@ -8,7 +8,8 @@ from functools import partial
 import pymysql
 import pytest
 
-from tests.router.shards.support import answer, errno, run, until
+from tests.harness.statements import errno
+from tests.router.shards.support import answer, run, until
 
 WAITING = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 LOGGING = "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.v)"

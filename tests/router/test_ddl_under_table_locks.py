@@ -7,7 +7,8 @@ from decimal import Decimal
 
 import pytest
 
-from tests.router.shards.support import errno, run, until
+from tests.harness.statements import errno
+from tests.router.shards.support import run, until
 
 WAITING = "SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 CHANGES = (

@@ -9,8 +9,8 @@ import pymysql
 import pytest
 
 from tests.harness import NotAvailable, Server, mariadb
+from tests.harness.statements import errno, run
 from tests.router.cluster import Cluster, cluster
-from tests.router.test_statements import run
 
 KEY = "5a" * 32
 Pair = tuple[pymysql.Connection, pymysql.Connection]
@@ -40,12 +40,6 @@ def pair(nodes: Nodes) -> Iterator[Pair]:
             "INSERT INTO p (mail, finding) VALUES ('ann@x', 'a cold'), ('bo@x', 'a sprain')",
         )
         yield one, other
-
-
-def errno(connection: pymysql.Connection, text: str) -> int:
-    with pytest.raises(pymysql.MySQLError) as refused:
-        run(connection, text)
-    return int(refused.value.args[0])
 
 
 def test_another_node_reads_and_finds_the_values(nodes: Nodes, pair: Pair) -> None:

@@ -4,36 +4,17 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 
 import pymysql
 import pytest
 
+from tests.harness.statements import errno, run
 from tests.router.cluster import Cluster
-from tests.router.shards.support import errno, until
-from tests.router.test_statements import run
+from tests.router.failovers import failover
+from tests.router.shards.support import until
 
 LOST = "the transaction is rolled back; try restarting transaction"
-
-
-@contextmanager
-def failover(group: Cluster, after_s: float = 0.0) -> Iterator[None]:
-    """Simulate a failover for the duration of the block."""
-
-    def replace() -> None:
-        time.sleep(after_s)
-        group.slam()
-        time.sleep(0.3)
-        group.open_again()
-
-    thread = threading.Thread(target=replace)
-    thread.start()
-    if not after_s:
-        thread.join()
-    yield
-    thread.join()
 
 
 def test_between_two_statements_nobody_notices(group: Cluster, client: pymysql.Connection) -> None:

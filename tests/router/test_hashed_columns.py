@@ -8,8 +8,8 @@ import pymysql
 import pytest
 
 from fauna import database
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
 
 LOG_IN = "SELECT * FROM users WHERE username = %s AND password = %s"
 TABLE = (

@@ -9,8 +9,8 @@ import pytest
 
 from fauna.router.shards.groups import SHARED_MAX
 from tests.harness import mariadb
+from tests.harness.statements import run
 from tests.router.cluster import Cluster, cluster
-from tests.router.test_statements import run
 
 
 def connections(group: Cluster) -> int:

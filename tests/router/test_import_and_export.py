@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fauna.cli import main
-from tests.importing.test_mysql_server import uri
+from tests.importing.sources import uri
 
 
 def test_a_pass_through_table_keeps_its_defaults_and_collation(group, tmp_path) -> None:

@@ -16,9 +16,10 @@ from fauna.cli.cluster_data_check import _connections
 from fauna.cluster.consistency.definitions import stored_tables
 from fauna.router.shards.groups import SHARED_MAX
 from tests.harness import faunadb
-from tests.importing.test_mysql_server import uri
-from tests.router.shards.support import answer, errno, run, until
-from tests.router.test_lost_state import fail_over
+from tests.harness.statements import errno
+from tests.importing.sources import uri
+from tests.router.failovers import fail_over
+from tests.router.shards.support import answer, run, until
 
 ACCOUNT = {"user": "application", "password": "pw", "database": "relay"}
 TABLE = (

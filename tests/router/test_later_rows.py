@@ -5,8 +5,8 @@ from __future__ import annotations
 import pymysql
 import pytest
 
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
 
 
 def test_a_later_row_reads_a_user_variable(client: pymysql.Connection) -> None:

@@ -9,15 +9,12 @@ import mysql.connector
 import pymysql
 import pytest
 
-from tests.router.shards.support import answer, errno, run, until
+from tests.harness.statements import errno
+from tests.router.failovers import fail_over
+from tests.router.shards.support import answer, run, until
 
 LOST = 1927
 PARENTS = "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, v INT UNIQUE)"
-
-
-def fail_over(group):
-    group.slam()
-    group.open_again()
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.router.shards.support import errno, run, until
+from tests.harness.statements import errno
+from tests.router.shards.support import run, until
 
 VALUE = "COLUMN_CREATE('a', 1)"
 

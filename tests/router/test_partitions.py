@@ -6,7 +6,8 @@ import random
 
 import pytest
 
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 _TEXTS = ["''", "' '", "'a'", "'A '", "'ab'", "'ba'", "' x'", "'a\\t'", "'Zebra'", "'0123456789'"]
 _LATIN = [*_TEXTS, "'ä'", "'Straße'", "'€'"]

@@ -11,8 +11,9 @@ import pymysql
 import pytest
 
 from fauna.rowstore.query_snapshot import PageUnion
+from tests.harness.statements import errno
 from tests.router.cluster import Cluster
-from tests.router.shards.support import answer, errno, run, until
+from tests.router.shards.support import answer, run, until
 from tests.unit.wire.raw_client import RawClient
 
 _VALUES = {

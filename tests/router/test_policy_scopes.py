@@ -9,9 +9,9 @@ from typing import Any
 import pymysql
 import pytest
 
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_authorisation import errno
-from tests.router.test_statements import run
+from tests.router.refusals import errno
 
 POLICIES = {
     "o": "USING (EXISTS (SELECT 1 FROM mem WHERE mem.t = o.t AND login = CURRENT_USER()))",

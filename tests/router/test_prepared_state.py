@@ -8,8 +8,8 @@ import pymysql
 import pytest
 
 from fauna.wire import protocol
+from tests.router.failovers import fail_over
 from tests.router.shards.support import run
-from tests.router.test_lost_state import fail_over
 from tests.unit.wire.raw_client import RawClient
 
 BIGINT, DOUBLE, STRING = b"\x08\0", b"\x05\0", b"\xfd\0"

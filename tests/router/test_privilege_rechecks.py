@@ -9,8 +9,8 @@ import pytest
 
 from fauna import database
 from fauna.wire.protocol import COM_FIELD_LIST
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
 
 
 @pytest.fixture

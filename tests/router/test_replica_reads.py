@@ -16,7 +16,7 @@ from fauna.router.backend.session import READ, BackendSession
 from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
 from tests.router.cluster import Cluster
-from tests.router.test_unread_replies import FixedPrimary
+from tests.router.fixed_primary import FixedPrimary
 
 Check = Callable[[Replicas, BackendSession], Awaitable[None]]
 SETUP = (

@@ -10,9 +10,9 @@ import pymysql
 import pytest
 
 from fauna import database
+from tests.generators.row_policies import Generator, filling
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
-from tests.unit.session.privileges.test_generated_row_policies import Generator, filling
 
 QUERIES = 50
 

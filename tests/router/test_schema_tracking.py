@@ -9,8 +9,8 @@ import pytest
 
 from fauna import database
 from tests.harness.server import PASSWORD
+from tests.harness.statements import errno, run
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
 
 POLICY = ("CREATE POLICY own ON t USING (o = 'a')", "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
 GRANT = "GRANT SELECT, INSERT, UPDATE ON relay.* TO ann"
@@ -29,12 +29,6 @@ def ann(group: Cluster, client: pymysql.Connection) -> Iterator[pymysql.Connecti
 
 def connect(group: Cluster) -> pymysql.Connection:
     return group.node.connect(user="ann", password="pw", database="relay", autocommit=True)
-
-
-def errno(connection: pymysql.Connection, text: str) -> int:
-    with pytest.raises(pymysql.MySQLError) as refused:
-        run(connection, text)
-    return int(refused.value.args[0])
 
 
 def test_ddl_in_a_procedure_is_followed(group: Cluster, client: pymysql.Connection, ann: pymysql.Connection) -> None:

@@ -19,7 +19,7 @@ import pymysql
 import pytest
 
 from fauna.cli import main
-from tests.exporting.test_escaping import TABLE, VALUE
+from tests.exporting.samples import TABLE, VALUE
 from tests.harness import Server, faunadb
 
 SETUP = """

@@ -6,7 +6,8 @@ import pymysql
 
 from fauna.cluster.consistency.definitions import definition_hashes
 from fauna.sql.information_schema.innodb import OF_DATA_NODES
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 from tests.unit.wire.raw_client import RawClient
 
 

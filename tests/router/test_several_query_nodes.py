@@ -10,8 +10,8 @@ import pymysql
 import pytest
 
 from tests.harness import Server
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_statements import run
 
 
 @pytest.fixture(scope="module")

@@ -13,9 +13,9 @@ from tests.harness import faunadb, statement_log
 from tests.harness.local_cluster import until
 from tests.harness.monitoring import health, scrape
 from tests.harness.statement_log import Seen, StatementLog
+from tests.native.batches import SELECT, TABLE, check_batches, execute, prepare, send
 from tests.native.conversation import Client
-from tests.native.test_statement_epilogue import SELECT, TABLE, check_batches, execute, prepare, send
-from tests.router.test_https import request
+from tests.router.https import request
 
 TEXTS = [
     "SELECT n FROM t WHERE id = 1",

@@ -7,15 +7,8 @@ from typing import Any
 import pymysql
 import pytest
 
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-
-
-def run(client: pymysql.Connection, *statements: str) -> Any:
-    """The rows of the last."""
-    with client.cursor() as cursor:
-        for statement in statements:
-            cursor.execute(statement)
-        return cursor.fetchall()
 
 
 def test_rows_and_errors_are_the_servers(client: pymysql.Connection) -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from fauna import native
 from fauna.session.status.session_counters import RELAYED
-from tests.drivers.test_status_counters import READ_BY_TOOLS, gained, status
+from tests.drivers.status_counters import READ_BY_TOOLS, gained, status
 from tests.harness import NotAvailable, mariadb
 from tests.harness.local_cluster import until
 from tests.router.cluster import cluster

@@ -20,10 +20,10 @@ from fauna.router.backend.replicas import kill_read
 from fauna.router.backend.session import READ, BackendSession
 from fauna.router.backend.text_rows import rows_of
 from tests.harness.server import PASSWORD
+from tests.harness.statements import run
 from tests.router.cluster import Cluster
-from tests.router.test_relay_threads import runs_there
-from tests.router.test_statements import run
-from tests.router.test_unread_replies import FixedPrimary
+from tests.router.fixed_primary import FixedPrimary
+from tests.router.relaying import runs_there
 
 LONG = "SELECT SLEEP(20) FROM one"
 

@@ -17,8 +17,8 @@ from fauna.parser.columns import HASH_CHECK
 from fauna.sql.bind.expressions.functions import NOT_IN_MARIADB
 from tests.extent import extent
 from tests.harness import NotAvailable, Server, mariadb
+from tests.harness.statements import errno, run
 from tests.router.cluster import Cluster, cluster
-from tests.router.test_statements import run
 
 
 @pytest.fixture(scope="module")
@@ -40,12 +40,6 @@ def pair(two: tuple[Cluster, Server]) -> Iterator[tuple[pymysql.Connection, pymy
     with two[0].node.connect(database="d", autocommit=True) as root:
         with two[1].connect(user="ann", password="pw", database="d", autocommit=True) as ann:
             yield root, ann
-
-
-def errno(connection: pymysql.Connection, text: str) -> int:
-    with pytest.raises(pymysql.MySQLError) as refused:
-        run(connection, text)
-    return int(refused.value.args[0])
 
 
 def eventually(holds: Callable[[], object]) -> None:

@@ -4,8 +4,8 @@ import pymysql
 import pytest
 
 from tests.harness import mariadb
+from tests.harness.statements import run
 from tests.router.cluster import cluster
-from tests.router.test_statements import run
 
 
 @pytest.mark.parametrize("zone", ["Asia/Tokyo", "JST-9"])

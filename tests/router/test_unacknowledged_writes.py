@@ -6,8 +6,9 @@ import pytest
 from pymysql.constants import CLIENT
 
 from tests.harness import mariadb
+from tests.harness.statements import errno
 from tests.router.cluster import cluster
-from tests.router.shards.support import errno, run, until
+from tests.router.shards.support import run, until
 
 UNACKNOWLEDGED = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%' AND INFO LIKE '%{}%'"
 

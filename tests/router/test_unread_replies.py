@@ -3,28 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Coroutine
 from typing import Any
 
 import pytest
 
-from fauna.cluster.topology import Group
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.session import READ, BackendSession
 from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
 from tests.router.cluster import Cluster
-
-
-class FixedPrimary:
-    shard = 0
-
-    def __init__(self, cluster: Cluster) -> None:
-        self.group = Group.from_json((cluster.directory / "group").read_bytes())
-        self.address = self.group.members["node1"].address
-        self.refresh: Callable[[], None] = lambda: None
-        self.changed = asyncio.sleep
+from tests.router.fixed_primary import FixedPrimary
 
 
 async def give_up(work: Coroutine[Any, Any, object]) -> None:

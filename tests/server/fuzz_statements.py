@@ -234,3 +234,18 @@ class Library:
             lambda: f"SELECT {x()} UNION SELECT {x()} ORDER BY 1",
         )
         return d.choices(kinds, (10, 2, 1, 1, 2, 1, 1, 1, 1))[0]()
+
+
+# What a client may never see, whatever it sends.
+FORBIDDEN = (
+    "Traceback",
+    'File "',
+    "internal error",
+    "Internal error",
+    "apsw",
+    "sqlite",
+    "SQLite",
+    "NoneType",
+    "KeyError",
+    "AttributeError",
+)

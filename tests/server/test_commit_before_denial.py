@@ -3,7 +3,8 @@
 import pytest
 
 from tests.harness import faunadb, mariadb
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 DENIED = ["FLUSH TABLES t", "LOCK TABLES other.t READ", "ANALYZE TABLE other.t", "DROP TABLE other.t"]
 

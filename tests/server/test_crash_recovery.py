@@ -10,27 +10,9 @@ import pytest
 
 from tests.harness import Server, faunadb
 from tests.server import bank
+from tests.server.stored_files import integrity
 
 CLIENTS = 8
-
-
-def integrity(directory: Path) -> None:
-    """SQLite's own check of every file, by a connection that changes nothing and knows our collations and functions."""
-    import apsw
-
-    from fauna.execute.engine import configure
-
-    files = [p for p in directory.rglob("*") if p.is_file() and p.read_bytes()[:15] == b"SQLite format 3"]
-    assert files
-    for file in files:
-        connection = apsw.Connection(str(file), flags=apsw.SQLITE_OPEN_READWRITE)
-        try:
-            configure(connection)
-            connection.execute("PRAGMA wal_autocheckpoint = 0")
-            answer = connection.execute("PRAGMA integrity_check").fetchall()
-            assert answer == [("ok",)], (file, answer)
-        finally:
-            connection.close()
 
 
 @pytest.mark.timeout(600)

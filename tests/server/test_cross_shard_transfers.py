@@ -15,7 +15,7 @@ import pytest
 from tests.harness import Server, faunadb
 from tests.harness.local_cluster import until
 from tests.server import bank
-from tests.server.test_crash_recovery import integrity
+from tests.server.stored_files import integrity
 from tests.server.worker import Worker
 
 CLIENTS = 16

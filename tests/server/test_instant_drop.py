@@ -13,7 +13,7 @@ import pymysql
 import pytest
 
 from fauna import database
-from tests.backup.test_servers import faunadb_command
+from tests.backup.commands import faunadb_command
 from tests.harness import Server, faunadb
 from tests.server.followers import must_be_equal
 

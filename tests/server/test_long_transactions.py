@@ -9,7 +9,8 @@ from random import Random
 import pytest
 
 from tests.harness.local_cluster import until
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])

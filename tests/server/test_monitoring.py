@@ -15,8 +15,8 @@ from fauna.wire import protocol
 from tests.harness import Server, faunadb
 from tests.harness.local_cluster import until
 from tests.harness.monitoring import health, scrape
+from tests.native.batches import execute, prepare, send
 from tests.native.conversation import Client
-from tests.native.test_statement_epilogue import execute, prepare, send
 
 SELECTS = 'faunadb_statement_duration_seconds_count{kind="select"}'
 

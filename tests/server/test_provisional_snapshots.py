@@ -9,7 +9,8 @@ import pymysql
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import errno, run, until
+from tests.harness.statements import errno
+from tests.router.shards.support import run, until
 
 pytestmark = pytest.mark.configurations("tested")
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 
 @pytest.fixture

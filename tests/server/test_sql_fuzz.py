@@ -13,21 +13,8 @@ import pytest
 from tests.extent import extent
 from tests.golden import script
 from tests.harness import Server
-from tests.server.fuzz_statements import Grammar, Library, mutated
+from tests.server.fuzz_statements import FORBIDDEN, Grammar, Library, mutated
 
-# What a client may never see, whatever it sends.
-FORBIDDEN = (
-    "Traceback",
-    'File "',
-    "internal error",
-    "Internal error",
-    "apsw",
-    "sqlite",
-    "SQLite",
-    "NoneType",
-    "KeyError",
-    "AttributeError",
-)
 GONE = (2006, 2013, 2055)
 STATEMENT_TIMEOUT_S = 15
 STATEMENTS_PER_CONNECTION = 50

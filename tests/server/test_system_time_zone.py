@@ -1,7 +1,8 @@
 """A table's expressions keep their time zone when the system's changes."""
 
 from tests.harness import faunadb
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 
 def test_a_generated_column_keeps_the_system_zone_of_its_creation(tmp_path, monkeypatch):

@@ -38,13 +38,13 @@ from fauna.execute.engine import configure
 from fauna.link.exceptions import Error
 from fauna.settings import Settings
 from fauna.shard.sqlite.chain.blocks import BlockReader
-from fauna.verification.files import register
-from fauna.verification.findings import CannotVerify, Finding, Report, Stopped
+from fauna.verification.findings import CannotVerify, Finding, Stopped
 from fauna.verification.verify import Request, verify
 from fauna.verification.work import rows_as_stored
 from tests.extent import extent
 from tests.harness import Server, faunadb
 from tests.server.mixed_load import Load
+from tests.server.stored_files import assert_clean, flip, opened
 
 FILES = ("shard-0.db", "shard-1.db", "shard-0.history.db", "shard-1.history.db")
 # What no block seals: see the known limits of fauna.verification.
@@ -97,16 +97,6 @@ def prune_log(load: Load) -> None:
 @pytest.fixture
 def copy(data: Path, tmp_path: Path) -> Path:
     return Path(shutil.copytree(data, tmp_path / "copy"))
-
-
-def assert_clean(report: Report) -> None:
-    assert [str(finding) for finding in report.findings] == []
-
-
-def opened(path: Path) -> apsw.Connection:
-    connection = apsw.Connection(str(path))
-    register(connection, configure)
-    return connection
 
 
 def table_of(directory: Path, name: str) -> str:
@@ -360,14 +350,6 @@ def test_the_log_is_checked(data: Path, tmp_path: Path) -> None:
 
 
 # ── single bytes ──
-
-
-def flip(path: Path, place: int, dice: random.Random) -> None:
-    with path.open("r+b") as file:
-        file.seek(place)
-        byte = file.read(1)[0]
-        file.seek(place)
-        file.write(bytes([byte ^ 1 << dice.randrange(8)]))
 
 
 @dataclass(frozen=True)

@@ -23,7 +23,7 @@ from fauna.txn.decision_log import local_rows
 from fauna.txn.decision_log.log import FILE_NAME, LocalCoordinator
 from fauna.verification.verify import verify
 from tests.extent import extent
-from tests.server.test_tampering import assert_clean, flip, opened
+from tests.server.stored_files import assert_clean, flip, opened
 
 COMMIT = Decision(Verdict.COMMIT, (0, 1))
 

@@ -14,7 +14,7 @@ import pytest
 
 from tests.extent import extent
 from tests.harness import Server, faunadb
-from tests.server.test_sql_fuzz import FORBIDDEN
+from tests.server.fuzz_statements import FORBIDDEN
 from tests.server.valid_statements import SETUP, Valid
 
 SEED: Final = 8

@@ -17,8 +17,9 @@ import pytest
 import fauna.database
 from tests.harness import Server, faunadb
 from tests.harness.local_cluster import until
+from tests.harness.statements import run
 from tests.server import bank
-from tests.server.test_crash_recovery import integrity
+from tests.server.stored_files import integrity
 from tests.server.worker import Worker
 
 pytestmark = pytest.mark.configurations("server")
@@ -35,13 +36,6 @@ def server(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Server]:
     bank.open_bank(started)
     yield started
     started.close()
-
-
-def run(connection: Any, *statements: str) -> Any:
-    with connection.cursor() as cursor:
-        for statement in statements:
-            cursor.execute(statement)
-        return cursor.fetchall()
 
 
 @pytest.mark.parametrize("end", ["COMMIT", "ROLLBACK"])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.unit.test_layers import MODULES, imports
+from tests.unit.source_modules import MODULES, imports
 
 ENGINE = "shard.sqlite"
 MAY_IMPORT_IT = {

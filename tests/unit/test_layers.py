@@ -6,14 +6,12 @@ Imports inside functions and imports for type checkers count too.
 from __future__ import annotations
 
 import ast
-import functools
-from collections.abc import Iterator
+import re
 from graphlib import TopologicalSorter
 from pathlib import Path
 
-import fauna
+from tests.unit.source_modules import MODULES, imports, statements
 
-SOURCE = Path(fauna.__file__).parent
 # From the top down. Packages on one line may import each other, but not in a cycle.
 LAYERS = """
     __main__
@@ -50,36 +48,6 @@ LAYERS = """
 LAYER_OF = {name: number for number, line in enumerate(LAYERS.split("\n")) for name in line.split()}
 
 
-def name_of(path: Path) -> str:
-    return ".".join(path.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__")
-
-
-MODULES = {name_of(path): path for path in SOURCE.rglob("*.py") if path != SOURCE / "__init__.py"}
-
-
-def statements(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the statements at every depth.  Unlike `ast.walk`, this skips expressions, which are most of a tree."""
-    for field in ("body", "orelse", "finalbody", "handlers", "cases"):
-        for inner in getattr(node, field, ()):
-            yield inner
-            yield from statements(inner)
-
-
-@functools.cache
-def imports(name: str) -> set[str]:
-    """Return the project modules that `name` imports anywhere in its source."""
-    found = set()
-    for node in statements(ast.parse(MODULES[name].read_text("utf-8"))):
-        if isinstance(node, ast.ImportFrom) and (node.module or "").partition(".")[0] == "fauna":
-            package = (node.module or "").partition(".")[2]
-            if package == "native.library":  # it has no source in Python
-                package = "native"
-            for each in node.names:
-                inner = f"{package}.{each.name}".strip(".")
-                found.add(inner if inner in MODULES else package)
-    return found - {name, ""}
-
-
 def layer(name: str) -> int:
     parts = name.split(".")
     return LAYER_OF.get(".".join(parts[:2]), LAYER_OF.get(parts[0], -1))
@@ -92,6 +60,23 @@ def test_every_module_belongs_to_a_layer() -> None:
 def test_imports_run_downward() -> None:
     upward = [f"{name} -> {other}" for name in MODULES for other in imports(name) if layer(other) < layer(name)]
     assert sorted(upward) == []
+
+
+def test_helpers_are_not_imported_from_test_files() -> None:
+    """A file that repeats another's tests in another configuration may import them with their fixtures."""
+    found = []
+    for path in Path(__file__).parents[1].rglob("*.py"):
+        text = path.read_text("utf-8")
+        if not re.search(r"^\s*(from|import) tests\b.*(\btest_|\($)", text, re.MULTILINE):
+            continue
+        for node in statements(ast.parse(text)):
+            if isinstance(node, ast.Import | ast.ImportFrom):
+                module = getattr(node, "module", None) or ""
+                names = [each.name for each in node.names]
+                repeats_tests = ".test_" in module and any(name.startswith("test_") for name in names)
+                if not repeats_tests:
+                    found += [f"{path.name}: {module}.{name}" for name in names if ".test_" in f"{module}.{name}"]
+    assert found == [], "move these into a helper module or a conftest.py"
 
 
 def test_no_cycles() -> None:

@@ -12,7 +12,8 @@ import pytest
 from fauna.cli import main
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 
 @pytest.fixture

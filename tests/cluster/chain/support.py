@@ -4,11 +4,16 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 import pymysql
 
 from fauna.chain.packing import unpacked
+from fauna.cluster.certificates import make_certificate
+from fauna.cluster.local.local_cluster import AUTHORITY, LocalCluster
+from tests.harness import faunadb
+from tests.harness.server import Server
 from tests.router.shards.support import run
 
 
@@ -79,3 +84,14 @@ def behind_the_back(cluster, node: str):
             yield own
     finally:
         os.close(directory)
+
+
+@contextmanager
+def query_node(cluster, name: str, *options: str) -> Iterator[Server]:
+    described = LocalCluster.load(cluster.directory)
+    if not described.certificates(name).exists():
+        make_certificate(described.certificates(AUTHORITY), described.certificates(name), name, ["127.0.0.1"])
+    with faunadb.start(
+        "--cluster", str(described.coordinator), "--certificates", str(described.certificates(name)), *options
+    ) as node:
+        yield node

@@ -9,7 +9,8 @@ import pytest
 from tests.cluster.chain.support import behind_the_back, events, problems
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.timeout(400)
 

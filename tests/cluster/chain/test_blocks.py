@@ -10,10 +10,10 @@ import pytest
 from fauna.chain import checkpoint
 from fauna.chain.encoding import block_hash, decode_header, genesis
 from fauna.cli import main
-from tests.cluster.chain.support import payloads
-from tests.cluster.chain.test_served_backups import query_node
+from tests.cluster.chain.support import payloads, query_node
 from tests.harness.server import PASSWORD
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.timeout(300)
 

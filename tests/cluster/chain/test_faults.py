@@ -21,8 +21,9 @@ from fauna.cluster.peer_client import Unreachable
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
 from tests.harness.local_cluster import until
+from tests.harness.statements import errno
 from tests.router.shards import bank
-from tests.router.shards.support import errno, run
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.long
 _PAGE_BYTES = 16384

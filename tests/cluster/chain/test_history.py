@@ -18,7 +18,8 @@ from tests.api.client import Client
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.timeout(300)
 SIX = "VALUES (1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6)"

@@ -10,7 +10,8 @@ import pytest
 from tests.api.client import Client
 from tests.cluster.chain.support import events, now, rows
 from tests.harness.server import PASSWORD
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.timeout(300)
 WRITES = [

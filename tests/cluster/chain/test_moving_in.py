@@ -17,8 +17,9 @@ from tests.cluster.chain.support import now, payloads, problems, rows
 from tests.harness import faunadb
 from tests.harness.local_cluster import running, until
 from tests.harness.server import PASSWORD
+from tests.harness.statements import errno
 from tests.router.shards import bank
-from tests.router.shards.support import errno, run
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.long
 _BANK = ("accounts", "transfers", "notes", "tickets")

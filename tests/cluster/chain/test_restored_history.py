@@ -18,8 +18,9 @@ from fauna.cli import main
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
 from tests.harness.local_cluster import LocalCluster, running, until
+from tests.harness.statements import errno
 from tests.router.shards import bank
-from tests.router.shards.support import answer, errno, run
+from tests.router.shards.support import answer, run
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 _WHOLE = [(bank.ACCOUNTS * bank.OPENING, bank.ACCOUNTS)]

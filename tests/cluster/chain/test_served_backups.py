@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -21,18 +20,18 @@ from fauna.backup.progress import Step, unwatched
 from fauna.backup.secrets import read_key
 from fauna.cli import main
 from fauna.cli.backup_options import time_us_of
-from fauna.cluster.certificates import make_certificate
 from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.enrollment import Restored
-from fauna.cluster.local.local_cluster import AUTHORITY, LocalCluster
+from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.tls import client_context
 from fauna.cluster_ledger.store import Store
-from tests.cluster.chain.support import behind_the_back, now, rows
+from tests.cluster.chain.support import behind_the_back, now, query_node, rows
 from tests.harness import faunadb
 from tests.harness.local_cluster import running, until
 from tests.harness.monitoring import scrape
-from tests.harness.server import PASSWORD, Server
-from tests.router.shards.support import errno, run
+from tests.harness.server import PASSWORD
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -45,17 +44,6 @@ def status(client, procedure: str = "backup_status") -> dict:
 
 def ended(client, procedure: str = "backup_status") -> dict:
     return until(lambda: (found := status(client, procedure))["state"] not in ("none", "running") and found, "it still runs", 180)
-
-
-@contextmanager
-def query_node(cluster, name: str, *options: str) -> Iterator[Server]:
-    described = LocalCluster.load(cluster.directory)
-    if not described.certificates(name).exists():
-        make_certificate(described.certificates(AUTHORITY), described.certificates(name), name, ["127.0.0.1"])
-    with faunadb.start(
-        "--cluster", str(described.coordinator), "--certificates", str(described.certificates(name)), *options
-    ) as node:
-        yield node
 
 
 @pytest.fixture

@@ -13,7 +13,8 @@ from fauna.cluster.chain.requests import LedgerConnection
 from tests.cluster.chain.conftest import started
 from tests.cluster.chain.support import behind_the_back, events, now, problems, rows
 from tests.harness.local_cluster import until
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 pytestmark = pytest.mark.timeout(300)
 

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import shutil
-import subprocess
 from typing import Any
 
-import pytest
-
+from tests.drivers.programs.mariadb_client import client
 from tests.harness import Server
 
 SCHEMA = """
@@ -27,20 +24,6 @@ INSERT INTO book (author_id, title, price, cover, kind, tags, at, seen, big, bit
   (2, 'tab\\tnewline\\n', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL);
 INSERT INTO nokey VALUES (1, 'x'), (1, 'x'), (NULL, NULL);
 """
-
-
-def client(
-    server: Server, *arguments: str, given: str | None = None, program: str = "mariadb"
-) -> subprocess.CompletedProcess[str]:
-    if not shutil.which(program):
-        pytest.skip(f"{program} is not installed (Debian: mariadb-client)")
-    command = [
-        program, "--no-defaults", f"--host={server.host}", f"--port={server.port}", f"--user={server.user}", "--protocol=tcp",
-        f"--password={server.password}", "--default-character-set=utf8mb4", *arguments,
-    ]  # fmt: skip
-    return subprocess.run(
-        command, input=given, capture_output=True, text=True, errors="surrogateescape", timeout=120, check=False
-    )
 
 
 def content(server: Server, database: str) -> dict[str, Any]:

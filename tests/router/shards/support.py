@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 
 import pymysql
-import pytest
 
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.slot_map import SlotMap
@@ -29,12 +28,6 @@ def answer(connection, statement):
         return run(connection, statement)
     except pymysql.MySQLError as problem:
         return problem.args[0]
-
-
-def errno(connection, statement):
-    with pytest.raises(pymysql.MySQLError) as raised:
-        run(connection, statement)
-    return raised.value.args[0]
 
 
 def on_each(cluster, query):

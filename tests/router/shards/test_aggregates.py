@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from random import Random
 
-import pymysql
 import pytest
 
 from tests.extent import extent
-from tests.router.shards.support import on_each, run
+from tests.router.shards.support import answer, on_each, run
 
 # name -> type, values
 COLUMNS = {
@@ -70,13 +69,6 @@ def query(random):
     )
 
 
-def outcome(connection, text):
-    try:
-        return run(connection, text)
-    except pymysql.MySQLError as problem:
-        return problem.args[0]
-
-
 @pytest.mark.parametrize(("seed", "count"), [(1, extent(60, 150)), pytest.param(2, 3000, marks=pytest.mark.long)])
 def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
     random, columns = Random(seed), ", ".join([f"{name} {kind}" for name, (kind, _) in COLUMNS.items()])
@@ -96,7 +88,7 @@ def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
             for zone in ("+00:00", "+05:30")
             for text in (f"SET time_zone = '{zone}'", *[query(random) for _ in range(count // 2)])
         ]
-        results = [(text, outcome(client, text), outcome(oracle, text)) for text in texts]
+        results = [(text, answer(client, text), answer(oracle, text)) for text in texts]
     different = [f"{text}\n{found}\n{expected}" for text, found, expected in results if found != expected]
     assert not different, f"{len(different)} differ:\n" + "\n".join(different[:8])
 

@@ -8,7 +8,8 @@ from contextlib import ExitStack
 import pymysql
 import pytest
 
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 ROWS = 300
 

@@ -11,7 +11,7 @@ import pytest
 
 from bench.applications import measuring, tpch
 from tests.harness import NotAvailable
-from tests.oracle import test_chinook as chinook
+from tests.oracle import chinook
 from tests.router.cluster import sharded_cluster
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]

@@ -7,12 +7,11 @@ from random import Random
 from string import ascii_letters
 from threading import Barrier
 
-import pymysql
 import pytest
 
 from tests.extent import extent
 from tests.harness import faunadb
-from tests.router.shards.support import on_each, run
+from tests.router.shards.support import answer, on_each, run
 
 SCHEMA = (
     "CREATE TABLE parent (id INT PRIMARY KEY)",
@@ -42,13 +41,6 @@ def statements(dice):
         yield f"INSERT INTO {table} VALUES {values} RETURNING {dice.choice(['id', '*', 'n, id, n', 'id, n + 1'])}"
         yield f"SELECT * FROM {table} ORDER BY id"
         yield f"DELETE FROM {table} ORDER BY id DESC"
-
-
-def answer(connection, sql):
-    try:
-        return run(connection, sql)
-    except pymysql.MySQLError as problem:
-        return problem.args[0]
 
 
 @pytest.fixture(params=["cluster", "1", "4"])

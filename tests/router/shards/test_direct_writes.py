@@ -10,9 +10,10 @@ import pytest
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
 from fauna.session.status.session_counters import DIRECT_WRITES
 from tests.generators import direct_writes
+from tests.harness.statements import errno
 from tests.router.cluster import sharded_cluster
-from tests.router.shards.support import ON, errno, is_settled, on_each, run, until, waits_for_lock
-from tests.router.test_failover import failover
+from tests.router.failovers import failover
+from tests.router.shards.support import ON, is_settled, on_each, run, until, waits_for_lock
 
 A, B, C = [keys[0] for keys in ON]
 ADD = "UPDATE t SET n = n + 1 WHERE id = {}".format

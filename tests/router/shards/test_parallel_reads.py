@@ -7,7 +7,8 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.router.shards.support import errno, on_each, run, until
+from tests.harness.statements import errno
+from tests.router.shards.support import on_each, run, until
 
 WAITING = (
     "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for table%' AND info LIKE '%`relay`.`t`%'"

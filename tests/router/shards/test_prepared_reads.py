@@ -7,8 +7,8 @@ from random import Random
 import mysql.connector
 import pytest
 
+from tests.router.relaying import LONGLONG, Asker
 from tests.router.shards.support import ON, on_each, run, until
-from tests.router.test_relay_threads import LONGLONG, Asker
 
 KEYS = [key for keys in ON for key in keys[:3]]
 QUERY = "SELECT * FROM t WHERE id = %s AND name <> %s"

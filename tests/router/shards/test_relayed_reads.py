@@ -10,8 +10,8 @@ import pytest
 
 from fauna import native
 from fauna.wire.offload import STREAK_MIN
+from tests.router.relaying import LONGLONG, STRING, Asker, runs_there
 from tests.router.shards.support import ON, run, until
-from tests.router.test_relay_threads import LONGLONG, STRING, Asker, runs_there
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
 KEYS = [key for keys in ON for key in keys[:4]]

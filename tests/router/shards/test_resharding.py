@@ -10,9 +10,10 @@ import pymysql
 import pytest
 
 from tests.harness import NotAvailable, mariadb
+from tests.harness.statements import errno
 from tests.router.cluster import sharded_cluster
 from tests.router.shards import bank
-from tests.router.shards.support import answer, errno, is_settled, on_each, run, until
+from tests.router.shards.support import answer, is_settled, on_each, run, until
 
 
 @pytest.fixture

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.router.shards.support import errno, run
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 
 
 @pytest.fixture

@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
-from tests.router.shards.support import ON, errno, is_settled, on_each, run, until, waits_for_lock
+from tests.harness.statements import errno
+from tests.router.shards.support import ON, is_settled, on_each, run, until, waits_for_lock
 
 A, B, C = [keys[0] for keys in ON]
 BALANCES = "SELECT id, n FROM t ORDER BY FIELD(id, %d, %d, %d)" % (A, B, C)  # noqa: UP031

@@ -6,7 +6,8 @@ import pymysql
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import ON, errno, run, until, waits_for_lock
+from tests.harness.statements import errno
+from tests.router.shards.support import ON, run, until, waits_for_lock
 
 LOW, HIGH = ON[0][0], ON[2][0]
 

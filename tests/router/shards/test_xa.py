@@ -12,8 +12,9 @@ import pymysql
 import pytest
 
 from tests.harness import NotAvailable
+from tests.harness.statements import errno
 from tests.router.cluster import sharded_cluster
-from tests.router.shards.support import ON, errno, is_settled, on_each, run, until, waits_for_lock
+from tests.router.shards.support import ON, is_settled, on_each, run, until, waits_for_lock
 
 pytestmark = pytest.mark.configurations("_cluster")
 

@@ -10,7 +10,7 @@ from fauna.access import server_keys
 from fauna.access.server_keys import CERTIFICATE_FILE, KEY_FILE, load_keys
 from fauna.access.tls_files import problem_of
 from fauna.errors import StartError
-from tests.server.test_tls import Authority
+from tests.server.authority import Authority
 
 
 def test_the_self_signed_certificate_is_regenerated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ec import SECP256R1, generate_private_key
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from fauna.chain import checkpoint as module
 from fauna.chain.checkpoint import Checkpoint, CheckpointError, ShardHead, head_of, parse, read_public_key, sign
@@ -19,13 +18,7 @@ from fauna.chain.checkpoint_key import KEY_FILE, load_or_make, public_pem
 from fauna.chain.encoding import genesis
 from fauna.chain.merkle import EMPTY_ROOT, root_of
 from tests.unit.chain.chains import DATABASE, START_US, ListChain
-
-KEY = Ed25519PrivateKey.from_private_bytes(bytes(range(32)))
-OTHER_KEY = Ed25519PrivateKey.from_private_bytes(bytes(range(1, 33)))
-
-
-def made(*chains: ListChain) -> Checkpoint:
-    return sign(DATABASE, START_US, [head_of(DATABASE, each) for each in chains], KEY)
+from tests.unit.chain.signing import KEY, OTHER_KEY, made
 
 
 @pytest.fixture

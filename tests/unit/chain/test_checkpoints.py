@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from fauna.chain import checkpoints as module
-from fauna.chain.checkpoint import CheckpointError
+from fauna.chain.checkpoint import CheckpointError, sign
 from fauna.chain.checkpoint_key import KEY_FILE
 from fauna.chain.checkpoints import FILE, Checkpoints
 from fauna.clock import ManualClock
 from tests.unit.chain.chains import DATABASE, ListChain
-from tests.unit.chain.test_checkpoint import OTHER_KEY, sign
+from tests.unit.chain.signing import OTHER_KEY
 
 
 def opened(directory: Path, *chains: ListChain, clock: ManualClock | None = None) -> Checkpoints:

@@ -33,7 +33,7 @@ from fauna.chain.encoding import (
 )
 from fauna.chain.merkle import EMPTY_ROOT, leaf_hash, node_hash, root_of
 from tests.unit.chain.chains import DATABASE, START_US, ListChain
-from tests.unit.chain.test_checkpoint import KEY
+from tests.unit.chain.signing import KEY
 
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "chain-format.md"
 ROW = re.compile(r"^\| `([^`]+)` \| `([0-9a-f]*)` \|$", re.MULTILINE)

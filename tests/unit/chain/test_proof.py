@@ -18,7 +18,7 @@ from fauna.chain.document import ProofError
 from fauna.chain.encoding import encode_reset, encode_schema
 from tests.harness.faunadb import environment
 from tests.unit.chain.chains import DATABASE, START_US, ListChain, delete, insert, update
-from tests.unit.chain.test_checkpoint import KEY, OTHER_KEY, made
+from tests.unit.chain.signing import KEY, OTHER_KEY, made
 
 PUBLIC_KEY = KEY.public_key().public_bytes_raw().hex()
 

@@ -5,23 +5,20 @@ from __future__ import annotations
 import json
 import random
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from fauna import database
-from fauna.changes.reader import ChangeReader
 from fauna.database import Database
 from fauna.link.exceptions import Error
-from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
-from tests.server.mirror import Mirror, selected
+from tests.server.mirror import selected
+from tests.unit.changes.streams import Event, check, drain, mirrored, node_of, open_reader, read
 
 pytestmark = pytest.mark.configurations("db")
-
-Event = dict[str, Any]
 
 
 @pytest.fixture(params=[1, 4], ids=["1 shard", "4 shards"])
@@ -29,51 +26,6 @@ def db(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Database]:
     settings = Settings(data=tmp_path / "data", shards=request.param)
     with database.connect(path=tmp_path / "data", database="d", settings=settings) as connection:
         yield connection
-
-
-def node_of(db: Database) -> Instance:
-    node: Instance = db._link._session.instance  # type: ignore[attr-defined]
-    return node
-
-
-def open_reader(db: Database, begin: str | None = "start", tables: Sequence[str] = ()) -> ChangeReader:
-    source = node_of(db).chain.changes
-    assert source is not None
-    return source.open(begin, tables)
-
-
-def read(db: Database, begin: str = "start", *tables: str, limit: int = 7) -> list[Event]:
-    reader = open_reader(db, begin, tables)
-    try:
-        return drain(reader, limit)
-    finally:
-        reader.close()
-
-
-def drain(reader: ChangeReader, limit: int = 7) -> list[Event]:
-    events = []
-    while reader.is_behind:
-        for event in reader.fetch(limit):
-            found = json.loads(event.json)
-            assert found["source"]["sequence"] == event.position
-            events.append(found)
-    return events
-
-
-def mirrored(events: list[Event]) -> Mirror:
-    mirror = Mirror()
-    for event in events:
-        mirror.apply(event)
-    return mirror
-
-
-def check(db: Database, *tables: str, hidden: tuple[str, ...] = ()) -> list[Event]:
-    """The stream gives these tables exactly; its events."""
-    events = read(db)
-    found = mirrored(events).tables
-    assert sorted(found) == sorted(tables)
-    assert found == selected(lambda sql: [tuple(row) for row in db.query(sql)], tables, hidden)
-    return events
 
 
 def brief(events: list[Event]) -> list[tuple[Any, ...]]:

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from fauna.cluster.certificates import make_authority, make_certificate
 from fauna.cluster.proxy.tls_connection import accepted, connect
 from fauna.cluster.tls import client_context, server_context
+from tests.unit.cluster.certificates import cluster
 
 SIZES = (1, 100, 16_384, 16_385, 3_000_000)
 
@@ -45,12 +45,6 @@ class Guest(asyncio.Protocol):
             while len(self.found) < size and not self.lost:
                 self.changed.clear()
                 await self.changed.wait()
-
-
-def cluster(directory: Path) -> Path:
-    make_authority(directory, directory.name)
-    make_certificate(directory, directory / "node1", "node1", ["127.0.0.1"])
-    return directory / "node1"
 
 
 def spoken(server_context: ssl.SSLContext, guest: ssl.SSLContext, sizes: tuple[int, ...]) -> Guest:

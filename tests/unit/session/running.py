@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import Any
 
 from fauna.result import Result
 from fauna.scheduler.blocking_calls import BlockingCalls
@@ -16,3 +17,7 @@ def run_on(session: Session, text: str, params: Params = ()) -> Result:
     result = BlockingCalls().result(partial(session.run_prepared, statement, params, inline=False))
     assert isinstance(result, Result)
     return result
+
+
+def ask(session: Session, text: str) -> list[tuple[Any, ...]]:
+    return list(run_on(session, text).rows)

@@ -17,6 +17,7 @@ from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.sqltypes import MustWait
+from tests.unit.session.conftest import rows
 from tests.unit.session.running import run_on
 from tests.unit.session.work import Meter, metered_node
 
@@ -45,10 +46,6 @@ def session(node: Instance) -> Session:
     run_on(session, "USE d")
     run_on(session, "CREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(20))")
     return session
-
-
-def rows(session: Session, text: str) -> list[tuple[Any, ...]]:
-    return list(run_on(session, text).rows)
 
 
 def told(session: Session, like: str) -> list[tuple[Any, ...]]:

@@ -5,7 +5,8 @@ from contextlib import closing
 import pytest
 
 from fauna.errors import SqlError
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 
 @pytest.mark.parametrize("shards", [1, 4])

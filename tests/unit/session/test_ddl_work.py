@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from fauna.session.session import Session
+from tests.unit.session.instances import connect
 from tests.unit.session.running import run_on
-from tests.unit.session.shards.test_shards import connect
 from tests.unit.session.work import Meter, Work, metered_node
 
 pytestmark = pytest.mark.configurations("shards")

@@ -6,7 +6,8 @@ import pytest
 
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError
-from tests.unit.session.shards.test_shards import SHARDS, ask, connect, opened
+from tests.unit.session.instances import SHARDS, connect, opened
+from tests.unit.session.running import ask
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@ from fauna.result import Result
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.session.status import information
-from tests.unit.session.running import run_on
-from tests.unit.session.shards.test_shards import ask, connect
+from tests.unit.session.instances import connect
+from tests.unit.session.running import ask, run_on
 from tests.unit.session.work import Meter, metered_node
 
 FEW, MANY = 20, 320

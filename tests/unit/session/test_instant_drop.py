@@ -18,7 +18,7 @@ from fauna.ddl.sqlite.instant_drop import DROPPED_COLUMNS_MAX
 from fauna.link.exceptions import Error
 from fauna.settings import Settings
 from tests.generators import instant_drop
-from tests.unit.changes.test_stream import check, node_of, read
+from tests.unit.changes.streams import check, node_of, read
 
 pytestmark = pytest.mark.configurations("db")
 

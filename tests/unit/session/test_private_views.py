@@ -14,30 +14,12 @@ from fauna.shard.sqlite.mvcc import view_self_test
 from fauna.sqltypes import MustWait
 from tests.extent import extent
 from tests.generators.interleavings import answer, check, database
+from tests.unit.session.private_views import ELSEWHERE, MARKS, assert_intact, create, script
 from tests.unit.session.running import run_on
 
-pytestmark = [
-    pytest.mark.skipif(native.compiled() is None, reason="the C extension is not compiled"),
-    pytest.mark.configurations("shards"),
-]
+pytestmark = MARKS
+
 SHARDS = pytest.mark.parametrize("shards", [1, 4])
-ELSEWHERE = "UPDATE other SET n = n + 1"
-
-
-def script(session, *statements):
-    for sql in statements:
-        found = answer(session, sql)
-        assert not isinstance(found, str), f"{sql}: {found}"
-    return found
-
-
-def create(session, rows=1000):
-    for table, count in (("t", rows), ("u", 10), ("other", 8)):
-        script(
-            session,
-            f"CREATE TABLE {table} (id INT PRIMARY KEY, n INT, name VARCHAR(20) UNIQUE)",
-            f"INSERT INTO {table} SELECT seq, 0, NULL FROM seq_1_to_{count}",
-        )
 
 
 def enter_view(first, second):
@@ -45,11 +27,6 @@ def enter_view(first, second):
     script(second, ELSEWHERE)
     script(first, "UPDATE t SET n = 2 WHERE id <= 100")
     assert first.transactions.current.writer(0).branch.work.view is not None
-
-
-def assert_intact(session):
-    assert {row[0] for row in answer(session, "CALL fauna.verify()")} == {"ok"}
-    assert not session.storage.starts.snapshots
 
 
 @pytest.fixture

@@ -15,20 +15,16 @@ from pathlib import Path
 import pytest
 
 from fauna.errors import SqlError
-from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from tests.unit.session.instances import connect
 from tests.unit.session.running import run_on
 
 CLIENTS = 8
 ROWS = 40
 _NUMBERS = count(1)
 _REFUSED = (1205, 1213)
-
-
-def connect(node: Instance, database: str | None = None) -> Session:
-    return Session(node, ClientInfo(next(_NUMBERS), "root", "localhost", database, False, False, True, 45, {}))
 
 
 @pytest.fixture

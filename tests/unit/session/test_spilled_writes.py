@@ -9,8 +9,8 @@ import pytest
 from fauna import native
 from fauna.sqltypes import MustMove, MustWait
 from tests.generators.interleavings import SPILLING, answer, database, run
+from tests.unit.session.private_views import ELSEWHERE, assert_intact, create, script
 from tests.unit.session.running import run_on
-from tests.unit.session.test_private_views import ELSEWHERE, assert_intact, create, script
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C extension is not compiled")
 

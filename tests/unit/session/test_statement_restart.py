@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from fauna.errors import SqlError
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 pytestmark = pytest.mark.configurations("shards")
 

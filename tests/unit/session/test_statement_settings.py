@@ -14,8 +14,9 @@ from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.bind import statement
 from fauna.sqltypes import MustMove, varchar
-from tests.unit.session.history.test_retention import now
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.history.moments import now
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 Rows = list[tuple[Any, ...]]
 Read = Callable[[str], Rows]

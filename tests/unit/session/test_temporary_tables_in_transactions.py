@@ -3,7 +3,9 @@
 import pytest
 
 from tests.generators.interleavings import answer, database
-from tests.unit.session.test_private_views import ELSEWHERE, assert_intact, create, pytestmark, script  # noqa: F401
+from tests.unit.session.private_views import ELSEWHERE, MARKS, assert_intact, create, script
+
+pytestmark = MARKS
 
 LEVELS = pytest.mark.parametrize("level", ["READ-COMMITTED", "REPEATABLE-READ", "SERIALIZABLE"])
 MINE = "CREATE TEMPORARY TABLE mine (id INT AUTO_INCREMENT PRIMARY KEY, n INT)"

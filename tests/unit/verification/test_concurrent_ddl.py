@@ -8,7 +8,8 @@ from fauna.execute.engine import configure
 from fauna.verification.verify import verify
 from fauna.verification.work import Worker
 from fauna.verification.worker_pool import SubprocessPool
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 CHANGES = {
     "a table is dropped": ["DROP TABLE t"],

@@ -19,7 +19,8 @@ from fauna.session.instance.instance import Instance, started_witness
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.chain.chains import ListChain, insert
-from tests.unit.session.shards.test_shards import ask, connect
+from tests.unit.session.instances import connect
+from tests.unit.session.running import ask
 
 
 @pytest.fixture

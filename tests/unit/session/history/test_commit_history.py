@@ -13,8 +13,8 @@ from fauna.errors import SqlError
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
-from tests.unit.session.shards.test_resharding import reshard
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened, reshard
+from tests.unit.session.running import ask
 
 pytestmark = pytest.mark.configurations("node")
 

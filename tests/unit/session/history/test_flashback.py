@@ -17,7 +17,8 @@ from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.shard.engine_errors import NoSuchObject
-from tests.unit.session.shards.test_shards import ask, connect
+from tests.unit.session.instances import connect
+from tests.unit.session.running import ask
 
 pytestmark = pytest.mark.configurations("node")
 

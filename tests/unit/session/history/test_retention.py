@@ -4,27 +4,24 @@ from __future__ import annotations
 
 import json
 import threading
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, cast
 
 import pytest
 
-from fauna.clock import HybridClock, ManualClock
 from fauna.errors import SqlError
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
-from fauna.txn.retention import Pruner, Retention
+from fauna.txn.retention import Pruner
 from fauna.verification.verify import Request, verify
-from tests.unit.session.running import run_on
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.history.moments import DAY_US, later, now
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask, run_on
 
 pytestmark = pytest.mark.configurations("node")
-
-DAY_US = 86_400_000_000
 
 
 @pytest.fixture(params=[1, 4])
@@ -40,18 +37,6 @@ def session(node: Instance) -> Session:
     ask(made, "CREATE DATABASE shop")
     ask(made, "USE shop")
     return made
-
-
-def now(session: Session) -> str:
-    [(text,)] = ask(session, "SELECT UTC_TIMESTAMP(6)")
-    time.sleep(0.002)
-    return str(text)
-
-
-def later(node: Instance, days: float) -> None:
-    """Advance the retention clock by a number of days."""
-    clock = HybridClock(ManualClock(node.storage.clock.now_us() + round(days * DAY_US)))
-    node.chain.retention = Retention(lambda: node.storage.shards, lambda: node.storage.catalog, clock)
 
 
 def pruned(session: Session) -> dict[str, int]:

@@ -15,10 +15,9 @@ from fauna.session.binding import bind
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sqltypes import INT_TYPE, MustMove, varchar
+from tests.unit.session.instances import connect, opened, reshard
 from tests.unit.session.recorded_past import RecordedPast, us
-from tests.unit.session.running import run_on
-from tests.unit.session.shards.test_resharding import reshard
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.running import ask, run_on
 
 pytestmark = pytest.mark.configurations("past")
 

@@ -7,7 +7,8 @@ import contextlib
 import pytest
 
 from fauna.errors import SqlError
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 SETUP = (
     "CREATE DATABASE shop",

@@ -13,8 +13,9 @@ from fauna.errors import SqlError
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.shard.sqlite.chain.pruning import LOCK_WAIT_S
-from tests.unit.session.history.test_retention import later
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.history.moments import later
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 
 @pytest.fixture

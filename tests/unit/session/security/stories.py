@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import ast
 import re
+import time
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -81,3 +83,10 @@ class Story:
                 assert not isinstance(got, SqlError), f"{line}: {got}"
             else:
                 assert (got.errno if isinstance(got, SqlError) else got) == ast.literal_eval(match[3]), f"{line}: {got}"
+
+
+def wait_for(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 20
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.unit.session.security.test_secrets import wait_for
+from tests.unit.session.security.stories import wait_for
 
 COUNTER = """
     CREATE TABLE t (id INT PRIMARY KEY, i INT, s TEXT ENCRYPTED)

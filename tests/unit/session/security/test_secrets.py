@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import logging
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import pytest
 
@@ -16,7 +15,7 @@ from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
-from tests.unit.session.security.stories import Story
+from tests.unit.session.security.stories import Story, wait_for
 
 PATIENTS = (
     "CREATE TABLE pa (id INT PRIMARY KEY, n INT, diag VARCHAR(50) ENCRYPTED, other VARCHAR(50) ENCRYPTED, "
@@ -47,13 +46,6 @@ def root(node: Instance) -> Iterator[Session]:
 def run(session: Session, *statements: str) -> list[tuple[object, ...]]:
     """Return the rows of the last statement."""
     return [[tuple(row) for row in run_on(session, each).rows] for each in statements][-1]
-
-
-def wait_for(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + 20
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
 
 
 def test_ddl_that_reads_a_secret_requires_decrypt(node: Instance, root: Session) -> None:

@@ -13,7 +13,8 @@ from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 SCHEMA = """
 CREATE DATABASE shop; USE shop;

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from fauna.errors import SqlError
-from tests.unit.session.shards.test_shards import SHARDS, ask, connect, opened
+from tests.unit.session.instances import SHARDS, connect, opened
+from tests.unit.session.running import ask
 
 
 @pytest.fixture

@@ -16,7 +16,8 @@ from fauna.session import evaluation
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.distribute.place import rows_move, spread_tables
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened, reshard
+from tests.unit.session.running import ask
 
 ROWS = 600
 TABLES = """
@@ -52,14 +53,6 @@ def node(tmp_path: Path) -> Iterator[Instance]:
 @pytest.fixture
 def session(node: Instance) -> Session:
     return connect(node, "shop")
-
-
-def reshard(session: Session, call: str, *, wait: bool = True) -> None:
-    ask(session, f"CALL fauna.{call}")
-    mover = session.instance.mover
-    if wait:
-        assert mover.wait(60)
-        assert mover.progress().state == "done", mover.progress()
 
 
 def all_there(session: Session) -> None:

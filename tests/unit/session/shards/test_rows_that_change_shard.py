@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from fauna.errors import SqlError
-from tests.unit.session.shards.test_shards import ask, connect, opened
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask
 
 KEYS = ["id INT PRIMARY KEY", "id VARCHAR(9) PRIMARY KEY", "id INT NOT NULL UNIQUE"]
 

@@ -5,9 +5,7 @@ from __future__ import annotations
 import shutil
 import threading
 from collections.abc import Callable, Iterator
-from itertools import count
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -17,17 +15,13 @@ from fauna.errors import SqlError, StartError
 from fauna.parser import parse
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind
-from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
-from fauna.session.session import Session
 from fauna.session.transactions import Transactions
-from fauna.settings import Settings
 from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.sqltypes import Ticket
-from tests.unit.session.running import run_on
+from tests.unit.session.instances import SHARDS, connect, opened
+from tests.unit.session.running import ask
 
-SHARDS = 4
-_NUMBERS = count(1)
 TABLES = """
 CREATE DATABASE shop; USE shop;
 CREATE TABLE user (id INT PRIMARY KEY, name VARCHAR(20), UNIQUE KEY (name));
@@ -36,18 +30,6 @@ CREATE TABLE line (order_id INT, user_id INT, n INT, PRIMARY KEY (order_id, n)) 
 CREATE TABLE country (code CHAR(2) PRIMARY KEY, name VARCHAR(20)) BROADCAST;
 CREATE TABLE note (id INT PRIMARY KEY) SINGLE
 """
-
-
-def opened(path: Path, shards: int = 0) -> Instance:
-    return Instance.open(path, Settings(data=path, shards=shards))
-
-
-def connect(node: Instance, database: str | None = None) -> Session:
-    return Session(node, ClientInfo(next(_NUMBERS), "root", "localhost", database, False, False, True, 45, {}))
-
-
-def ask(session: Session, text: str) -> list[tuple[Any, ...]]:
-    return list(run_on(session, text).rows)
 
 
 @pytest.fixture
