@@ -9,16 +9,19 @@ from pathlib import Path
 
 import pytest
 
+import fauna
 from fauna import database
 from fauna.backup import manifest as manifests
 from fauna.backup.create import take
 from fauna.backup.errors import BackupError
 from fauna.backup.restore import LATEST, AtBlock, AtTime, Until
+from fauna.backup.risks import backup_warnings
 from fauna.backup.secrets import Secret
 from fauna.backup.verify import verify
 from fauna.cli import main
 from fauna.errors import StartError
 from fauna.execute.engine import configure
+from fauna.server.initial_sql import FileMark
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from fauna.shard.data_directory import DataDirectory
@@ -325,3 +328,23 @@ def test_the_commands_say_so(
     said = capsys.readouterr().err
     assert message in said and said.count("\n") == 1, said
     assert not list(tmp_path.iterdir())
+
+
+# A backup in memory, or of incomplete initial SQL, is reported.
+MEMORY = Path("/dev/shm")
+
+
+@pytest.mark.skipif(not MEMORY.is_dir(), reason="there is no /dev/shm")
+def test_a_target_that_is_less_durable_than_the_data():
+    disk = Path("/proc")  # any other kind of file system will do
+    assert "is in memory" in backup_warnings(MEMORY / "new" / "backup", disk)[0]
+    assert backup_warnings(MEMORY / "backup", None)
+    assert not backup_warnings(MEMORY / "backup", MEMORY / "data") and not backup_warnings(disk / "backup", None)
+
+
+def test_a_backup_during_incomplete_initial_sql(tmp_path, capsys):
+    fauna.connect(path=tmp_path / "data").close()
+    backup = ["backup", str(tmp_path / "backup"), "--data", str(tmp_path / "data")]
+    assert main(backup) == 0 and "warning" not in capsys.readouterr().err
+    FileMark(tmp_path / "data").set()
+    assert main(backup) == 0 and "warning: the initial SQL has not completed" in capsys.readouterr().err

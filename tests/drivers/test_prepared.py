@@ -5,6 +5,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 
+import mysql.connector
 import pytest
 
 from tests.harness import Server
@@ -95,3 +96,31 @@ def test_a_table_of_parameters(client: RawClient) -> None:
     assert [shown[0], shown[1][:19], shown[2][:9], *shown[3:]] == [
         "2024-02-29", "2024-02-29 01:02:03", "-01:02:03", "1.5", "-1.50", "41FF", "-5",
     ]  # fmt: skip
+
+
+BOX = "ST_GeomFromText('POLYGON((0 0,0 5,5 5,5 0,0 0))')"
+
+
+def test_prepared_writes(server: Server) -> None:
+    """A SPATIAL key follows what prepared statements write, however they are run."""
+    with server.database("places"):
+        options = {"host": server.host, "port": server.port, "user": server.user, "password": server.password}
+        connection = mysql.connector.connect(database="places", use_pure=True, **options)
+        cursor = connection.cursor(prepared=True)
+        cursor.execute("CREATE TABLE t (id INT PRIMARY KEY, g GEOMETRY NOT NULL, n INT, SPATIAL KEY (g))")
+        for autocommit in (True, False):
+            connection.autocommit = autocommit
+            for number in range(10):
+                cursor.execute("INSERT INTO t VALUES (?, POINT(?, ?), 0)", (number, number, number))
+            for number in range(4):
+                cursor.execute("UPDATE t SET g = POINT(?, 50) WHERE id = ?", (number, number))
+            for number in range(4):
+                cursor.execute("UPDATE t SET n = ? WHERE id = ?", (7, 9 - number))
+            cursor.execute("DELETE FROM t WHERE id = ?", (5,))
+            for _ in range(3):
+                cursor.execute(f"SELECT id FROM t WHERE MBRContains({BOX}, g) AND id >= ? ORDER BY id", (0,))
+                assert cursor.fetchall() == [(4,)]
+            cursor.execute("DELETE FROM t WHERE id >= ?", (0,))
+        connection.rollback()
+        connection.close()
+        assert server.query(f"SELECT COUNT(*) FROM places.t WHERE MBRContains({BOX}, g)") == ((0,),)

@@ -90,7 +90,7 @@ TESTED_IN = {
     "router/test_replica_reads.py": "read_from",
     "golden/sql/fulltext/elsewhere.test": "ft_boolean_syntax innodb_ft_user_stopword_table",
     "unit/session/security/test_masked_values.py": "mask_secrets",
-    "unit/session/test_audit_rules.py": "server_audit_logging server_audit_events server_audit_excl_users "
+    "unit/session/test_audit.py": "server_audit_logging server_audit_events server_audit_excl_users "
     "server_audit_incl_users server_audit_incl_tables server_audit_query_log_limit",
     "unit/session/test_full_text.py": "innodb_ft_server_stopword_table",
     "unit/session/history/test_time_travel.py": "system_versioning_asof",

@@ -13,6 +13,7 @@ from openpyxl import load_workbook
 
 from fauna import database
 from fauna.cli import main
+from tests.harness import faunadb
 
 TEXTS = [
     "=1+1",
@@ -146,3 +147,73 @@ def test_a_workbook_has_a_sheet_for_each_table(data: Path, tmp_path: Path, capsy
     assert main([*command, "--query", "SELECT REPEAT('x', 40000) AS v"]) == 1
     assert "a cell holds at most 32,767" in capsys.readouterr().err and not (tmp_path / "all.xlsx").exists()
     assert main(command) == 0 and load_workbook(tmp_path / "all.xlsx").sheetnames == ["alone", "t"]
+
+
+# An export keeps the meaning of views and programs, and refuses the name of a missing table.
+LITERALS = "CONCAT('a' = 'A', 'ä' = 'ae', LENGTH('ä'))"
+COLLATIONS = {"utf8mb4_bin": "002", "latin1_german2_ci": "111", "utf8mb4_general_ci": "102"}
+
+
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
+    path = tmp_path_factory.mktemp("definitions") / "data"
+    with database.connect(path=path, database="d") as db:
+        for name in COLLATIONS:
+            db.execute(f"SET collation_connection = {name}")
+            db.execute(f"CREATE TABLE t_{name} (s TEXT) SELECT 'Ж' AS s")
+            db.execute(f"CREATE VIEW v_{name} AS SELECT {LITERALS} AS s")
+            db.execute(f"CREATE FUNCTION f_{name}() RETURNS TEXT RETURN {LITERALS}")
+            db.execute(f"CREATE TRIGGER x_{name} BEFORE UPDATE ON t_{name} FOR EACH ROW SET NEW.s = {LITERALS}")
+    return ["--path", str(path), "-D", "d"]
+
+
+@pytest.mark.parametrize("output", ["all.sql", "all/"])
+def test_literals_keep_their_collation(source, tmp_path, output):
+    assert main(["export", *source, "-o", f"{tmp_path}/{output}"]) == 0
+    assert main(["import", "--path", str(tmp_path / "copy"), "-D", "copy", f"{tmp_path}/{output}"]) == 0
+    with database.connect(path=tmp_path / "copy", database="copy") as db:
+        assert db.query("SELECT s FROM t_utf8mb4_bin").scalar() == "Ж"
+        for name, expected in COLLATIONS.items():
+            db.execute(f"UPDATE t_{name} SET s = ''")
+            assert list(db.query(f"SELECT t.s, v.s, f_{name}() FROM t_{name} t, v_{name} v")[0]) == [expected] * 3
+
+
+@pytest.mark.parametrize("output", ["some.sql", "some/", "some.xlsx"])
+def test_a_missing_table_is_refused(source, tmp_path, capsys, output):
+    assert main(["export", *source, "t_utf8mb4_bin", "typo", "-o", f"{tmp_path}/{output}"]) != 0
+    assert "typo" in capsys.readouterr().err and not list(tmp_path.iterdir())
+
+
+@pytest.mark.long
+def test_account_without_decrypt_is_refused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    """Export and server import refuse to copy the masks of secret columns."""
+    key = tmp_path / "master.key"
+    key.touch(0o600)
+    key.write_text("m" * 32)
+    server = faunadb.start("--master-key-file", str(key))
+    monkeypatch.setenv("FAUNADB_MASTER_KEY", "m" * 32)
+    monkeypatch.setenv("MYSQL_PWD", server.password)
+    export = ["export", "--host", server.host, "--port", str(server.port), "-u", "u", "-D", "s"]
+    source = f"mysql://u:{server.password}@{server.host}:{server.port}/s"
+    commands = [
+        [*export, "-o", str(tmp_path / "s.sql")],
+        [*export, "--query", "SELECT b FROM p", "-o", str(tmp_path / "b.csv")],
+        ["import", source, "--path", str(tmp_path / "data")],
+    ]
+    try:
+        for sql in (
+            "CREATE DATABASE s", "CREATE TABLE s.p (id INT PRIMARY KEY, b INT ENCRYPTED)", "INSERT INTO s.p VALUES (1, 77)",
+            f"CREATE USER u IDENTIFIED BY '{server.password}'", "GRANT SELECT ON s.* TO u",
+        ):  # fmt: skip
+            server.query(sql)
+        for command in commands:
+            assert main(command) != 0
+            assert "DECRYPT" in capfd.readouterr().err
+        assert main([*export, "--query", "SELECT id FROM p"]) == 0
+        server.query("GRANT DECRYPT ON s.* TO u")
+        assert [main(command) for command in commands] == [0, 0, 0]
+        assert "77" in (tmp_path / "s.sql").read_text()
+    finally:
+        server.stop()

@@ -1,8 +1,13 @@
 """Generated ALTER TABLE statements leave MariaDB's rows, columns and keys."""
 
+from random import Random
+
 import pytest
 
+from tests.extent import extent
 from tests.generators.alterations import difference, differences
+from tests.generators.conversions import conversions
+from tests.generators.conversions import differences as conversion_differences
 from tests.generators.writes import Client
 
 
@@ -16,3 +21,14 @@ def test_a_duplicate_in_a_converted_column_is_refused(mariadb_server, faunadb_se
     assert difference(clients, ["ALTER TABLE t MODIFY a CHAR(5) UNIQUE"]) == ""
     for client in clients:
         client.close()
+
+
+LONG = [pytest.mark.long, pytest.mark.timeout(3600)]
+
+
+@pytest.mark.parametrize("count", [pytest.param(extent(150, 400), id="sample"), pytest.param(None, id="all", marks=LONG)])
+def test_conversions_agree(mariadb_server, faunadb_server, count):
+    """A value that changes its column type is refused or stored as in MariaDB."""
+    chosen = list(conversions())
+    Random(1).shuffle(chosen)
+    assert list(conversion_differences([mariadb_server.port, faunadb_server.port], chosen[:count])) == []

@@ -1,7 +1,11 @@
 """Generated queries have MariaDB's answers."""
 
+from __future__ import annotations
+
 import itertools
 import re
+from collections.abc import Iterator
+from contextlib import closing
 
 import pytest
 
@@ -9,6 +13,8 @@ from fauna.shard.sqlite.compile.arithmetic import ARITHMETIC
 from fauna.shard.sqlite.compile.functions import NATIVE, OF_TIME
 from tests.extent import extent
 from tests.generators import function_arguments, inferred_types, lateral, nesting
+from tests.generators.distributed import Connection
+from tests.generators.distributed import differences as differences_on_shards
 from tests.generators.queries import differences
 from tests.harness import faunadb, other_releases
 
@@ -55,3 +61,16 @@ def test_sqlite_templates_can_be_operands():
         while count:
             outside, count = re.subn(r"\([^()]*\)", "", outside)
         assert re.fullmatch(r"[\w.]*|CASE .* END", outside), template
+
+
+@pytest.fixture(scope="module")
+def connections() -> Iterator[tuple[Connection, Connection]]:
+    with faunadb.start("--shards", "1") as one, faunadb.start("--shards", "4") as four:
+        with closing(one.connect(autocommit=True)) as first, closing(four.connect(autocommit=True)) as second:
+            yield first, second
+
+
+@pytest.mark.parametrize("seed", [1, 2, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 100)]])
+def test_four_shards_answer_as_one(connections: tuple[Connection, Connection], seed: int) -> None:
+    """Generated joins, groups and subqueries have the same answers on four shards as on one."""
+    assert [str(each) for each in differences_on_shards(*connections, seed, extent(50, 100))] == []

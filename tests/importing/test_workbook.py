@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import zipfile
 from datetime import date, datetime
 from decimal import Decimal
 from pathlib import Path
@@ -10,9 +11,16 @@ from typing import Any
 
 import pytest
 from openpyxl import Workbook
+from openpyxl.formatting.rule import CellIsRule
+from openpyxl.styles.numbers import BUILTIN_FORMATS
+from openpyxl.worksheet.datavalidation import DataValidation
+from openpyxl.worksheet.formula import ArrayFormula
+from openpyxl.worksheet.hyperlink import Hyperlink
 
 from fauna import database
 from fauna.cli import main
+from tests.importing.importer import Importer
+from tests.importing.sources import values, workbook
 
 ROWS = [
     ["id", "name", "born", "seen", "price", "active"],
@@ -78,3 +86,124 @@ def test_json(array: bool, tmp_path: Path) -> None:
 def test_no_json(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "t.jsonl").write_text('{"a": 1}\n{"a": \n')
     assert bring(tmp_path / "t.jsonl") == 1 and "line 2: invalid JSON" in capsys.readouterr().err
+
+
+# Formats, links and damaged parts of workbooks, which the import reports or refuses.
+@pytest.mark.parametrize(
+    ("old", "new", "told"),
+    [
+        (b"<v>7<", b"<v>x<", "the cell A2 has an invalid value"),
+        (b'r="A2"', b'r="A2" s="99"', "the cell A2 has a style"),
+        (b't="n"><v>7</v>', b't="str"><f>A1</f>', "no calculated value"),
+        (b'"gray125"', b'"x"', "styles are damaged"),
+    ],
+)
+def test_a_damaged_workbook(importer: Importer, tmp_path: Path, old: bytes, new: bytes, told: str) -> None:
+    book = Workbook()
+    for row in (["a", "b"], [7, 8]):
+        book.active.append(row)
+    book.save(tmp_path / "good.xlsx")
+    with zipfile.ZipFile(tmp_path / "good.xlsx") as good, zipfile.ZipFile(tmp_path / "t.xlsx", "w") as bad:
+        for name in good.namelist():
+            bad.writestr(name, good.read(name).replace(old, new))
+    importer.clear()
+    assert told in importer.run(tmp_path / "t.xlsx").told
+
+
+@pytest.mark.parametrize(("value", "number_format"), [(301234567, r"\+49\ 0"), (5, r"\-0"), ("x", '"Mr "@')])
+def test_text_that_a_cell_format_adds_is_reported(importer: Importer, value, number_format: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], [1, value]):
+        book.active.append(row)
+    book.active["B2"].number_format = number_format
+    book.save(path := importer.file("t.xlsx"))
+    assert "column B adds text" in importer.run(path).told
+
+
+@pytest.mark.parametrize("number_format", ["Standaard", "Estándar", "Padrão", "Yleinen", "Allmänt", "Currency", "Comma"])
+def test_a_word_is_no_date_format_and_an_empty_chart_sheet_is_skipped(importer: Importer, number_format: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], [1, 1234.56]):
+        book.active.append(row)
+    book.active["B2"].number_format = number_format
+    book.create_chartsheet("plot")
+    book.save(path := importer.file("t.xlsx"))
+    assert "'plot'" in importer.run(path).told
+    assert importer.texts() == [("1", "1234.56")]
+
+
+def test_a_huge_row_number_is_refused(importer: Importer) -> None:
+    book = Workbook()
+    book.active.append(["a", "b"])
+    book.save(valid := importer.file("valid.xlsx"))
+    with zipfile.ZipFile(valid) as source, zipfile.ZipFile(path := importer.file("t.xlsx"), "w") as copy:
+        for name in source.namelist():
+            copy.writestr(name, source.read(name).replace(b'<row r="1"', b'<row r="999999999999"'))
+    assert "above the limit" in importer.run(path).told
+
+
+@pytest.mark.parametrize("zone", ["+02:00", "CET"])
+def test_a_link_to_a_cell_and_an_unquoted_zone_are_reported(importer: Importer, zone: str) -> None:
+    importer.clear()
+    book = Workbook()
+    for row in (["k", "v"], ["go", 45292.5]):
+        book.active.append(row)
+    book.active["A2"].hyperlink = Hyperlink("A2", location="Sheet!A1")
+    book.active["B2"].number_format = f"yyyy-mm-dd hh:mm {zone}"
+    book.save(path := importer.file("t.xlsx"))
+    told = importer.run(path).told
+    assert "hyperlinks" in told and zone in told
+
+
+@pytest.mark.parametrize(
+    ("number_format", "stored", "told"),
+    [
+        (r"0\.00", "1234", ""),
+        ('0","00" m"', "1234", "or unit"),
+        (r"000\.00", "012.34", "1234 is 012.34"),
+        (BUILTIN_FORMATS[44], "1234", "'$'"),
+    ],
+)
+def test_a_format_changes_no_number_without_a_note(importer: Importer, number_format: str, stored: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(workbook(importer, (1234, number_format))).told
+    assert values(importer) == [stored]
+
+
+def test_a_long_number_that_the_writer_has_shortened_is_reported(importer: Importer) -> None:
+    importer.clear()
+    assert "16 digits" in importer.run(workbook(importer, (1234567890123456789, "General"))).told
+
+
+def test_conditional_formats_and_validation_rules_are_reported(importer: Importer) -> None:
+    book, path = Workbook(), importer.directory / "t.xlsx"
+    for row in (("k", "v"), ("x", 7)):
+        book.active.append(row)
+    book.active.conditional_formatting.add("B2", CellIsRule("greaterThan", ["3"]))
+    book.active.add_data_validation(DataValidation("whole", sqref="B2"))
+    book.active.merge_cells("A2:A3")
+    book.save(path)
+    importer.clear()
+    told = importer.run(path).told
+    assert "conditional formats" in told and "validation rules" in told and "merged range" in told
+
+
+def test_numbers_that_a_format_shows_as_dates_need_an_order(importer: Importer) -> None:
+    shown = r"00\/00\/0000"
+    importer.clear()
+    outcome = importer.run(workbook(importer, (1012024, shown), (2012024, shown)), "--type", "v=date")
+    assert outcome.refused and "--dates mdy" in outcome.told
+    importer.run(workbook(importer, (1312024, shown), (2012024, shown)), "--type", "v=date")
+    assert values(importer) == ["2024-01-31", "2024-02-01"]
+
+
+@pytest.mark.parametrize("option", ["--skip-bad", "--skip-lines=2"])
+def test_the_other_cells_of_an_uncalculated_array_formula(importer: Importer, tmp_path: Path, option: str) -> None:
+    book = Workbook()
+    for row in (["a", "b"], [1, ArrayFormula("B2:B3", "=A2:A3")], [2]):
+        book.active.append(row)
+    book.save(tmp_path / "t.xlsx")
+    importer.clear()
+    assert "B2:B3" in importer.run(tmp_path / "t.xlsx", option).told and importer.texts() == [("2", None)]

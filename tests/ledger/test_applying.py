@@ -11,7 +11,8 @@ import pytest
 
 from fauna.cli import main
 from tests.harness import faunadb
-from tests.ledger.pair import Pair, ask, contents, run
+from tests.harness.server import Server
+from tests.ledger.pair import Pair, ask, contents, followed, rows, run
 
 TABLE = "CREATE TABLE t (id INT PRIMARY KEY, v VARCHAR(20)); INSERT INTO t VALUES (1, 'a'), (2, 'b'), (3, NULL);"
 FAMILY = (
@@ -188,3 +189,24 @@ def test_history_streams_proofs_and_backups(pair: Pair, tmp_path: Path, capsys: 
     assert main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / "restored")]) == 0
     with faunadb.start(data=tmp_path / "restored") as restored:
         assert contents(restored) == contents(pair.source)
+
+
+@pytest.mark.parametrize("running_source", ["mariadb"], indirect=True)
+def test_a_new_copy_never_applies_old_transactions(source: Server) -> None:
+    """Recovery from a MariaDB GTID that is out of order."""
+    with followed(source) as pair:
+        pair.follow("CREATE TABLE t (a INT PRIMARY KEY); SET gtid_domain_id = 4, gtid_seq_no = 100; INSERT INTO t VALUES (1)")
+        pair.follow("DELETE FROM t")
+        run(source, "SET gtid_domain_id = 4, gtid_seq_no = 5; INSERT INTO t VALUES (2)")
+        assert "out of order" in pair.stopped()
+        pair.ledger.stop()
+        with faunadb.follow(source, "--recopy", data=pair.ledger.directory) as ledger:
+            refused = Pair(source, ledger)
+            assert "FLUSH BINARY LOGS" in refused.stopped()
+            assert rows(refused, "SELECT a FROM t") == ()
+        run(source, "FLUSH BINARY LOGS")
+        with faunadb.follow(source, "--recopy", data=pair.ledger.directory) as ledger:
+            recovered = Pair(source, ledger)
+            recovered.wait(lambda status: status["copies"] == "1")
+            recovered.follow("SET gtid_domain_id = 4; INSERT INTO t VALUES (3)")
+            assert rows(recovered, "SELECT a FROM t ORDER BY a") == ((2,), (3,))

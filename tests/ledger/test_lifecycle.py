@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
@@ -14,13 +15,17 @@ import pytest
 
 from fauna.cli import main
 from fauna.errors import StartError
+from fauna.ledger import refresh
+from fauna.ledger.ledger import Options
+from fauna.ledger.programs import replace_programs
 from fauna.ledger.source import Source
-from fauna.ledger.start import promote
+from fauna.ledger.start import open_ledger, promote
+from fauna.ledger.target import Target
 from fauna.link.address import address_of
 from fauna.settings import Settings
 from tests.harness import faunadb
 from tests.harness.server import Server
-from tests.ledger.pair import Pair, ask, contents, followed, run, uri
+from tests.ledger.pair import Pair, ask, contents, followed, position_of, run, uri
 
 TABLE = "CREATE TABLE t (id INT PRIMARY KEY AUTO_INCREMENT, n INT); INSERT INTO t (n) VALUES (0), (0), (0), (0);"
 
@@ -257,3 +262,33 @@ def test_a_row_without_a_partition_is_explained(pair: Pair) -> None:
     pair.follow("CREATE TABLE t (d DATE) PARTITION BY RANGE (TO_DAYS(d)) (PARTITION a VALUES LESS THAN (737790))")
     run(pair.source, "SET sql_mode = ''; INSERT INTO t VALUES ('2024-05-00')")
     assert "none of the table's partitions accepts a row" in pair.stopped()
+
+
+@pytest.mark.parametrize(("column", "value"), [("INT", 7), ("VARCHAR(5)", "seven")])
+def test_a_table_is_copied_later_if_another_has_taken_its_name(
+    source: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, column: str, value: object
+) -> None:
+    """DDL on the source between two steps of a copy."""
+    swaps = ["RENAME TABLE t TO x, u TO t, x TO u"]
+
+    def swapped_first(target: Target, wanted: dict) -> list[str]:
+        if swaps:
+            run(source, swaps.pop())
+        return replace_programs(target, wanted)
+
+    run(source, "CREATE TABLE t (n INT UNIQUE); INSERT INTO t VALUES (1)")
+    run(source, f"CREATE TABLE u (n {column}); INSERT INTO u VALUES ('{value}'), ('{value}')")
+    with closing(open_ledger(Settings(data=tmp_path / "data"), address_of(uri(source), {}), Options())) as instance:
+        monkeypatch.setattr(refresh, "replace_programs", swapped_first)
+        run(source, "SET sql_log_bin = 0; UPDATE t SET n = 2; SET sql_log_bin = 1; UPDATE t SET n = 3")
+        deadline_s = time.monotonic() + 60
+        while True:
+            status = instance.ledger.status()
+            if not swaps and status.state == "following" and str(position_of(source)) in str(status):
+                break
+            assert status.state != "stopped" and time.monotonic() < deadline_s, status
+            time.sleep(0.01)
+        for name, expected in (("t", [(value,), (value,)]), ("u", [(3,)])):
+            table = instance.storage.catalog.relation("d", name)
+            sql = f"SELECT {table.columns[0].physical} FROM {table.physical}"
+            assert list(instance.storage.shards[0].autocommit_query(sql, (), inline=False)) == expected

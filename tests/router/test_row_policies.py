@@ -10,6 +10,7 @@ import pymysql
 import pytest
 
 from fauna import database
+from tests.generators import noninterference
 from tests.generators.row_policies import Generator, filling
 from tests.harness.statements import run
 from tests.router.cluster import Cluster
@@ -133,3 +134,13 @@ def test_policies_go_with_their_table(client: pymysql.Connection, dropping: str)
     run(client, "CREATE TABLE t (a INT)", "CREATE POLICY p ON t USING (a > 1)", dropping)
     run(client, "CREATE DATABASE IF NOT EXISTS relay", "USE relay", "CREATE TABLE IF NOT EXISTS t (a INT)")
     assert run(client, "SHOW POLICIES") == ()
+
+
+@pytest.mark.parametrize(("seed", "count"), [(1, 60), pytest.param(3001, 100_000, marks=pytest.mark.long)])
+def test_hidden_data_has_no_effect(_cluster: Cluster, seed: int, count: int) -> None:
+    """The non-interference test through a query node."""
+    _cluster.forget_other_nodes()
+    report = noninterference.run(_cluster.node.port, seed, count, is_query_node=True)
+    _cluster.leave_xa_mode()  # later tests of this cluster expect writes to pass through
+    assert not report.failures, report.failures[0]
+    assert report.answered > count // 4

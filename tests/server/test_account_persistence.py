@@ -11,7 +11,9 @@ import pymysql
 import pytest
 
 from fauna.cli import main
-from tests.harness import Server, faunadb
+from tests.harness import Server, faunadb, mariadb
+from tests.harness.statements import errno
+from tests.router.shards.support import run
 from tests.server.followers import caught_up
 
 NAMES = [f"many{number}" for number in range(20)]
@@ -103,3 +105,20 @@ def test_a_server_that_starts_without_cached_passwords_remembers_logins() -> Non
             caught_up(source, follower)
             follower.connect(user="ann", password="x").close()
             assert follower.query("SHOW CREATE USER ann") == ((expected,),)
+
+
+DENIED = ["FLUSH TABLES t", "LOCK TABLES other.t READ", "ANALYZE TABLE other.t", "DROP TABLE other.t"]
+
+
+@pytest.mark.parametrize("start", [faunadb.start, mariadb.start], ids=["faunadb", "mariadb"])
+def test_the_earlier_rows_stay(start):
+    """A statement that commits implicitly does so even if the account may not run it, as in MariaDB."""
+    with start() as server, server.connect() as root:
+        run(
+            root, "CREATE DATABASE d", "CREATE TABLE d.t (n INT)", "GRANT ALL ON d.* TO plain@'%' IDENTIFIED BY 'a long password'"
+        )
+        with server.connect(user="plain", password="a long password", database="d") as client:
+            for count, statement in enumerate(DENIED, 1):
+                run(client, "BEGIN", "INSERT INTO t VALUES (1)")
+                assert errno(client, statement) in (1044, 1142, 1227)
+                assert run(client, "ROLLBACK", "SELECT COUNT(*) FROM t") == [(count,)], statement

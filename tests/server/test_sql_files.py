@@ -1,8 +1,9 @@
-"""`faunadb sql < dump.sql`: mariadb-dump's output loads unchanged, and input that is not SQL text is refused."""
+"""`faunadb sql` and the Python package against a real server."""
 
 from __future__ import annotations
 
 import gzip
+import json
 import os
 import shutil
 import subprocess
@@ -11,9 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import Server
+from fauna import database
+from tests.harness import Server, faunadb
 from tests.harness.faunadb import environment
 
+# `faunadb sql < dump.sql`: mariadb-dump's output loads unchanged, and input that is not SQL text is refused.
 HEX = "SELECT id, HEX(b), HEX(v), HEX(CONVERT(u USING utf8mb4)), HEX(l), HEX(n) FROM dumped.t ORDER BY id"
 
 
@@ -147,3 +150,40 @@ def test_a_dump_goes_into_the_database_that_is_named(faunadb_server: Server) -> 
     done = shell(faunadb_server, "-D", "mysql_habit", "dump.sql", "-e", "SELECT 1")
     assert done.returncode == 1
     assert b"unexpected argument dump.sql" in done.stderr
+
+
+# The Python package and the commands return every value as SQL has it.
+def test_a_float_has_its_declared_decimals_on_every_path(tmp_path):
+    with faunadb.start() as server:
+        for target in ({"path": tmp_path / "data"}, {"uri": f"mysql://root:{server.password}@{server.host}:{server.port}"}):
+            with database.connect(**target) as db:
+                db.query("CREATE DATABASE d")
+                db.query("CREATE TABLE d.t (g FLOAT(9,2)) SELECT 12345.67 g")
+                for _ in range(5):
+                    assert db.query("SELECT g FROM d.t")[0]["g"] == 12345.67
+                    assert db.query("SELECT g FROM d.t WHERE g > %s", [0])[0]["g"] == 12345.67
+
+
+def test_json_output_keeps_repeated_names_and_times(tmp_path):
+    def run(command, *arguments):
+        line = [sys.executable, "-m", "fauna", command, "--data", tmp_path / "data", "--json", *arguments]
+        return json.loads(subprocess.check_output(line, timeout=120))
+
+    script = """CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY, op TIME(1), n DECIMAL(20,10));
+        INSERT INTO d.t VALUES (1, '-25:00:00.5', 0); SELECT op x, n x FROM d.t"""
+    assert run("sql", "-e", script)[-1]["rows"] == [{"x": "-25:00:00.500000", "x_2": "0.0000000000"}]
+    [version] = run("history", "d.t", "1")
+    assert (version["op"], version["op_2"]) == ("INSERT", "-25:00:00.500000")
+
+
+SCRIPT = "SELECT 1/0; SELECT 2; SET @a = 1; SELECT 1/(5000 - seq) FROM mysql.seq_1_to_5000; DO 1/0; DO 1"
+
+
+@pytest.mark.parametrize("style", ["--batch", "--table"])
+def test_a_warning_is_printed_once(tmp_path, style):
+    """`faunadb sql --show-warnings` prints each warning once, whether a result is streamed or not."""
+    with faunadb.start() as server:
+        for target in (["--data", tmp_path / "data"], ["--uri", f"mysql://root:{server.password}@{server.host}:{server.port}"]):
+            command = [sys.executable, "-m", "fauna", "sql", *target, style, "--show-warnings", "-e", SCRIPT]
+            done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+            assert done.stdout.count("Code 1365") == 3, done.stderr

@@ -5,13 +5,17 @@ from __future__ import annotations
 import random
 import threading
 from bisect import bisect_right
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
+import pymysql
 import pytest
 
+from tests.extent import extent
 from tests.harness import Server, faunadb
+from tests.router.shards.support import run
 
 WRITERS = 4
 READERS = 2
@@ -132,7 +136,7 @@ def check(server: Server, books: list[Book], pairs: int, seed: int, asked: list[
             asked[0] += 1
 
 
-def run(shards: int, steps: int, pairs: int) -> None:
+def check_states(shards: int, steps: int, pairs: int) -> None:
     books = [Book(f"w{number}") for number in range(WRITERS)]
     problems: list[BaseException] = []
 
@@ -164,10 +168,33 @@ def run(shards: int, steps: int, pairs: int) -> None:
 
 @pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_as_of_is_what_was(shards: int) -> None:
-    run(shards, steps=40, pairs=200)
+    check_states(shards, steps=40, pairs=200)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("shards", [1, 4])
 def test_as_of_is_what_was_long(shards: int) -> None:
-    run(shards, steps=600, pairs=8_000)
+    check_states(shards, steps=600, pairs=8_000)
+
+
+EARLIER = (
+    "SELECT SUM(a.id) FROM big a JOIN big b ON b.id < {n} % 9",  # ends near the budget of the event loop
+    "SELECT MD5(id), id + 9223372036854775804 FROM big LIMIT 9",  # fails between rows
+    "SELECT MD5(id) FROM big WHERE id % 499 = 1",
+    "SELECT MD5(id), (SELECT id FROM big b WHERE b.id < a.id - 2) FROM big a LIMIT 9",
+    "SET STATEMENT max_statement_time = 0.0005 FOR SELECT n FROM t",  # its deadline passes before the next statement
+)
+
+
+@pytest.mark.parametrize("reads_history", [False, True])
+def test_no_snapshot_outlives_a_commit(reads_history):
+    """A read sees the latest commit, however the previous statement on its read connection has ended."""
+    with faunadb.start() as server, server.connect() as other, server.connect() as client:
+        run(client, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, n INT)", "INSERT INTO t VALUES (1, 0)")
+        run(other, "USE d", "CREATE TABLE big (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_1000", "SET @t = NOW(6)")
+        for n in range(extent(25, 2000)):
+            if reads_history:
+                assert run(other, "SELECT n FROM t FOR SYSTEM_TIME AS OF @t WHERE id = 1") == [(0,)]
+            with suppress(pymysql.MySQLError):
+                run(other, EARLIER[n % len(EARLIER)].format(n=n))
+            assert run(client, f"UPDATE t SET n = {n} WHERE id = 1", "SELECT n FROM t LIMIT 1") == [(n,)]

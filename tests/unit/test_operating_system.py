@@ -1,16 +1,25 @@
 """The database runs without Linux's own calls, and syncs as macOS requires."""
 
+from __future__ import annotations
+
+import asyncio
 import fcntl
 import os
 import resource
 import socket
 import subprocess
 import sys
+from contextlib import closing
+from pathlib import Path
 
 import pytest
+import uvloop
 
 from fauna import operating_system
 from fauna.cli import main
+from fauna.directories import open_private
+from fauna.errors import StartError
+from fauna.scheduler.ports import Port
 from tests.harness import faunadb
 
 # F_FULLFSYNC is 51 on macOS.  The C module does not compile there.
@@ -89,3 +98,28 @@ def test_mysqldump_8_finds_no_histograms(faunadb_server):
     sql = """SELECT COLUMN_NAME, JSON_EXTRACT(HISTOGRAM, '$."number-of-buckets-specified"')
              FROM information_schema.COLUMN_STATISTICS WHERE SCHEMA_NAME = 'd' AND TABLE_NAME = 't'"""
     assert not faunadb_server.query(sql)
+
+
+def test_a_private_file_is_a_new_one(tmp_path: Path) -> None:
+    """In a directory that others may write to, the file's name may already be taken."""
+    other, link, readable = tmp_path / "other", tmp_path / "link", tmp_path / "readable"
+    other.write_text("theirs")
+    link.symlink_to(other)
+    readable.touch(mode=0o644)
+    for path in link, readable:
+        with open_private(path) as file:
+            file.write(b"ours")
+        assert path.read_text() == "ours" and path.lstat().st_mode & 0o777 == 0o600
+    assert other.read_text() == "theirs"
+
+
+def test_of_two_servers_that_start_together_only_one_listens():
+    """The ports of a server."""
+
+    async def start_both():
+        with closing(Port("127.0.0.1", 0)) as first, closing(Port("127.0.0.1", first.number)) as second:
+            await first.listen(asyncio.Protocol, 1)
+            with pytest.raises(StartError, match="Address already in use"):
+                await second.listen(asyncio.Protocol, 1)
+
+    uvloop.run(start_both())

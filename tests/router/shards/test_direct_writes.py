@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
+from random import Random
 
 import pymysql
 import pytest
 
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
 from fauna.session.status.session_counters import DIRECT_WRITES
+from tests.extent import extent
 from tests.generators import direct_writes
 from tests.harness.statements import errno
 from tests.router.cluster import sharded_cluster
@@ -242,3 +244,23 @@ def test_a_write_on_another_shard_reports_a_lost_named_lock(shards, client, valu
     with failover(shards):
         assert errno(client, f"INSERT INTO guarded VALUES ({ON[1][1]}, {value})") == 1927
     assert run(client, "SELECT COUNT(*) FROM guarded") == [(1,)]
+
+
+def test_concurrent_replace_succeeds_or_deadlocks(shards, client):
+    """REPLACE meets no duplicate, although READ COMMITTED lets other clients take its keys while it runs."""
+
+    def errors(seed):
+        chance, found = Random(seed), set()
+        with shards.node.connect(database="relay") as writer:
+            run(writer, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+            for _ in range(extent(15, 200)):
+                try:
+                    run(writer, f"REPLACE INTO t VALUES ({chance.randrange(20)}, {chance.randrange(3)})")
+                except pymysql.Error as problem:
+                    found.add(problem.args[0])
+        return found
+
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE)")
+    with ThreadPoolExecutor(4) as pool:
+        assert set().union(*pool.map(errors, range(4))) <= {1213}
+    assert run(client, "SELECT COUNT(*) = COUNT(DISTINCT u) FROM t") == [(1,)]

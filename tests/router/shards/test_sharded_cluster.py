@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import random
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import pymysql
 import pytest
@@ -434,3 +434,39 @@ def test_alter_keeps_the_empty_member_of_a_set(client):
 def test_ids_continue_from_insert_id(client):
     run(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT)", "SET insert_id = 50")
     assert run(client, "INSERT INTO t (n) VALUES (1), (2), (3)", "SELECT id FROM t ORDER BY n") == [(50,), (51,), (52,)]
+
+
+def test_relevance_does_not_depend_on_the_shard_or_the_execution(client):
+    """Full-text search on several shards."""
+    run(client, "CREATE TABLE ft (id INT PRIMARY KEY, t TEXT, FULLTEXT (t))")
+    run(client, "INSERT INTO ft VALUES " + ", ".join(f"({n}, '{'apple' if n % 4 else 'pear'}')" for n in range(12)))
+    scores = [run(client, f"SELECT MATCH (t) AGAINST ('apple') FROM ft WHERE id = {n}") for n in (1, 2, 3, 5, 6, 7) * 2]
+    assert scores == scores[:1] * 12
+
+
+# Trigger DDL on several shards waits for the transactions that use the table.
+def test_drop_trigger_waits_for_a_writer(shards, client):
+    run(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v INT)")
+    run(client, "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.v = 1", "BEGIN", "INSERT INTO t (v) VALUES (0)")
+    with ThreadPoolExecutor() as pool:
+        try:
+            dropping = pool.submit(shards.node.query, "DROP TRIGGER relay.g")
+            assert not wait([dropping], 0.3).done
+            run(client, "INSERT INTO t (v) VALUES (0)")
+        finally:
+            run(client, "COMMIT")
+        dropping.result()
+    assert run(client, "INSERT INTO t (v) VALUES (0)", "SELECT v FROM t ORDER BY id") == [(1,), (1,), (0,)]
+
+
+def test_a_write_that_was_planned_before_a_new_trigger_fires_it(shards, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "DO GET_LOCK('gate', 0)")
+    with ThreadPoolExecutor() as pool:
+        try:
+            writing = pool.submit(shards.node.query, "INSERT INTO relay.t SELECT 1, GET_LOCK('gate', 60)")
+            until(lambda: shards.node.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'"))
+            run(client, "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.v = 7")
+        finally:
+            run(client, "DO RELEASE_LOCK('gate')")
+        writing.result()
+    assert run(client, "SELECT v FROM t") == [(7,)]

@@ -1,6 +1,9 @@
 """Locks and snapshots of statements whose rows are on several shards, or have a copy on each."""
 
+from __future__ import annotations
+
 from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack
 
 import pymysql
 import pytest
@@ -197,3 +200,34 @@ def test_read_committed_locks_the_rows_that_values_and_conditions_read(shards, c
                 assert errno(client, statement) == 1205, (begin, statement)
         dirty = ("ROLLBACK", "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "SELECT SUM(v) FROM price")
         assert run(client, *dirty) == [(3,)]
+
+
+# A snapshot that is older than the rows of a table's altered copy cannot read it.
+ROWS = 300
+
+
+@pytest.mark.parametrize("change", ["ADD x CHAR(36) DEFAULT (UUID())", "ADD x INT DEFAULT 1, ADD CHECK (id >= 0), ADD y INT"])
+def test_snapshots_from_before_and_during_a_copy(shards, client, change):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)", f"INSERT INTO t VALUES {', '.join(f'({n})' for n in range(ROWS))}")
+    with ThreadPoolExecutor() as threads, ExitStack() as stack:
+        waiting = [stack.enter_context(shards.node.connect(database="relay")) for _ in range(30)]
+        for reader in waiting:
+            run(reader, "START TRANSACTION WITH CONSISTENT SNAPSHOT", "COMMIT")  # so that it has its connections
+        altering, readers = threads.submit(run, client, f"ALTER TABLE t {change}"), []
+        while waiting and not altering.done():
+            readers.append(waiting.pop())
+            run(readers[-1], "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        altering.result(60)
+        for reader in readers:
+            try:
+                assert run(reader, "SELECT COUNT(*), COUNT(x) FROM t") == [(ROWS, ROWS)]
+            except pymysql.OperationalError as problem:
+                assert problem.args[0] == 1412
+
+
+def test_ignore_drops_no_row_of_a_referenced_table(client):
+    run(client, "CREATE TABLE p (id INT PRIMARY KEY, z INT, s VARCHAR(9))", "INSERT INTO p VALUES (1, 0, 'long'), (2, 0, 'b')")
+    run(client, "CREATE TABLE c (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p (id))", "INSERT INTO c VALUES (1), (2)")
+    assert errno(client, "ALTER IGNORE TABLE p ADD UNIQUE (z)") == 1062
+    assert errno(client, "ALTER IGNORE TABLE p ADD CHECK (id = 1)") == 4025
+    assert run(client, "ALTER IGNORE TABLE p MODIFY s CHAR(2)", "SELECT s FROM p ORDER BY id") == [("lo",), ("b",)]

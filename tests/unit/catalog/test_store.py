@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import get_args
 
 import pytest
 
 from fauna.catalog.events import Event
-from fauna.catalog.schema import Catalog, Parameter, Procedure
+from fauna.catalog.lineage import continues, successors
+from fauna.catalog.policies import RowSecurity
+from fauna.catalog.schema import Catalog, Parameter, Procedure, Secret, Table
 from fauna.catalog.sqlite import store
 from fauna.catalog.triggers import Trigger
-from fauna.errors import StartError
+from fauna.errors import SqlError, StartError
+from fauna.parser import ast, parse
+from fauna.sql.information_schema.objects import extra
+from fauna.sql.show.create import show_create_table
 from fauna.sqltypes import BIGINT_TYPE, NULL_TYPE
 from tests.unit.catalog.ddl_harness import Server
 
@@ -90,3 +96,53 @@ def test_expressions_of_older_data_lose_the_names_of_their_table(server: Server)
     older = saved.replace("`id`", "`d`.`old name`.`id`")
     assert older != saved
     assert store.load_table("d", "q", older) == server.table("q")
+
+
+# Which definitions without an origin, as older releases stored them, belong to one table.
+FIRST = Table(id=1, schema="d", name="t", columns=(), created="2026-01-01 00:00:00")
+ALTERED = replace(FIRST, id=2, comment="altered")
+SECURED = replace(FIRST, row_security=RowSecurity(enabled=True))
+
+
+@pytest.mark.parametrize(
+    ("earlier", "later", "expected"),
+    [
+        (FIRST, ALTERED, True),
+        (FIRST, replace(ALTERED, created="2026-01-01 00:00:01"), False),
+        (FIRST, replace(ALTERED, origin=2), False),
+        (SECURED, replace(SECURED, id=2), True),
+        (SECURED, ALTERED, False),
+    ],
+)
+def test_a_table_continues_another_of_its_creation_time(earlier, later, expected):
+    assert continues(earlier, later) == expected
+    assert successors([earlier], [later]) == ({1: 2} if expected else {})
+
+
+def test_a_swap_of_names_continues_no_table():
+    before = [FIRST, replace(ALTERED, name="new")]
+    assert successors(before, [replace(FIRST, name="old"), ALTERED]) == {}
+
+
+# The attributes HASHED and ENCRYPTED of a column, as they are kept and shown.
+@pytest.mark.parametrize("secret", get_args(Secret)[1:])
+def test_is_kept_and_shown(secret: Secret) -> None:
+    """FaunaDB parses the attribute that SHOW CREATE TABLE prints, and MariaDB treats it as a comment."""
+    server = Server()
+    server.ddl("create table t (a int, s varchar(200) not null comment 'x')")
+    table = server.table("t")
+    table = replace(table, columns=(table.columns[0], replace(table.columns[1], secret=secret)))
+    saved = store.save_statements(server.catalog, server.catalog.with_relation(table))
+    definition = next(str(values[3]) for _, values in saved if len(values) == 4)
+    assert store.load_table("d", "t", definition) == table
+    assert extra(table.columns[1]) == secret
+    shown = show_create_table(table)
+    assert f"NOT NULL COMMENT 'x' /*!999999 {secret} */\n" in shown
+    again = parse(shown)
+    assert isinstance(again, ast.CreateTable)
+    assert [each.secret for each in again.elements if isinstance(each, ast.ColumnDef)] == ["", secret]
+
+
+def test_one_attribute() -> None:
+    with pytest.raises(SqlError, match="Incorrect usage of HASHED and ENCRYPTED"):
+        parse("create table t (s varchar(200) hashed encrypted)")

@@ -7,9 +7,11 @@ import json
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 
+from fauna.cli import main
 from fauna.client.shell import ACTIONS, Leave, Options, Output, Shell, history_path, lines_of
 from fauna.link.exceptions import error_of
 from fauna.link.interface import Answer, Column, Shape
@@ -119,3 +121,16 @@ def test_a_word_like_a_command_inside_a_statement_is_not_one() -> None:
 def test_history_is_where_the_user_says(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("FAUNADB_HISTORY", str(tmp_path / "h"))
     assert history_path() == tmp_path / "h"
+
+
+# The options of `faunadb sql` whose value may be omitted.
+def test_a_password_prompt_without_input(capsys, silent_port):
+    with mock.patch("getpass.getpass", side_effect=EOFError):
+        assert main(["sql", "-h", "127.0.0.1", "-P", str(silent_port), "-p", "-e", "DO 1"]) == 1
+    assert "FAUNADB_PASSWORD" in capsys.readouterr().err
+
+
+def test_a_database_after_local_infile(tmp_path, capsys):
+    for value in ([], ["off"]):
+        assert main(["sql", "--path", str(tmp_path), "--local-infile", *value, "d", "-NBe", "SELECT DATABASE()"]) == 0
+        assert capsys.readouterr().out == "d\n"

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import functools
+import os
+import subprocess
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -13,6 +15,7 @@ from fauna.cli.doctor import data_node_findings
 from fauna.cluster import prerequisites
 from fauna.cluster.mariadb import apparmor, run_as
 from fauna.cluster.mariadb.process import Place, ServerProcess
+from fauna.cluster.mariadb.run_as import RunAs
 from fauna.cluster.status import NodeStatus
 from fauna.errors import StartError
 
@@ -84,3 +87,17 @@ def test_commands_name_the_obstacles(tmp_path: Path, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(run_as.RunAs, "of", lambda directory: run_as.RunAs("", directory, directory, ()))
     with pytest.raises(StartError, match=r"10\.11\.6 is not supported.*mariadb-install-db failed"):
         ServerProcess(Place(tmp_path / "node", "127.0.0.1", 0, 1, True, None)).install()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root gives its programs to another user")
+def test_a_program_reaches_a_directory_below_one_that_is_closed(tmp_path: Path) -> None:
+    """Running programs as the server's user, who cannot enter the parents of the node's directory."""
+    (tmp_path / "closed").mkdir(0o700)
+    directory = tmp_path / "closed" / "node"
+    directory.mkdir()
+    (directory / "file").write_text("there")
+    user = RunAs.of(directory)
+    user.own(directory)
+    command = user.command("sh", "-c", f"id --user && cat {user.seen(directory / 'file')}")
+    done = subprocess.run(command, capture_output=True, text=True, check=True)
+    assert done.stdout.split()[0] != "0" and done.stdout.endswith("there")

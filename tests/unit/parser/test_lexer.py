@@ -2,10 +2,28 @@
 
 from __future__ import annotations
 
+from random import Random
+
 import pytest
 
-from fauna.parser import lexer
-from fauna.parser.lexer import BIT, DECIMAL, ERROR, FLOAT, HEX, INTEGER, OP, QUOTED, STRING, VARIABLE, WORD, tokenize
+from fauna.parser import lexer, parse
+from fauna.parser.lexer import (
+    ANSI_QUOTES,
+    BIT,
+    DECIMAL,
+    ERROR,
+    FLOAT,
+    HEX,
+    INTEGER,
+    NO_BACKSLASH_ESCAPES,
+    OP,
+    QUOTED,
+    STRING,
+    VARIABLE,
+    WORD,
+    tokenize,
+)
+from fauna.parser.multi_statements import split_statements
 
 
 def kinds(text: str, flags: int = 0) -> list[tuple[str, object]]:
@@ -98,3 +116,23 @@ def test_positions_are_those_of_the_text() -> None:
 
 def test_an_integer_of_absurd_length_is_clipped() -> None:
     assert kinds("9" * 10_000) == [(INTEGER, int("9" * 81))]
+
+
+PIECES = ["\\", "*/", "/*!", "/*!50000 ", ";", "'", '"', "`", "-- ", "#", "a"]
+
+
+def quoted(chance: Random, flags: int) -> str:
+    quote, text = chance.choice("'\"`"), "a" + "".join(chance.choices(PIECES, k=3)).rstrip()
+    has_escapes = not (flags & NO_BACKSLASH_ESCAPES or quote == "`" or quote == '"' and flags & ANSI_QUOTES)
+    return quote + text.replace("\\", "\\\\" if has_escapes else "\\").replace(quote, quote * 2) + quote
+
+
+@pytest.mark.parametrize("flags", [0, ANSI_QUOTES, NO_BACKSLASH_ESCAPES, ANSI_QUOTES | NO_BACKSLASH_ESCAPES])
+def test_bodies_and_statements_keep_their_text(flags):
+    """The scanners that skip quoted text agree with the lexer in every sql_mode."""
+    chance = Random(flags)
+    for _ in range(300):
+        comment = chance.choice(["", "-- it's\n", '# 5" */\n', "/* it's */"])
+        first, second = [f"SELECT {comment} {quoted(chance, flags)}*/*b*/-3, {quoted(chance, flags)}" for _ in range(2)]
+        assert parse(f"CREATE PROCEDURE p() {first} /*!50000 , 1*/, 2", flags).text == f"{first}  , 1, 2"
+        assert split_statements(f"{first}; {second}", flags) == [first, second]

@@ -5,13 +5,16 @@ from __future__ import annotations
 import random
 import time
 import timeit
+from random import Random
 
 import pytest
 
+from fauna import native
 from fauna.parser import lexer, parse_full
 from fauna.parser.lexer import ANSI_QUOTES, LITERALS, NO_BACKSLASH_ESCAPES, tokenize
 from fauna.parser.multi_statements import split_statements
 from fauna.parser.normalize import normalize
+from fauna.parser.text_template import Hole, text_template
 
 _FRAGMENTS = (
     "select", "a", "t1", "`x 1'2`", "`b``c`", "from", "(", ")", ",", "=", "+", "-", "--1", "/", "*", ".", "t.5", "t2.c3", "a1.b2c",
@@ -241,3 +244,44 @@ def test_split_statements(text: str, expected: list[str]) -> None:
 
 def test_split_statements_follows_sql_mode() -> None:
     assert split_statements(r"select 'a\'; select 2", NO_BACKSLASH_ESCAPES) == [r"select 'a\'", "select 2"]
+
+
+USUAL = ["a", "t1", " ", " ", ",", "(", "=", ".", "`c 1`", "'x'", "'é😀 5'", "''", "7", "007", "999999999", "-", "*", "/", "\n"]
+USUAL += ["12.50", "0.999999999"]
+ODD = [*"'`\"\\#@$_?;éebxN\x00\x01\x07\udcff", "2147483648", "0x1", "1e5", "'--'", "'/*'", "`'`", "'\x01'", "`\x07`"]
+
+
+@pytest.mark.skipif(native.compiled() is None, reason="needs the C extension")
+def test_random_texts():
+    """C and Python give the same digest and literals for every text that C accepts."""
+    dice, split = Random(1), native.compiled().split_literals
+    texts = ["s " + "".join(dice.choices(USUAL * 6 + ODD, k=dice.randint(1, 9))) + " z" for _ in range(60_000)]
+    accepted = {text: found for text in texts if (found := split(text)) is not None}
+    assert len(accepted) > 5_000
+    native.turn(False)
+    try:
+        for text, found in accepted.items():
+            assert normalize(text, dice.choice([0, ANSI_QUOTES, NO_BACKSLASH_ESCAPES]))[:2] == found, text
+    finally:
+        native.turn(True)
+
+
+@pytest.mark.parametrize(
+    ("text", "holes", "template"),
+    [
+        ("SELECT a FROM t1", 0, "SELECT a FROM t1"),
+        (" SELECT a FROM t WHERE b = 5 AND c = 'é' ;\n", 2, " SELECT a FROM t WHERE b = \x01 AND c = \x07 ;\n"),
+        ("SELECT a FROM t WHERE b = 5 AND c = 'x' LIMIT 21", 1, "SELECT a FROM t WHERE b = \x01 AND c = 'x' LIMIT 21"),
+        ("SELECT `1` FROM t /* 2 */ WHERE b = 3", 1, "SELECT `1` FROM t /* 2 */ WHERE b = \x01"),
+        ("SELECT a FROM t WHERE b = 1.5", 1, None),
+        ("SELECT a FROM t WHERE b = 4294967296", 1, None),
+        ("SELECT a FROM t WHERE b = 05", 1, None),
+        ("SELECT a FROM t WHERE b = 'it''s'", 1, None),
+        ('SELECT a FROM t WHERE b = "x"', 1, None),
+        ("SELECT a FROM t WHERE b = 1 AND c = '\x01'", 1, None),
+        ("SELECT `\x07` FROM t WHERE b = 1.5", 1, None),
+    ],
+)
+def test_templates(text, holes, template):
+    """Text templates: the statements that have one, and the parts that it keeps."""
+    assert text_template(text, normalize(text), [Hole.ANY] * holes) == template

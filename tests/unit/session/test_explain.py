@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from fauna import database
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 
@@ -164,3 +165,15 @@ def test_joins_that_are_changed_and_sorted_in_json(shop: Session) -> None:
     joined = block("UPDATE c JOIN o ON o.c_id = c.id SET n = 1 WHERE o.id = 4")["nested_loop"]
     assert [each["table"]["table_name"] for each in joined] == ["o", "c"]
     assert block("SELECT * FROM o ORDER BY t")["nested_loop"][0]["read_sorted_file"]["filesort"]["table"]["table_name"] == "o"
+
+
+def test_a_right_join_has_the_plan_of_the_mirrored_left_join():
+    """A RIGHT JOIN is run as the LEFT JOIN that it equals, so that it can use the left table's indexes."""
+    with database.connect(path=":memory:", database="d") as db:
+        db.execute("CREATE TABLE u (id INT PRIMARY KEY, mail VARCHAR(40), g INT, KEY by_mail (mail))")
+        db.execute("CREATE TABLE o (id INT PRIMARY KEY, mail VARCHAR(40))")
+        right, left = [
+            [(row.table, row.key) for row in db.query(f"EXPLAIN SELECT SUM(g) FROM {join} ON o.mail = u.mail")]
+            for join in ("u RIGHT JOIN o", "o LEFT JOIN u")
+        ]
+        assert right == left == [("o", None), ("u", "by_mail")]

@@ -7,7 +7,9 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
+from fauna.errors import SqlError
 from tests.harness import faunadb
+from tests.unit.session.conftest import rows
 
 Cursor = pymysql.cursors.Cursor
 
@@ -149,3 +151,67 @@ def test_a_random_column_has_one_value_in_all_clauses(cursor: Cursor) -> None:
 def test_a_string_after_a_json_arrow_is_an_alias(cursor: Cursor) -> None:
     assert answer(cursor, """SELECT j->>'$.a' 'name', j->'$.a' 'x' FROM (SELECT '{"a": 1}' AS j) AS q""") == "1 1"
     assert [column[0] for column in cursor.description] == ["name", "x"]
+
+
+EARLY, LATE = 1729989900, 1729993500  # both 02:45 in Berlin
+CASES = {
+    "SELECT UNIX_TIMESTAMP(ts) FROM copied ORDER BY id": [(EARLY,), (LATE,)],
+    "SELECT id FROM t ORDER BY ts FETCH FIRST 2 ROWS WITH TIES": [(1,), (3,)],
+    "SELECT id, CAST(ts AS CHAR) FROM (SELECT id, ts FROM t ORDER BY 2 FETCH FIRST 1 ROWS WITH TIES) d": [
+        (1, "2024-10-27 02:45:00")
+    ],
+    "SELECT id FROM t JOIN (SELECT ts FROM t ORDER BY ts DESC FETCH FIRST 1 ROWS WITH TIES) d USING (ts)": [(2,)],
+    "SELECT UNIX_TIMESTAMP(ts) FROM (SELECT DISTINCT ts FROM t ORDER BY ts DESC FETCH FIRST 1 ROWS WITH TIES) d": [(LATE,)],
+    "SELECT UNIX_TIMESTAMP(m) FROM (SELECT MAX(ts) m FROM t GROUP BY id ORDER BY m DESC FETCH FIRST 1 ROWS WITH TIES) d": [
+        (LATE,)
+    ],
+    "SELECT (SELECT COUNT(*) FROM t n WHERE n.ts = MAX(t.ts)) FROM t GROUP BY id ORDER BY id": [(1,), (1,), (1,)],
+    "SELECT (SELECT COUNT(*) FROM t n WHERE n.ts < MAX(t.ts)) FROM t GROUP BY id ORDER BY id": [(0,), (2,), (1,)],
+    "SELECT (SELECT COUNT(DISTINCT t.ts)), CAST((SELECT MIN(t.ts)) AS CHAR) FROM t": [(3, "2024-10-27 02:45:00")],
+    "SELECT id FROM (SELECT id, MAX(ts) m FROM t GROUP BY id HAVING EXISTS (SELECT ts FROM t WHERE id = 2 HAVING ts = m)) d": [
+        (2,)
+    ],
+}
+
+
+@pytest.fixture(scope="module", params=["1", "4"])
+def zoned_cursor(request):
+    with faunadb.start("--shards", request.param) as server, server.database("d"), server.connect(database="d") as connection:
+        zoned_cursor = connection.cursor()
+        for statement in (
+            "SET time_zone = '+00:00'",
+            "CREATE TABLE t (id INT PRIMARY KEY, ts TIMESTAMP NULL)",
+            "CREATE TABLE copied LIKE t",
+            "INSERT INTO t VALUES (1, '2024-10-27 00:45:00'), (2, '2024-10-27 01:45:00'), (3, '2024-10-27 01:15:00')",
+            "SET time_zone = 'Europe/Berlin'",
+            "INSERT INTO copied SELECT id, ts FROM t ORDER BY id FETCH FIRST 2 ROWS WITH TIES",
+        ):
+            zoned_cursor.execute(statement)
+        yield zoned_cursor
+
+
+@pytest.mark.parametrize(("query", "rows"), CASES.items())
+def test_query(zoned_cursor, query, rows):
+    """WITH TIES, and an outer aggregate in a subquery, keep the two instants of a repeated hour apart."""
+    zoned_cursor.execute(query)
+    assert list(zoned_cursor) == rows
+
+
+# Forms of WITH that MariaDB lacks: each takes effect or is refused.
+def test_a_with_clause_in_parentheses_is_kept(session):
+    assert rows(session, "WITH a AS (SELECT 1 x) (WITH b AS (SELECT x + 1 y FROM a) SELECT * FROM a, b)") == [(1, 2)]
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "SELECT 1 n UNION ALL SELECT n + 1 FROM r WHERE n < 5 ORDER BY n DESC LIMIT 2",
+        "SELECT 1 n UNION ALL SELECT n + 1 FROM r WHERE n < 5 ORDER BY n FETCH FIRST 1 ROWS WITH TIES",
+        "SELECT 1 n UNION ALL (WITH y AS (SELECT 2 s) SELECT n + s FROM r, y WHERE n < 4)",
+        "WITH y AS (SELECT n FROM r) SELECT 1 n UNION ALL SELECT n + 1 FROM y WHERE n < 4",
+    ],
+)
+def test_a_recursion_refuses_clauses_that_it_cannot_follow(session, body):
+    with pytest.raises(SqlError) as refused:
+        rows(session, f"WITH RECURSIVE r AS ({body}) SELECT * FROM r")
+    assert refused.value.errno == 1235

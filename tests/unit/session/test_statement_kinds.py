@@ -158,3 +158,12 @@ def test_who_has_been_granted_nothing_may_do_nothing_but_this(open_session: Open
 def test_a_kind_cannot_leave_out_what_it_needs() -> None:
     with pytest.raises(TypeError, match="requirements"):
         Kind(KINDS[ast.Do].run)  # type: ignore[call-arg]
+
+
+def test_it_replaces_the_diagnostics(session):
+    """A failed COM_STMT_PREPARE is the last statement for SHOW ERRORS and ROW_COUNT()."""
+    run_on(session, "DO 1/0")
+    with pytest.raises(SqlError):
+        session.prepare("SELECT nothing")
+    assert rows(session, "SELECT ROW_COUNT()") == [(-1,)]
+    assert [row[:2] for row in rows(session, "SHOW WARNINGS")] == [("Error", 1054)]

@@ -8,12 +8,14 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pymysql
 import pytest
 
 from fauna import database
 from fauna.database import Database
 from fauna.link.exceptions import OperationalError
 from fauna.settings import Settings
+from tests.harness import Server
 
 SHARDS = pytest.mark.parametrize("shards", [1, 3])
 
@@ -217,3 +219,23 @@ def test_an_events_last_run_rolls_back_what_it_leaves_open(tmp_path: Path, compl
         db.execute("SET GLOBAL event_scheduler = ON")
         until(lambda: not db.query("SELECT COUNT(*) FROM information_schema.events WHERE status = 'ENABLED'")[0][0])
         assert [row[0] for row in db.query("SELECT a FROM t")] == [1]
+
+
+# Stored functions that define or use tables while CREATE TABLE … SELECT fills one.
+def test_a_function_drops_its_temporary_table(server: Server) -> None:
+    with server.database("filling") as name, server.connect(database=name) as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE TABLE a SELECT 1 AS n UNION SELECT 2")
+        cursor.execute(
+            "CREATE FUNCTION f() RETURNS INT BEGIN CREATE TEMPORARY TABLE s (n INT); DROP TEMPORARY TABLE s; RETURN 1; END"
+        )
+        assert cursor.execute("CREATE TABLE b SELECT f() AS n FROM a") == 2
+        assert cursor.execute("INSERT INTO b SELECT f() FROM a") == 2
+
+
+def test_a_function_uses_the_table_that_is_replaced(server: Server) -> None:
+    with server.database("filling") as name, server.connect(database=name) as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE TABLE a (n INT)")
+        cursor.execute("CREATE FUNCTION f() RETURNS INT BEGIN INSERT INTO a VALUES (1); RETURN 1; END")
+        with pytest.raises(pymysql.MySQLError, match="1093"):
+            cursor.execute("CREATE OR REPLACE TABLE a SELECT f() AS n")
+        assert cursor.execute("SELECT * FROM a") == 0

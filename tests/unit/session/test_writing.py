@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from contextlib import closing
 
 import pytest
 
+from fauna import database
 from fauna.errors import SqlError
 from fauna.session.session import Session
-from tests.unit.session.running import run_on
+from tests.unit.session.instances import connect, opened
+from tests.unit.session.running import ask, run_on
+from tests.unit.session.security.stories import Story
 
 from .conftest import rows
 
@@ -114,3 +118,58 @@ def test_who_waits_for_no_row_waits_while_the_log_is_started_over(session: Sessi
     threading.Timer(0.3, queue.release).start()
     run_on(session, text)
     assert not queue.held
+
+
+@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize(("narrow", "wide", "value"), [("VARCHAR(2)", "VARCHAR(9)", "'long'"), ("INT", "BIGINT", "9999999999")])
+def test_a_key_that_the_child_cannot_hold_is_refused(tmp_path, shards, narrow, wide, value):
+    """A parent's key may be widened without its children's, which MariaDB refuses."""
+    with closing(opened(tmp_path / "data", shards)) as node:
+        session = connect(node)
+        for sql in (
+            "CREATE DATABASE d",
+            "USE d",
+            f"CREATE TABLE p (a {narrow} PRIMARY KEY)",
+            f"CREATE TABLE c (id INT PRIMARY KEY, a {narrow}, FOREIGN KEY (a) REFERENCES p (a) ON UPDATE CASCADE)",
+            "INSERT INTO p VALUES (1)",
+            "INSERT INTO c VALUES (1, 1)",
+            f"SET STATEMENT foreign_key_checks = 0 FOR ALTER TABLE p MODIFY a {wide}",
+            "UPDATE p SET a = 2",
+        ):
+            ask(session, sql)
+        with pytest.raises(SqlError, match="1451"):
+            ask(session, f"UPDATE p SET a = {value}")
+        assert ask(session, "SELECT a = 2 FROM c") == [(1,)]
+
+
+def test_the_default_of_a_source_needs_a_derived_table(tmp_path):
+    """DEFAULT(column) in an upsert never takes the target's default for a source's."""
+    story = Story(tmp_path / "data", 1)
+    with closing(story.instance):
+        story.tell("""
+            CREATE TABLE t (id INT PRIMARY KEY, b INT DEFAULT 1) SELECT 1 AS id, 0 AS b
+            CREATE TABLE o (id INT, b INT DEFAULT 100) SELECT 1 AS id, 0 AS b
+            INSERT INTO t (id) SELECT id FROM o ON DUPLICATE KEY UPDATE b = DEFAULT(o.b) => 1235
+            INSERT INTO t (id) SELECT id FROM (SELECT id, DEFAULT(b) AS d FROM o) s ON DUPLICATE KEY UPDATE b = DEFAULT(t.b) + d
+            SELECT b FROM t => [(101,)]
+        """)
+
+
+NAMES = [f"c{number}" for number in range(1010)]
+
+
+@pytest.mark.parametrize("key", ["", "PRIMARY KEY"])
+@pytest.mark.configurations("key")
+def test_every_column(tmp_path, key: str) -> None:
+    """Statements that name every column of a table with more columns than SQLite's expressions have levels."""
+    with database.connect(path=tmp_path / "data") as db:
+        db.execute("CREATE DATABASE wide")
+        db.execute("USE wide")
+        db.execute(f"CREATE TABLE t (id INT {key}, {', '.join(f'{name} TINYINT' for name in NAMES)})")
+        db.execute(f"REPLACE INTO t VALUES (1{', 1' * len(NAMES)})")
+        db.execute("SET @before = NOW(6)")
+        assert db.execute(f"UPDATE t SET {', '.join(f'{name} = 2' for name in NAMES)}") == 1
+        db.execute(f"INSERT INTO t (id) VALUES (1) ON DUPLICATE KEY UPDATE {', '.join(f'{name} = 3' for name in NAMES)}")
+        db.execute("FLASHBACK TABLE t TO TIMESTAMP @before")
+        assert [tuple(row) for row in db.query("SELECT c0, c1009 FROM t")] == [(1, 1)]
+        assert [row["Rows"] for row in db.query("SHOW TABLE STATUS")] == [1]

@@ -9,11 +9,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from fauna import database
 from fauna.errors import SqlError
 from fauna.ir.expressions import Const
 from fauna.session.instance.instance import Instance
 from fauna.sql.bind.queries.access import access_rules
 from fauna.sqltypes import Kind
+from tests.unit.session.work import Meter
 from tests.unit.sql.bound import Bench
 
 
@@ -271,3 +273,20 @@ def test_sum_and_average_of_decimals_are_exact(bench: Bench, amounts: list[Decim
             assert bench.decimal(f"SUM({column} * {column})", "total")[0] == sum(a * a for a in amounts)
         average = (sum(amounts, Decimal()) / len(amounts)).quantize(Decimal("0.000001"), ROUND_HALF_UP)
         assert bench.decimal("AVG(narrow)", "total")[0] == average
+
+
+@pytest.mark.parametrize(
+    "query", ["{}", "SELECT COUNT(*) FROM ({}) x", "WITH x AS ({}) SELECT * FROM x", "SELECT 1 IN ({})", "INSERT INTO t {}"]
+)
+@pytest.mark.parametrize("operator", [" UNION ", " UNION ALL "])
+def test_a_long_union(tmp_path, query, operator):
+    """Planning work grows in proportion to the number of members of a UNION."""
+    with database.connect(path=tmp_path, database="d") as db:
+        db.execute("CREATE TABLE t (n INT)")
+
+        def calls(members):
+            text = query.format(operator.join(f"SELECT {n}" for n in range(members)))
+            return Meter().of(lambda: db.execute(text)).calls
+
+        calls(2)
+        assert 2 < calls(160) / calls(40) < 6

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import random
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from hypothesis import strategies as st
 from fauna.errors import SqlError
 from fauna.sql.runtime.collation import casefold_key, compare, equal, ilike, is_supported, like, sort_key, sort_keys
 from fauna.sql.runtime.collation_callbacks import register_collations
+from fauna.sql.runtime.like_patterns import _matches_in_steps, like_parts, like_test
 
 CASES: dict[str, list[Any]] = json.loads((Path(__file__).parent / "data/collation_cases.json").read_text(encoding="utf-8"))
 TEXTS = st.text(st.sampled_from("aAbZ09_ \t\x01éÉßs你😀"), max_size=5)
@@ -107,3 +109,22 @@ def test_in_sqlite() -> None:
     assert connection.execute("SELECT count(*) FROM t WHERE c = 'STRASSE '").get == 1
     with pytest.raises(apsw.ConstraintError):
         connection.execute("INSERT INTO t VALUES ('e')")
+
+
+# Long texts are matched in steps, and short ones by a regular expression: both give the same answers.
+def test_both_ways_agree() -> None:
+    chance = random.Random(1)
+    for _ in range(3000):
+        parts = like_parts("".join(chance.choices("aab%%_\\", k=chance.randrange(7))), "\\")
+        text = "".join(chance.choices("aab%", k=chance.randrange(7)))
+        assert _matches_in_steps(parts, text) == like_test(parts)(text), (parts, text)
+
+
+def test_a_match_may_span_two_search_windows(monkeypatch) -> None:
+    chance = random.Random(2)
+    patterns = [like_parts("%" + "".join(chance.choices("ab__%", k=7)) + "%", "\\") for _ in range(500)]
+    whole = [like_test(parts) for parts in patterns]
+    monkeypatch.setattr("fauna.sql.runtime.like_patterns._STEPS_MAX", 12)
+    for parts, expected in zip(patterns, whole, strict=True):
+        text = "".join(chance.choices("ab\n", k=chance.randrange(30)))
+        assert _matches_in_steps(parts, text) == expected(text), (parts, text)

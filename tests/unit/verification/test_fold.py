@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import struct
 from collections.abc import Sequence
 from functools import partial
 
@@ -27,6 +28,7 @@ from fauna.chain.encoding import (
 from fauna.chain.merkle import Frontier, leaf_hash, root_of
 from fauna.verification.fold import Fold, Forest
 from fauna.verification.sums import Hashes, P, Sums, add_rows, add_versions
+from fauna.verification.wal_check import checksum
 
 Block = tuple[int, bytes, bytes, bytes]
 Row = tuple[int, str]
@@ -139,3 +141,23 @@ def test_rows_that_only_change_places_add_up_and_others_do_not() -> None:
     assert add_rows(hashes, "t1", [*rows[1:], rows[1]]) != total
     assert add_rows(Hashes(b"l" * 32), "t1", rows) != total
     assert 0 <= total[0] < P
+
+
+def by_the_book(data: bytes, running: tuple[int, int], order: str) -> tuple[int, int]:
+    """Compute the checksum as in https://www.sqlite.org/fileformat2.html, section 4.2."""
+    words = struct.unpack(f"{order}{len(data) // 4}I", data)
+    s0, s1 = running
+    for i in range(0, len(words), 2):
+        s0 = (s0 + words[i] + s1) & 0xFFFFFFFF
+        s1 = (s1 + words[i + 1] + s0) & 0xFFFFFFFF
+    return s0, s1
+
+
+@pytest.mark.parametrize("size", [8, 24, 512, 4096])
+@pytest.mark.parametrize("order", "<>")
+def test_checksum(size: int, order: str) -> None:
+    """The checksum of the write-ahead log is SQLite's."""
+    dice = random.Random(size)
+    data = dice.randbytes(size)
+    running = (dice.getrandbits(32), dice.getrandbits(32))
+    assert checksum(data, running, order) == by_the_book(data, running, order)

@@ -16,6 +16,7 @@ import pytest
 from fauna.errors import error
 from fauna.result import Result
 from fauna.sqltypes import BIGINT_TYPE, INT_TYPE, Row, varchar
+from fauna.wire.open_files import SPARE, clients_max
 from fauna.wire.protocol import CLIENT_LOCAL_FILES, CLIENT_MULTI_STATEMENTS
 from tests.extent import extent
 from tests.unit.wire.conftest import Running
@@ -520,3 +521,13 @@ def test_wakeups_from_many_threads_are_all_run(running: Running) -> None:
         thread.join()
     eventually(lambda: len(ran) == 8000)
     assert sorted(ran) == list(range(8000))
+
+
+@pytest.mark.parametrize("files", [64, 100, 256, 1024, 1 << 20])
+@pytest.mark.parametrize("files_per_snapshot", [2, 8])
+def test_what_connected_clients_need_is_kept(files: int, files_per_snapshot: int) -> None:
+    clients = clients_max(files, 25, 64, files_per_snapshot)
+    needed = 25 + clients + min(clients, 64) * files_per_snapshot
+    assert clients == 1 or needed + SPARE <= files
+    one_more = needed + 1 + (files_per_snapshot if clients < 64 else 0)
+    assert one_more + SPARE > files

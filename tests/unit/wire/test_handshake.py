@@ -7,9 +7,12 @@ import pytest
 from fauna.errors import SqlError
 from fauna.session.named_locks import SessionLocks
 from fauna.session.variables import GlobalVariables, SessionVariables
+from fauna.settings import Settings
 from fauna.sql.functions.user_locks import LockRegistry
 from fauna.wire.handshake import parse_change_user
 from fauna.wire.protocol import CLIENT_PLUGIN_AUTH
+from fauna.wire.server import WireServer
+from tests.unit.wire.memory_backend import MemoryBackend
 
 
 def change_user(user: bytes, collation_id: int) -> bytes:
@@ -52,3 +55,9 @@ def test_what_a_session_speaks(collation_id: int, charset: str, collation: str) 
     names = ("character_set_client", "character_set_connection", "character_set_results", "collation_connection")
     assert [variables.get(name) for name in names] == [charset, charset, charset, collation]
     assert not variables.names_set, "nothing to tell the client: it asked for it"
+
+
+def test_an_id_in_use_is_skipped(tmp_path):
+    """Connection ids stay unique when their range starts over."""
+    server = WireServer(MemoryBackend(), Settings(data=tmp_path, port=0), ids=range(5, 8), is_in_use=lambda number: number == 6)
+    assert [server.new_connection_id() for _ in range(5)] == [5, 7, 5, 7, 5]

@@ -109,3 +109,26 @@ def test_system_procedures_are_refused_without_privileges(story: Story) -> None:
     for name in system_procedures.NAMES - {"create_token", "revoke_token", "tokens", "checkpoint_key", "session_state"}:
         got = story.answer("u", f"CALL fauna.{name}({arguments.get(name, '')})")
         assert isinstance(got, SqlError) and got.errno in DENIED, name
+
+
+@pytest.mark.parametrize(("database", "table"), [("MySQL", "user"), ("Fauna", "changes"), ("Performance_Schema", "threads")])
+def test_a_users_table_is_not_hidden(story, database, table):
+    """A user's database may differ from a system database only in letter case.  Its objects are then not the system's."""
+    name = f"{database}.{table}"
+    story.tell(f"""
+        CREATE DATABASE {database}
+        SELECT * FROM {name} => 1146
+        CREATE TABLE {name} (user VARCHAR(9))
+        INSERT INTO {name} VALUES ('w'), ('x')
+        GRANT SELECT (user) ON {name} TO w
+        GRANT SELECT (host) ON {name} TO w => 1054
+        LOCK TABLES {name} WRITE
+        DELETE FROM {name} WHERE user = 'w'
+        UNLOCK TABLES
+        w: SELECT user FROM {name} => [('x',)]
+        SHOW TABLES FROM {database} => [('{table}',)]
+        SELECT column_name FROM information_schema.columns WHERE table_schema = '{database}' => [('user',)]
+        CREATE PROCEDURE {database}.verify() SELECT 7
+        CALL {database}.verify() => [(7,)]
+    """)
+    assert [row[0] for row in story.rows("root", f"DESCRIBE {name}")] == ["user"]

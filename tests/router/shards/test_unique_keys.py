@@ -1,0 +1,56 @@
+"""Primary and unique keys whose values pass between shards."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from tests.harness.statements import errno
+from tests.router.shards.support import on_each, run, waits_for_lock
+
+
+# A primary key that is used again on another shard than the one where a snapshot has it.
+@pytest.fixture
+def begun(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, k INT) PARTITION BY KEY (k)", "INSERT INTO t VALUES (1, 1)")
+    run(client, "BEGIN", "SELECT * FROM t")
+    return client
+
+
+@pytest.mark.parametrize("k", [2, 3, 21])
+def test_a_key_that_another_has_deleted_is_a_conflict(shards, begun, k):
+    shards.node.query("DELETE FROM relay.t")
+    assert errno(begun, f"INSERT INTO t VALUES (1, {k})") == 1213
+
+
+@pytest.mark.parametrize("k", [2, 3, 21])
+def test_a_key_that_the_transaction_has_deleted_is_free(begun, k):
+    run(begun, "DELETE FROM t", f"INSERT INTO t VALUES (1, {k}), (2, {k})", "REPLACE INTO t VALUES (2, 1)")
+    assert list(run(begun, "SELECT * FROM t ORDER BY id")) == [(1, k), (2, 1)]
+
+
+@pytest.mark.parametrize(
+    "passing",
+    [
+        ("UPDATE t SET u = NULL WHERE id = {old}", "UPDATE t SET u = 1 WHERE id = {new}"),
+        ("DELETE FROM t WHERE id = {new}", "REPLACE INTO t VALUES ({new}, 1, 0)"),
+    ],
+    ids=["update", "replace"],
+)
+def test_an_update_follows_the_value(shards, client, passing):
+    """A search by a unique key at READ COMMITTED, while the value passes to a row on a shard that the search has left."""
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE, n INT)", "INSERT INTO t SELECT seq, NULL, 0 FROM seq_1_to_30")
+    (new,), (old,) = [rows[0] for rows in on_each(shards, "SELECT MIN(id) FROM relay.t")[:2]]
+    run(client, f"UPDATE t SET u = 1 WHERE id = {old}")
+    level = "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"
+    with shards.node.connect(database="relay") as other, ThreadPoolExecutor() as pool:
+        try:
+            run(client, level, "BEGIN", "SELECT * FROM t WHERE u = 1 FOR UPDATE")
+            updating = pool.submit(run, other, level, "UPDATE t SET n = n + 1 WHERE u = 1")
+            waits_for_lock(shards.shards[1])
+            run(client, *[each.format(old=old, new=new) for each in passing])
+        finally:
+            run(client, "COMMIT")
+        updating.result()
+    assert run(client, "SELECT id, n FROM t WHERE u = 1") == [(new, 1)]

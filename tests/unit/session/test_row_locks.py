@@ -1,0 +1,95 @@
+"""Locks on rows that do not exist yet."""
+
+from contextlib import closing
+
+import pytest
+
+from fauna.sqltypes import MustWait
+from tests.unit.session.security.stories import Story
+
+# Rows that another transaction adds behind a write or a locking read, where InnoDB's gap lock would have made it wait.
+TABLES = """
+CREATE TABLE parent (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_3
+CREATE TABLE p LIKE parent
+CREATE TABLE t (id INT PRIMARY KEY, g INT, n INT, u INT UNIQUE, FOREIGN KEY (g) REFERENCES parent (id))
+CREATE TABLE child (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE)
+CREATE VIEW v AS SELECT * FROM t WHERE g = 1
+INSERT INTO p SELECT * FROM parent
+bob: SET innodb_lock_wait_timeout = 1
+"""
+SEARCHES = [
+    "UPDATE t SET n = 1 WHERE g = 1",
+    "UPDATE IGNORE t SET n = 1 WHERE g = 1",
+    "UPDATE t SET n = 1 WHERE g = 1 ORDER BY id",
+    "UPDATE t SET n = 1 WHERE g = 1 LIMIT 100",
+    "UPDATE t SET id = id + 100 WHERE g = 1",
+    "UPDATE t SET g = 3 WHERE g = 1",
+    "UPDATE t SET u = id WHERE g = 1",
+    "UPDATE v SET u = id",
+    "DELETE FROM t WHERE g = 1",
+    "DELETE FROM t WHERE g = 1 ORDER BY id LIMIT 10",
+    "SELECT id FROM t WHERE g = 1 FOR UPDATE",
+    "SELECT id FROM t WHERE g = 1 ORDER BY n LIMIT 100 FOR UPDATE",
+    "SELECT id FROM v LOCK IN SHARE MODE",
+    "SELECT t.id FROM t JOIN p ON p.id = t.g WHERE t.g = 1 FOR UPDATE",
+    "SELECT t.id FROM p JOIN t ON p.id = t.g WHERE p.id IN (1, 3) FOR UPDATE",
+    "SELECT t.id FROM p LEFT JOIN t ON p.id = t.g WHERE p.id = 1 FOR UPDATE",
+    "SELECT v.id FROM v JOIN p ON p.id = v.g FOR UPDATE",
+    "SELECT id FROM t WHERE g = 1 AND g IN (SELECT id FROM p) FOR UPDATE",
+]
+
+
+@pytest.fixture(scope="module", params=[1, 4], ids=["one shard", "four shards"])
+def story(tmp_path_factory, request):
+    made = Story(tmp_path_factory.mktemp("phantoms") / "data", request.param)
+    made.tell(TABLES)
+    yield made
+    made.instance.close()
+
+
+@pytest.mark.parametrize("search", SEARCHES)
+def test_only_a_row_that_matches_is_a_conflict(story, search):
+    story.tell(f"""
+        ann: ROLLBACK
+        DELETE FROM t
+        INSERT INTO t (id, g) VALUES (1, 1)
+        ann: BEGIN
+        ann: {search}
+        bob: INSERT INTO t (id, g) VALUES (2, 2)
+        ann: DELETE FROM t WHERE g = 2
+        bob: INSERT INTO t (id, g) VALUES (3, 1)
+        ann: DELETE FROM t WHERE g = 1 => 1213
+        SELECT id FROM t ORDER BY id => [(1,), (2,), (3,)]
+    """)
+
+
+# A write that searches all shards for a primary key locks that key only where the row is, or everywhere if it is missing.
+@pytest.fixture
+def sharded_story(tmp_path):
+    made = Story(tmp_path / "data", 4)
+    with closing(made.instance):
+        made.tell("""
+            CREATE TABLE t (id INT PRIMARY KEY, a INT, n INT) PARTITION BY KEY (a)
+            INSERT INTO t SELECT seq, seq, 0 FROM seq_1_to_8
+        """)
+        yield made
+
+
+@pytest.mark.parametrize(("write", "left"), [("UPDATE t SET n = n + 5", [(6,)]), ("DELETE FROM t", [])])
+def test_a_waiter_does_not_deadlock_with_the_holder_of_its_row(sharded_story, write, left):
+    for key in range(1, 9):
+        sharded_story.tell(f"ann: BEGIN\nann: SELECT n FROM t WHERE id = {key} FOR UPDATE")
+        with pytest.raises(MustWait):
+            sharded_story.session("bob").execute(f"{write} WHERE id = {key}", inline=False)
+        sharded_story.tell(f"""
+            ann: UPDATE t SET n = n + 1 WHERE id = {key}
+            ann: COMMIT
+            bob: {write} WHERE id = {key}
+            SELECT n FROM t WHERE id = {key} => {left}
+        """)
+
+
+def test_a_missing_key_is_locked_on_every_shard(sharded_story):
+    sharded_story.tell("ann: BEGIN\nann: UPDATE t SET n = 1 WHERE id = 99\nbob: SET innodb_lock_wait_timeout = 0")
+    for place in range(1, 9):
+        sharded_story.tell(f"bob: INSERT INTO t VALUES (99, {place}, 0) => 1205")
