@@ -13,7 +13,7 @@ def run(client: pymysql.Connection, *statements: str) -> Any:
     with client.cursor() as cursor:
         for statement in statements:
             cursor.execute(statement)
-        return cursor.fetchall()
+        return cursor.fetchall() if statements else ()
 
 
 def errno(connection: pymysql.Connection, text: str) -> int:

@@ -13,8 +13,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-import pymysql
-
 from fauna.cluster.tls import server_context
 from fauna.cluster.topology import Group, Member, State
 from tests.harness import faunadb, mariadb
@@ -104,7 +102,7 @@ class Cluster(FakeGroup):
             subprocess.Popen, command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             env=faunadb.environment() | environment,
         )  # fmt: skip
-        return Server("faunadb", port, run(), self.directory / name, run, _answers).wait_ready()
+        return Server("faunadb", port, run(), self.directory / name, run, mariadb.answers).wait_ready()
 
     def leave_xa_mode(self) -> None:
         """End XA mode without its minute of idling, so that writes pass through again."""
@@ -120,14 +118,6 @@ class Cluster(FakeGroup):
         self.node.stop()
         for shard in self.shards:
             FakeGroup.close(shard)
-
-
-def _answers(server: Server) -> bool:
-    try:
-        server.connect().close()
-    except pymysql.MySQLError:
-        return False
-    return True
 
 
 @contextmanager

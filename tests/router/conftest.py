@@ -4,9 +4,12 @@ from collections.abc import Iterator
 
 import pymysql
 import pytest
+from pymysql.constants import CLIENT
 
 from tests.harness import Server, faunadb
+from tests.router.application import ACCOUNT, TABLE
 from tests.router.cluster import Cluster, cluster
+from tests.router.shards.support import run
 
 
 @pytest.fixture(scope="session")
@@ -34,3 +37,21 @@ def standalone():
     """Provide a standalone server, for tests that also run without a cluster."""
     with faunadb.start() as server:
         yield server
+
+
+@pytest.fixture
+def root(group):
+    """Provide root's connection to a database with the table `t`."""
+    group.forget_other_nodes()
+    with group.node.connect(database="relay", client_flag=CLIENT.MULTI_STATEMENTS, local_infile=True) as connection:
+        run(connection, *TABLE)
+        yield connection
+
+
+@pytest.fixture
+def application(group, root):
+    """Provide a connection of an account whose privileges cover only that database."""
+    run(root, "CREATE USER application IDENTIFIED BY 'pw'", "GRANT ALL ON relay.* TO application")
+    with group.node.connect(**ACCOUNT, client_flag=CLIENT.MULTI_STATEMENTS) as connection:
+        yield connection
+    group.node.query("DROP USER application")

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 
 import mysql.connector
 import pymysql
 import pytest
+from pymysql.constants import COMMAND
 
 from tests.harness.statements import errno
+from tests.router.application import POLICY
 from tests.router.failovers import fail_over
 from tests.router.shards.support import answer, run, until
 
@@ -192,3 +194,105 @@ def test_the_c_client_reports_a_lost_transaction_only_once(group, client, value)
         session.rollback()
         prepared.execute(insert, (2,))
     assert run(client, "SELECT SUM(v) FROM t") == [(3,)]
+
+
+def test_a_delete_after_a_failover_and_a_rollback_hits_the_temporary_table(group, root):
+    run(root, "CREATE TEMPORARY TABLE t (a INT)", "INSERT INTO t VALUES (1)")
+    fail_over(group)
+    assert run(root, "ROLLBACK", "DELETE FROM t", "SELECT ROW_COUNT()") == [(1,)]
+    assert group.node.query("SELECT COUNT(*) FROM relay.t") == ((3,),)
+
+
+def test_a_failover_while_row_security_is_enabled(group, root, application):
+    run(root, POLICY[0])
+    storing = "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT version + 1 INTO%'"
+    with ThreadPoolExecutor(1) as pool, group.server.connect() as blocker:
+        run(blocker, "BEGIN", "SELECT 1 FROM fauna_cluster.catalog_version FOR UPDATE")
+        enabling = pool.submit(answer, root, POLICY[1])
+        until(lambda: group.server.query(storing))
+        group.slam()
+        run(blocker, "COMMIT")
+        group.open_again()
+    if enabling.result() == 1180:
+        run(root, POLICY[1])
+    else:
+        assert enabling.result() == []
+    assert run(application, "SELECT v FROM t") == [(10,)]
+
+
+def _begin_upload(client):
+    client._read_timeout = 60
+    client._execute_command(COMMAND.COM_QUERY, "LOAD DATA LOCAL INFILE 'rows' INTO TABLE t (v)")
+    assert client._read_packet().is_load_local_packet()
+
+
+@pytest.mark.parametrize(("start", "expected"), [("DO 0", 1180), ("BEGIN", 1213), ("SET autocommit = 0", 1213)])
+def test_a_failover_during_load_data_keeps_the_connection(group, root, start, expected):
+    run(root, start)
+    _begin_upload(root)
+    root.write_packet(b"1\n" * 1000)
+    until(lambda: group.server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'LOAD DATA%'"))
+    fail_over(group)
+    root.write_packet(b"2\n" * 1000)
+    root.write_packet(b"")
+    with pytest.raises(pymysql.MySQLError) as lost:
+        root._read_packet()
+    assert lost.value.args[0] == expected
+    assert run(root, "SELECT COUNT(*) FROM t") == [(3,)]
+
+
+def test_mariadbs_error_1180_ends_the_whole_transaction(group, root):
+    """MariaDB 10.11 rolls back and reports 1180 when SKIP LOCKED meets a lock with a timeout of 0."""
+    run(root, "CREATE TABLE w (v INT)", "CREATE TEMPORARY TABLE e (v INT)", "SET innodb_lock_wait_timeout = 0")
+    with group.node.connect(database="relay") as holder:
+        run(holder, "BEGIN", "DELETE FROM t")
+        run(root, "BEGIN", "INSERT INTO w VALUES (5)", "INSERT INTO e VALUES (5)")
+        answer(root, "SELECT id, @n FROM t FOR UPDATE SKIP LOCKED")
+        answer(root, "COMMIT")
+    assert run(root, "SELECT v FROM w") == run(root, "SELECT v FROM e")
+
+
+@pytest.mark.parametrize("planned", [False, True])
+def test_a_deadlock_on_the_auto_increment_lock_ends_the_transaction(group, root, planned):
+    """MariaDB rolls the victim back but answers 1467, after which the rest of the transaction must not commit."""
+    run(
+        root, "CREATE TABLE w (v INT)", f"SET plan_all_statements = {planned}", "BEGIN", "SELECT * FROM t WHERE id = 3 FOR UPDATE"
+    )
+    with group.server.connect(database="relay") as other, ThreadPoolExecutor() as pool:
+        run(other, "BEGIN", "INSERT INTO w SELECT seq FROM seq_1_to_100")  # the heavier transaction survives
+        copying = pool.submit(run, other, "REPLACE INTO t (id) SELECT IF(seq = 1, NULL, 3) FROM seq_1_to_2")
+        until(
+            lambda: group.server.query("SELECT 1 FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT'"), every_s=0.2
+        )
+        assert errno(root, "INSERT INTO t (v) VALUES (0)") == (1213 if planned else 1467)
+        copying.result()
+    if not planned:
+        assert errno(root, "INSERT INTO w VALUES (0)") == 1213
+    assert run(root, "SELECT @@in_transaction") == [(0,)]
+
+
+def test_a_file_is_read_no_faster_than_the_data_node_loads_it(group, root):
+    """A row lock stops MariaDB at the first line. The query node must then stop reading instead of buffering the file."""
+    line, sent = b"1" + b" " * 1022 + b"\n", []
+
+    def upload():
+        for _ in range(128):
+            sent.append(root.write_packet(line * 1024))
+        root.write_packet(b"")
+        return root._read_packet().is_ok_packet()
+
+    def has_stalled():
+        before = len(sent)
+        return wait([uploading], 0.5).done or len(sent) == before > 0
+
+    with group.node.connect(database="relay") as holder, ThreadPoolExecutor() as threads:
+        run(holder, "BEGIN", "SELECT * FROM t FOR UPDATE")
+        _begin_upload(root)
+        uploading = threads.submit(upload)
+        try:
+            until(has_stalled)
+            assert len(sent) < 100
+        finally:
+            run(holder, "COMMIT")
+        assert uploading.result()
+    assert run(root, "SELECT COUNT(*) FROM t") == [(3 + 128 * 1024,)]

@@ -662,3 +662,55 @@ def test_a_key_whose_hash_is_unknown_is_refused(client):
     assert errno(client, "SELECT *, @a FROM t PARTITION (p0)") == 1235
     copied = run(client, "CREATE TABLE archive SELECT * FROM t PARTITION (p1)", "SELECT * FROM archive ORDER BY a")
     assert copied == run(client, "SELECT * FROM t PARTITION (p1) ORDER BY a") != []
+
+
+def test_a_query_that_compares_a_key_with_null_fixes_the_snapshot(group, root):
+    run(root, "BEGIN", "SELECT v FROM t WHERE id = @unset")
+    group.node.query("UPDATE relay.t SET v = 0")
+    assert run(root, "SELECT SUM(v) FROM t") == [(60,)]
+
+
+@pytest.mark.parametrize(
+    "upsert", ["INSERT INTO t (id) VALUES ({}) ON DUPLICATE KEY UPDATE v = 1", "REPLACE INTO t (id) VALUES ({})"]
+)
+def test_a_planned_upsert_of_a_new_key_locks_no_gap(group, root, upsert):
+    with group.node.connect(database="relay") as other:
+        for turn, client in enumerate([root, other] * 2):
+            if turn < 2:
+                run(client, "SET plan_all_statements = ON, innodb_lock_wait_timeout = 1", "BEGIN")
+            run(client, upsert.format(100 + turn))
+        run(other, "COMMIT")
+    assert run(root, "COMMIT", "SELECT COUNT(*) FROM t") == [(7,)]
+
+
+def test_planned_upserts_of_one_key_take_turns(group, root):
+    def count(_):
+        with group.node.connect(database="relay") as client:
+            run(client, "SET plan_all_statements = ON, innodb_snapshot_isolation = OFF")
+            for _ in range(20):
+                run(client, "BEGIN", "INSERT INTO t (id) VALUES (1) ON DUPLICATE KEY UPDATE v = v + 1", "COMMIT")
+
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(count, range(4)))
+    assert run(root, "SELECT v FROM t WHERE id = 1") == [(90,)]
+
+
+@pytest.mark.parametrize("collation", ["utf8mb4_nopad_bin", "utf8mb4_general_nopad_ci", "latin1_nopad_bin"])
+def test_a_trailing_nul_does_not_misorder_a_planned_scan(root, collation):
+    run(root, f"CREATE TABLE n (id INT, a VARCHAR(8) COLLATE {collation}, KEY (a))")
+    run(root, "INSERT INTO n VALUES " + ", ".join(f"({n}, 'a{chr(0) * (n % 2)}')" for n in range(1, 3001)))
+    run(root, "SET plan_all_statements = ON")
+    assert run(root, "SELECT COUNT(*) FROM n WHERE @x IS NULL AND a >= 'a' GROUP BY a") == [(1500,), (1500,)]
+    assert run(root, "SELECT HEX(a) FROM n ORDER BY a LIMIT 1") == [("61",)]
+    assert run(root, "SELECT HEX(a) FROM n ORDER BY a DESC LIMIT 1") == [("6100",)]
+
+
+def test_a_write_with_limit_finds_every_row_of_a_padded_key(root):
+    run(root, "CREATE TABLE q (k CHAR(4) COLLATE utf8mb4_nopad_bin PRIMARY KEY, v INT)")
+    run(
+        root,
+        "INSERT INTO q VALUES ('a', 1), ('a\\t', 2), ('b', 3)",
+        "SET @n = 0",
+        "UPDATE q SET v = v + 10 WHERE v > @n LIMIT 10",
+    )
+    assert run(root, "SELECT v FROM q ORDER BY v") == [(11,), (12,), (13,)]

@@ -9,12 +9,14 @@ from contextlib import ExitStack
 import pymysql
 import pytest
 
+from fauna.router.shards.groups import SHARED_MAX
 from fauna.wire import protocol
 from tests.harness import Server
 from tests.harness.local_cluster import running
+from tests.harness.statements import errno
 from tests.router.cluster import Cluster
 from tests.router.failovers import fail_over
-from tests.router.shards.support import run
+from tests.router.shards.support import answer, run
 from tests.unit.wire.raw_client import RawClient
 
 _LOST = 1927
@@ -53,7 +55,7 @@ _QUESTIONS = (
 _FOLLOWING = {"UPDATE": "SELECT ROW_COUNT()", "SELECT SQL_CALC": "SELECT FOUND_ROWS()", "SELECT COUNT": "SHOW WARNINGS"}
 
 
-def answer(connection: pymysql.Connection, statement: str) -> object:
+def reply_to(connection: pymysql.Connection, statement: str) -> object:
     with connection.cursor() as cursor:
         try:
             cursor.execute(statement)
@@ -102,13 +104,13 @@ def compare_sessions(node, change_primary, mariadb_server: Server, clients: int,
                 if has_failed_over and template == "SHOW WARNINGS":
                     continue
                 statement = template.format(c=number, n=chance.randrange(1, 9), own=-1 - turn * clients - number)
-                found = answer(ours, statement)
+                found = reply_to(ours, statement)
                 if found == _LOST and turn >= 3 and ("LAST_INSERT_ID(" in statement or template in _FOLLOWING.values()):
                     told_lost += 1
                     for each in (ours, theirs):
-                        assert answer(each, "SELECT LAST_INSERT_ID(99)") == (((99,),), None)
+                        assert reply_to(each, "SELECT LAST_INSERT_ID(99)") == (((99,),), None)
                     continue
-                assert found == answer(theirs, statement), (turn, number, statement)
+                assert found == reply_to(theirs, statement), (turn, number, statement)
                 for start, asked in _FOLLOWING.items():
                     if statement.startswith(start):
                         following[number] = asked
@@ -118,10 +120,10 @@ def compare_sessions(node, change_primary, mariadb_server: Server, clients: int,
 def test_a_lost_insert_id_can_be_set(group: Cluster) -> None:
     group.node.query("CREATE TABLE relay.t (id INT AUTO_INCREMENT PRIMARY KEY)")
     with group.node.connect(database="relay") as client:
-        answer(client, "INSERT INTO t VALUES (NULL)")
+        reply_to(client, "INSERT INTO t VALUES (NULL)")
         group.slam()
         group.open_again()
-        assert answer(client, "SELECT LAST_INSERT_ID(99)") == answer(client, "SELECT LAST_INSERT_ID()") == (((99,),), None)
+        assert reply_to(client, "SELECT LAST_INSERT_ID(99)") == reply_to(client, "SELECT LAST_INSERT_ID()") == (((99,),), None)
 
 
 def test_a_statement_is_prepared_again_in_its_own_modes(group: Cluster) -> None:
@@ -256,3 +258,110 @@ def test_long_data_after_a_number_stays_text(client, between):
     insert.long_data(b"long")
     insert.execute(b"", STRING)
     assert run(client, "COMMIT", "SELECT s FROM t ORDER BY id DESC LIMIT 1") == [("long",)]
+
+
+@pytest.mark.parametrize(
+    "assignment",
+    ["SELECT MAX(v) INTO @m FROM t", "SELECT @m := MAX(v) FROM t", "SET @m = (SELECT MAX(v) FROM t)", "CALL highest(@m)"],
+)
+def test_set_computes_with_a_variable_that_a_query_assigned(root, assignment):
+    run(root, "CREATE PROCEDURE highest(OUT n INT) SELECT MAX(v) INTO n FROM t")
+    assert run(root, assignment, "SET @n = @m + 1", "SELECT @n") == [(31,)]
+    assert run(root, "SET @m = 1", assignment, "SET @n = @m + 1", "SELECT @n") == [(31,)]
+
+
+VARIABLES = {
+    "copied id": (["INSERT INTO t () VALUES ()", "SET @id = LAST_INSERT_ID()", "SET @parent = @id", "SELECT @parent"], [(4,)]),
+    "last_insert_id": (["INSERT INTO t () VALUES ()", "SET @l = @@last_insert_id", "SELECT @l"], [(4,)]),
+    "identity": (["INSERT INTO t () VALUES ()", "SET @l = @@identity", "SELECT @l"], [(4,)]),
+    "warning_count": (["SELECT v / 0 FROM t", "SET @l = @@warning_count", "SELECT @l"], [(3,)]),
+    "in_transaction": (["BEGIN", "DELETE FROM t", "SET @l = @@in_transaction", "SELECT @l"], [(1,)]),
+    "collation": (
+        ["SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci", "ALTER TABLE t MODIFY s VARCHAR(50) COLLATE utf8mb4_unicode_ci",
+         "SET @s = 'a'", "SELECT v, COLLATION(@s) FROM t WHERE s = @s"],
+        [(10, "utf8mb4_unicode_ci")],
+    ),
+    "found rows": (["SELECT SQL_CALC_FOUND_ROWS @m := v FROM t LIMIT 1", "SELECT FOUND_ROWS()"], [(3,)]),
+    "row count": (["UPDATE t SET v = (@m := v + 1)", "SELECT ROW_COUNT()"], [(3,)]),
+    "warnings": (["SELECT v / 0 INTO @m FROM t WHERE id = 1", "SHOW WARNINGS"], [("Warning", 1365, "Division by 0")]),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("name", VARIABLES)
+def test_an_assignment_sees_and_keeps_the_sessions_state(root, name):
+    statements, expected = VARIABLES[name]
+    assert run(root, *statements) == expected
+
+
+# name -> the statements before the other clients run, those afterwards, and the result or error of the last one
+CROWDED = {
+    "failed call": (["SET autocommit = 0"], ["INSERT INTO pair VALUES (2)", "COMMIT", "SELECT * FROM pair"], [(1,), (2,)]),
+    "out parameter": (["CALL seven(@out)"], ["SELECT @out"], [(7,)]),
+    "trigger's variable": (["INSERT INTO fired VALUES (8)"], ["SELECT @who"], [(8,)]),
+    "procedure's lock": (["CALL locking()"], ["SELECT IS_USED_LOCK('called') = CONNECTION_ID()"], [(1,)]),
+    "insert's lock": (
+        ["INSERT INTO locked VALUES (GET_LOCK('inserted', 0))"], ["SELECT IS_USED_LOCK('inserted') = CONNECTION_ID()"], [(1,)]
+    ),
+    "explicit id": (["INSERT INTO ids VALUES (NULL)", "INSERT INTO ids VALUES (500)"], ["SELECT LAST_INSERT_ID()"], [(1,)]),
+    "read only": (["SET TRANSACTION READ ONLY"], ["INSERT INTO locked VALUES (2)"], 1792),
+    "insert_id": (["SET insert_id = 900"], ["INSERT INTO t (v) VALUES (0)", "SELECT id FROM t WHERE v = 0"], [(900,)]),
+    "procedure's temporary table": (["CALL scratch()"], ["SELECT * FROM own"], [(5,)]),
+}  # fmt: skip
+
+
+def test_sessions_keep_their_state_while_other_clients_take_the_pool(group, root):
+    run(
+        root, *[f"CREATE TABLE {name} (id INT AUTO_INCREMENT PRIMARY KEY)" for name in ("pair", "fired", "locked", "ids")],
+        "CREATE PROCEDURE half_done() BEGIN INSERT INTO pair VALUES (1); SIGNAL SQLSTATE '45000'; END",
+        "CREATE PROCEDURE seven(OUT n INT) SET n = 7", "CREATE PROCEDURE locking() DO GET_LOCK('called', 0)",
+        "CREATE PROCEDURE scratch() CREATE TEMPORARY TABLE own SELECT 5 AS n",
+        "CREATE TRIGGER firing BEFORE INSERT ON fired FOR EACH ROW SET @who = NEW.id",
+    )  # fmt: skip
+    with ExitStack() as stack:
+        sessions = {name: stack.enter_context(group.node.connect(database="relay")) for name in CROWDED}
+        for name, (before, _, _) in CROWDED.items():
+            run(sessions[name], "SELECT * FROM t", *before)
+        assert errno(sessions["failed call"], "CALL half_done()") == 1644
+        for _ in range(2 * SHARED_MAX):
+            run(stack.enter_context(group.node.connect(database="relay")), "SELECT * FROM t")
+        found = {name: [answer(sessions[name], each) for each in after][-1] for name, (_, after, _) in CROWDED.items()}
+    assert found == {name: expected for name, (_, _, expected) in CROWDED.items()}
+
+
+def test_a_sequence_advances_once_the_session_is_read_write_again(root):
+    run(root, "CREATE SEQUENCE s NOCACHE", "SET SESSION TRANSACTION READ ONLY", "SELECT * FROM t")
+    assert errno(root, "SELECT NEXTVAL(s)") == 1792
+    assert run(root, "SET SESSION TRANSACTION READ WRITE", "SELECT NEXTVAL(s)") == [(1,)]
+
+
+def test_a_temporary_table_is_usable_after_a_rollback_to_before_its_creation(root):
+    run(root, "CREATE TEMPORARY TABLE m (v INT)", "BEGIN", "INSERT INTO m VALUES (8)", "SAVEPOINT s")
+    run(root, "CREATE TEMPORARY TABLE e (a INT AUTO_INCREMENT PRIMARY KEY)", "INSERT INTO e VALUES (), ()", "ROLLBACK TO s")
+    assert run(root, "INSERT INTO e VALUES ()", "COMMIT", "SELECT * FROM m, e") == [(8, 3)]
+
+
+def test_dropping_the_current_database_restores_the_servers_character_set(root):
+    run(root, "CREATE DATABASE western CHARSET latin1", "USE western", "DROP DATABASE western")
+    assert run(root, "SELECT @@character_set_database = @@character_set_server") == [(1,)]
+
+
+@pytest.mark.parametrize("undo", ["ROLLBACK", "ROLLBACK TO s"])
+def test_a_temporary_table_whose_creation_was_rolled_back_skips_no_numbers(root, undo):
+    run(
+        root,
+        "CREATE SEQUENCE q",
+        "BEGIN",
+        "SAVEPOINT s",
+        "CREATE TEMPORARY TABLE e (a INT AUTO_INCREMENT PRIMARY KEY, n INT)",
+        undo,
+    )
+    assert run(root, "INSERT INTO e (n) SELECT NEXTVAL(q) FROM t", "COMMIT", "SELECT * FROM e") == [(1, 1), (2, 2), (3, 3)]
+
+
+@pytest.mark.parametrize("statement", ["SELECT id FROM t", "UPDATE t SET v = 1", "DO 0"])
+@pytest.mark.parametrize(("own", "given"), [("", "NO_BACKSLASH_ESCAPES"), ("NO_BACKSLASH_ESCAPES", "")])
+def test_the_mode_of_set_statement_does_not_change_how_a_driver_escapes(root, own, given, statement):
+    run(root, f"SET sql_mode = '{own}'", f"SET STATEMENT sql_mode = '{given}' FOR {statement}")
+    with root.cursor() as cursor:
+        cursor.execute("SELECT %s", ("C:\\new",))
+        assert cursor.fetchone() == ("C:\\new",)

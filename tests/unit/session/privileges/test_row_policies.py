@@ -15,6 +15,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
+from tests.unit.session.conftest import rows
 from tests.unit.session.running import run_on
 
 pytestmark = pytest.mark.configurations("as_")
@@ -68,10 +69,6 @@ def as_(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[As]:
     root.use("d")
     yield open_
     node.close()
-
-
-def rows(session: Session, text: str) -> list[tuple[Any, ...]]:
-    return list(run_on(session, text).rows)
 
 
 def ids(session: Session, text: str) -> list[Any]:
