@@ -11,6 +11,7 @@ from fauna.cluster.chain.stamp import CommitStamp, stamps_in
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
 from fauna.cluster.mariadb.settings import options
 from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
+from fauna.link.mysql_connection import MysqlConnection
 from tests.cluster.replica_group import until
 from tests.harness import mariadb
 
@@ -31,7 +32,8 @@ class Pair:
         self.source, self.replica = source, replica
         self.data = Path(replica.query("SELECT @@datadir")[0][0])
         self.sql = ServerSql(str)
-        self.sql.connect = functools.partial(replica.connect, autocommit=True, cursorclass=DictCursor)
+        login = {"host": replica.host, "port": replica.port, "user": replica.user, "password": replica.password}
+        self.sql.connect = functools.partial(MysqlConnection, **login, autocommit=True, cursorclass=DictCursor, ssl_disabled=True)
 
     def write(self, statements):
         with self.source.connect(autocommit=True) as client:

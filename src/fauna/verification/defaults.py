@@ -18,10 +18,9 @@ def defaults_of(
     table: str, shards: Iterable[apsw.Connection], versions: Iterable[apsw.Connection], configure: Configure
 ) -> list[bytes]:
     """Return the encoded defaults by column position. For a dropped table, the definition comes from the row versions file."""
-    for shard in shards:
-        found = _read(shard.execute, table)
-        if found:
-            return found
+    # The shards are read at different moments, and the latest has the most columns.
+    if found := max([_read(shard.execute, table) for shard in shards], key=len, default=None):
+        return found
     for connection in versions:
         with contextlib.suppress(apsw.Error), closing(apsw.Connection(":memory:")) as made:
             configure(made)

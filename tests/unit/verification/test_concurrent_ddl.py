@@ -54,3 +54,23 @@ def test_ddl_between_the_snapshots_of_two_workers_is_no_finding(tmp_path, monkey
 
         monkeypatch.setattr(SubprocessPool, "open", open_around_the_change)
         assert verify(tmp_path / "data", configure, at_rest=False, processes=1).findings == []
+
+
+def test_a_column_added_between_the_snapshots_of_two_shards_is_no_finding(tmp_path, monkeypatch):
+    with closing(opened(tmp_path / "data", 2)) as node:
+        session, open_shard, numbers = connect(node), Worker._open, set()
+        for sql in (
+            "CREATE DATABASE d",
+            "CREATE TABLE d.t (id INT PRIMARY KEY)",
+            "INSERT INTO d.t SELECT seq FROM d.seq_1_to_20",
+        ):
+            ask(session, sql)
+
+        def open_around_the_change(worker, number):
+            if len(numbers) == 1:
+                ask(session, "ALTER TABLE d.t ADD n INT DEFAULT 1")
+            numbers.add(number)
+            return open_shard(worker, number)
+
+        monkeypatch.setattr(Worker, "_open", open_around_the_change)
+        assert verify(tmp_path / "data", configure, at_rest=False, processes=0).findings == []
