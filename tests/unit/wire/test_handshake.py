@@ -44,7 +44,7 @@ def test_utf16_cannot_carry_statements() -> None:
         (1248, "utf8mb4", "utf8mb4_unicode_nopad_ci"),
         (7, "koi8r", "koi8r_general_ci"),
         (63, "binary", "binary"),
-        (235, "utf8mb4", "utf8mb4_general_ci"),  # Danish, by which nothing can be compared here
+        (235, "utf8mb4", "utf8mb4_danish_ci"),
         (255, "utf8mb4", "utf8mb4_general_ci"),  # MySQL 8's, which MariaDB does not know
         (0, "utf8mb4", "utf8mb4_general_ci"),
     ],

@@ -195,7 +195,7 @@ def test_prune_that_waits_for_the_write_lock(node: Instance) -> None:
 
 def test_prune_that_waits_for_another_one(node: Instance) -> None:
     pruner = connect(node, "shop")
-    with node.storage.shards[0].pruning._lock:
+    with node.storage.shards[0].pruning._running:
         running = Running(pruner, "CALL fauna.prune()")
         until(lambda: running.is_killed(node))
         assert running.outcome == 1317
