@@ -17,6 +17,7 @@ from fauna.errors import SqlError
 from fauna.session.instance.instance import Instance
 from fauna.session.routines import values
 from fauna.session.session import Session
+from fauna.shard.shard import locked
 from fauna.shard.sqlite.chain.pruning import LOCK_WAIT_S
 from tests.unit.session.history.moments import later
 from tests.unit.session.instances import connect, opened
@@ -182,14 +183,13 @@ class Running:
 
 
 def test_prune_that_waits_for_the_write_lock(node: Instance) -> None:
-    writer, pruner = connect(node, "shop"), connect(node, "shop")
-    ask(writer, "START TRANSACTION")
-    ask(writer, "INSERT INTO log SELECT seq, 1 FROM seq_100_to_11000")  # so many rows keep the write lock
+    pruner = connect(node, "shop")
+    writer = locked(node.storage.shards[0])  # a session's transaction would pass the lock on
     running = Running(pruner, "CALL fauna.prune()")
     until(lambda: pruner.watch.stop_waiting is not None)
     node.sessions.kill(pruner.client.connection_id, query_only=True)
     assert running.ended(LOCK_WAIT_S / 2) == 1317
-    ask(writer, "ROLLBACK")
+    writer.rollback()
     assert [row[3] for row in ask(pruner, "CALL fauna.prune()")] == [40]
 
 
