@@ -49,7 +49,7 @@ def test_history_was_appended_to(kept: Path, capsys: pytest.CaptureFixture[str])
 def test_scripts_read_the_report_by_these_names(kept: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert verify(kept) == 0
     report = json.loads(capsys.readouterr().out)
-    assert set(report) == {"clean", "database", "findings", "more_findings", "notes", "shards", "roots", "seconds"}
+    assert set(report) == {"clean", "database", "findings", "more_findings", "notes", "shards", "roots", "seconds", "uncompared"}
     names = {"shard", "height", "hash", "root", "past_height", "changes", "rows", "versions"}
     assert [set(shard) for shard in report["shards"]] == [names, names]
 
