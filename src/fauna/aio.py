@@ -27,7 +27,7 @@ from typing import Any, Final
 from weakref import WeakSet
 
 from fauna import database
-from fauna.client.lease import Lease, PooledLink
+from fauna.client.lease import Lease, PooledLink, take_idle
 from fauna.client.memory import NAME, new_name
 from fauna.client.worker_thread import WorkerThread
 from fauna.link.exceptions import Error, InterfaceError, OperationalError
@@ -319,7 +319,7 @@ class Pool:
             ) from None
         worker = WorkerThread()  # the borrower's own, so that its cancellations and its `close` reach no later one
         try:
-            pooled = self._free.pop() if self._free else await self._open(worker)
+            pooled = take_idle(self._free) or await self._open(worker)
             lease = Lease(pooled.link)
             try:
                 yield Database(database.Database(lease), worker)

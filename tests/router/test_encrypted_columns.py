@@ -115,7 +115,7 @@ def test_what_mariadb_could_do_only_with_the_keys_is_refused(pair: Pair) -> None
         "ALTER TABLE p ADD CHECK (finding <> '')",
         "CREATE TABLE u (id INT PRIMARY KEY, n INT ENCRYPTED, FOREIGN KEY (id) REFERENCES p (id) ON UPDATE CASCADE)",
         "ALTER TABLE e ADD FOREIGN KEY (id) REFERENCES p (id) ON UPDATE CASCADE",
-        "ALTER TABLE p MODIFY finding TEXT",
+        "ALTER TABLE p MODIFY finding TEXT NOT ENCRYPTED",
         "ALTER TABLE p ADD n INT ENCRYPTED DEFAULT 1",
         "ALTER TABLE p ADD n TEXT DEFAULT (finding)",
         "ALTER TABLE h EXCHANGE PARTITION p0 WITH TABLE e",

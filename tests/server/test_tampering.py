@@ -563,11 +563,11 @@ def test_only_the_operator_decides_between_a_row_and_its_version(expired: Path, 
     assert checked(expired) == (["status"], "t-250-end")
 
 
-def test_damaged_row_versions_are_derived_again(expired: Path) -> None:
+def test_damaged_row_versions_are_derived_again(expired: Path, capsys) -> None:
     with (path := expired / "shard-0.history.db").open("r+b") as file:
         file.seek(path.read_bytes().index(b"t-250-end") // 4096 * 4096)
         file.write(bytes(4096))
-    assert main(["repair", "--data", str(expired)]) == 0
+    assert main(["repair", "--data", str(expired)]) == 0 and "shop.t are unconfirmed" in capsys.readouterr().out
     assert verify(expired, configure).clean and checked(expired) == (["status"], "t-250-end")
 
 

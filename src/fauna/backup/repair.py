@@ -49,20 +49,26 @@ Trust = Literal["table", "history"]
 
 @dataclass(frozen=True, slots=True)
 class Repaired:
-    """The result of a repair: the findings that it removed, the tables that it rebuilt, and the damaged files that it kept."""
+    """The result of a repair: the findings that it removed, the tables that it rebuilt, and the damaged files that it kept.
+
+    unconfirmed  the tables whose older rows rest on a single copy, because their changes are pruned
+    """
 
     findings: Sequence[Finding]
     tables: Sequence[str]
     kept: Sequence[Path]
+    unconfirmed: Sequence[str]
 
 
 def repair(data: Path, key: KeySource, watcher: Watcher = unwatched, trust: Trust | None = None) -> Repaired:
     """Repair the shards of a directory that no process has open; raise BackupError, changing nothing, if that is impossible."""
     files = shard_files(data)
     with closing(open_directory(data, key)):
-        findings = _attributed(_damage(data, watcher), trust)
-        if not findings:
-            return Repaired((), (), ())
+        before = _verified(data, watcher, Request(shards_only=True))
+        findings = [each for each in before.findings if each.source != "history"]
+        findings += [each for each in _verified(data, watcher, Request()).findings if each.source == "history"]
+        if not (findings := _attributed(findings, trust)):
+            return Repaired((), (), (), sorted(before.uncompared))
         in_shards, in_history = _tables_by_shard(findings, "shard", files), _tables_by_shard(findings, "history", files)
         new = {files[number]: files[number].with_name(f"repaired-{number}.db") for number in in_shards}
         try:
@@ -82,13 +88,9 @@ def repair(data: Path, key: KeySource, watcher: Watcher = unwatched, trust: Trus
         finally:
             for path in new.values():
                 remove_database(path)
-        return Repaired(findings, sorted(set().union(*in_shards.values()) - {""}), [*kept, *histories])
-
-
-def _damage(data: Path, watcher: Watcher) -> list[Finding]:
-    """Return the findings in the shards' files and in the row versions."""
-    in_shards = [each for each in _verified(data, watcher, Request(shards_only=True)).findings if each.source != "history"]
-    return in_shards + [each for each in _verified(data, watcher, Request()).findings if each.source == "history"]
+        disputed = {each.table for each in before.findings if each.source == "either"}
+        rebuilt = sorted(set().union(*in_shards.values()) - {""})
+        return Repaired(findings, rebuilt, [*kept, *histories], sorted(before.uncompared | disputed))
 
 
 def _attributed(findings: Sequence[Finding], trust: Trust | None) -> list[Finding]:

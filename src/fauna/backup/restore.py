@@ -125,7 +125,8 @@ def restore(
         restored = _RestoreRun(source, manifest, key, directory, watcher).run(until)
         restored = replace(restored, shredded=restore_keys(source, manifest, key, unfinished, shredded))
     except DoesNotFit as problem:
-        raise Damaged(f"'{source}': {problem}") from None
+        advice = "The database was probably damaged before that commit: restore an earlier moment with --to-time or --to-block"
+        raise Damaged(f"'{source}': {problem}. {advice}") from None
     except OSError as failed:
         raise BackupError(f"cannot write to '{unfinished}': {failed.strerror}") from None
     except apsw.Error as failed:

@@ -153,7 +153,7 @@ def open_key(encryption: Encryption, secret: Secret | None) -> Key:
     """Derive a backup's key; raise BackupError if the secret is missing, of the other kind, or wrong."""
     wanted = "passphrase" if encryption.kdf == "scrypt" else "key file"
     if secret is None:
-        raise BackupError(f"the backup is encrypted: a {wanted} is required")
+        raise BackupError(f"the backup is encrypted: a {wanted} is required, or the source's --encrypt-key-file")
     if secret.kind != wanted:
         raise BackupError(f"the backup is encrypted with a {wanted}, not with a {secret.kind}")
     key = Key(_master(encryption, secret))

@@ -47,5 +47,7 @@ def run(args: argparse.Namespace) -> int:
         print(f"rebuilt {printable_lines(table)} from the chain")
     for path in done.kept:
         print(f"the damaged file is kept as {path}; delete it when you no longer need it")
-    print("all rows match the chain" + ("" if done.findings else "; nothing was changed"))
+    for table in done.unconfirmed:
+        print(f"the older rows of {printable_lines(table)} are unconfirmed: their changes are pruned. Compare with a backup")
+    print(f"all {'other ' * bool(done.unconfirmed)}rows match the chain" + ("" if done.findings else "; nothing was changed"))
     return 0

@@ -130,3 +130,14 @@ class PooledLink:
         finally:
             if not is_fresh:
                 self.link.close()
+
+
+def take_idle(free: list[PooledLink]) -> PooledLink | None:
+    """Remove a link from a pool's idle ones, closing those that the server has ended meanwhile, as in a restart."""
+    from fauna.link.server_link import ServerLink  # only a program with a pool or a server needs PyMySQL
+
+    with suppress(IndexError):
+        while isinstance(link := (pooled := free.pop()).link, ServerLink) and link.has_hung_up():
+            link.close()
+        return pooled
+    return None

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import TracebackType
 
-from fauna.client.lease import Lease, PooledLink
+from fauna.client.lease import Lease, PooledLink, take_idle
 from fauna.link.exceptions import InterfaceError, OperationalError
 from fauna.link.interface import Link
 
@@ -46,7 +46,7 @@ class Pool[Pooled]:
         if not self._places.acquire(timeout=self._wait_s):
             raise OperationalError(1040, f"timed out after {self._wait_s:g} s waiting for a free connection in the pool")
         try:
-            pooled = self._free.pop() if self._free else PooledLink(self._connect())
+            pooled = take_idle(self._free) or PooledLink(self._connect())
             lease = Lease(pooled.link)
             try:
                 yield self._lend(lease)

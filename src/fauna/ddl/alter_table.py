@@ -182,7 +182,7 @@ def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     column = define_column(action.column, old.number, alteration.draft.table.collation, work.context, work.notes)
     column = in_revision_of_column(work, alteration.draft.table.schema, column, old)
     hashed_columns.must_stay_hashed(old, column)
-    encrypted_columns.must_decrypt_on_purpose(old, column)
+    encrypted_columns.must_decrypt_on_purpose(old, action.column)
     if column.secret and not old.secret:
         work.notes.add("WAS_PLAIN", old.name, level="Warning")
     if bool(column.generated) != bool(old.generated) and not (old.stored or column.stored):

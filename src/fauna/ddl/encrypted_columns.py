@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from operator import attrgetter
 from typing import NamedTuple, NoReturn
 
 from fauna.catalog.expressions import names_in, rename_columns
@@ -32,13 +31,10 @@ def must_decrypt_for_alter(old: Table, new: Table, context: DdlContext) -> None:
         raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
 
 
-def must_decrypt_on_purpose(old: Column, new: Column) -> None:
-    """Raise error 1235 if a column loses ENCRYPTED along with another change, as in a migration that does not know the word."""
-    same = attrgetter("name", "sql_type", "nullable", "default_text", "comment")
-    if old.is_encrypted and not new.secret and same(old) != same(new):
-        raise unsupported(
-            f"changing {old.name} and decrypting it at once: repeat ENCRYPTED, or remove it first without any other change"
-        )
+def must_decrypt_on_purpose(old: Column, new: ast.ColumnDef) -> None:
+    """Raise error 1235 if a column would lose ENCRYPTED by omission, as in a migration that does not know the word."""
+    if old.is_encrypted and not (new.secret or new.decrypts):
+        raise unsupported(f"ALTER TABLE to {old.name} without ENCRYPTED: repeat it, or write NOT ENCRYPTED to decrypt the column")
 
 
 def must_hide_from_triggers(old: Table, new: Table) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import select
 import socket
 from typing import Any
 
@@ -27,6 +28,12 @@ class MysqlConnection(pymysql.connections.Connection):  # type: ignore[misc]
     @property
     def is_secure(self) -> bool:
         return bool(self._secure)
+
+    def has_hung_up(self) -> bool:
+        """Tell whether the server has closed an idle connection, or has said that it will."""
+        pending = select.poll()
+        pending.register(self._sock, select.POLLIN)
+        return bool(pending.poll(0))
 
     def set_timeout(self, seconds: float) -> None:
         """Limit each later read and write."""

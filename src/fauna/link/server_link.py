@@ -430,6 +430,9 @@ class ServerLink:
     def open(self) -> bool:
         return self._connection is not None and bool(self._connection.open)
 
+    def has_hung_up(self) -> bool:
+        return not self.open or bool(self._connection.has_hung_up())
+
     def interrupt(self) -> None:
         connection = self._connection
         if connection is not None:

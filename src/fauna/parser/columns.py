@@ -76,11 +76,14 @@ def _null(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def _not(p: Stream, fields: dict[str, Any]) -> bool:
-    if p.peek().key not in ("NULL", "INVISIBLE", "SECONDARY"):
+    if p.peek().key not in ("NULL", "INVISIBLE", "SECONDARY", "ENCRYPTED"):
         return False
     p.advance()
-    if p.advance().key == "NULL":
+    word = p.advance().key
+    if word == "NULL":
         fields["nullable"] = False
+    elif word == "ENCRYPTED":
+        fields["decrypts"] = True
     return True
 
 

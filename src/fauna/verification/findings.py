@@ -9,7 +9,9 @@ from typing import Any, Final, Literal
 from fauna.errors import FaunaError
 
 FINDINGS_MAX: Final = 1_000
-UNCOMPARED: Final = "and its older rows could be compared with nothing; run CALL fauna.prune(), and check again"
+UNCOMPARED: Final = (
+    "and its older rows could be compared with nothing; CALL fauna.prune() records them as they are, for later checks"
+)
 
 Source = Literal["shard", "history", "either"]
 """The file that is wrong. "either": a row differs from its row version, and the change that would decide is pruned."""

@@ -109,7 +109,8 @@ def check_pruned(scope: Scope, shard: ShardResults) -> None:
             continue
         total, then, now = answer
         if total != (sums.versions - then * sums.pruned_reset) % P:
-            scope.find(shard.number, "the row versions do not match the chain", table=label)
+            # The chain records what an UPDATE found, so a row that was damaged before one gives this difference too.
+            scope.of("either").find(shard.number, "the row versions do not match the chain", table=label)
         else:
             _rows_by_versions(scope, shard, table, now, sums)
 

@@ -1,6 +1,6 @@
 """POST /query: SQL with parameters in, JSON lines out, paced by the client.
 
-Each request has its own session, which ends with the response. A transaction left open is rolled back.
+Each request has its own session, which ends with the response. A transaction left open is rolled back, with an error.
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from fauna.session.statement import Params
 from fauna.sqltypes import OWN_FORMS, ResultColumn, SqlType, Stored
 from fauna.web.messages import Request, bad_request, error_object
 from fauna.wire.backend import Prepared
+from fauna.wire.protocol import SERVER_STATUS_IN_TRANS
 
 BATCH_ROWS: Final = 500
 BATCH_CHARACTERS: Final = 256 * 1024
@@ -99,6 +100,10 @@ class Queries:
             while True:
                 if isinstance(result, LocalInfile):
                     raise unsupported("LOAD DATA LOCAL over HTTPS")
+                if result.columns is None and result.then is None and result.status & SERVER_STATUS_IN_TRANS:
+                    raise error(
+                        "UNKNOWN_ERROR", "The statement left a transaction open, which was rolled back; end it with COMMIT"
+                    )
                 lines = _Lines(result)
                 data = await calls.value(lines.next)
                 if not begun:

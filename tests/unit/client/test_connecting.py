@@ -178,3 +178,12 @@ def test_cached_statements_make_room_at_the_servers_limit() -> None:
         assert [db.query(f"SELECT ? + {n}", [1])[0][0] for n in range(10)] == list(range(1, 11))
         with pytest.raises(fauna.Error, match="parameters in a compound statement"):
             db.execute("BEGIN NOT ATOMIC DO ?; END", [1])
+
+
+def test_a_pool_lends_no_connection_from_before_a_restart(tmp_path) -> None:
+    with faunadb.start(data=tmp_path) as first:
+        pool = database.pool(host=first.host, port=first.port, user=first.user, password=first.password)
+        with pool.connection(), pool.connection():
+            pass
+    with pool, faunadb.start(data=tmp_path, port=first.port), pool.connection() as db:
+        assert db.query("SELECT 1").scalar() == 1

@@ -96,7 +96,8 @@ def test_numbers_in_json_keep_their_digits(server: Server) -> None:
 def test_what_is_left_open_is_rolled_back(server: Server) -> None:
     ask(server, "CREATE TABLE IF NOT EXISTS left_open (id INT PRIMARY KEY)")
     ask(server, "SET autocommit = 0")
-    ask(server, "BEGIN")
+    ask(server, "CREATE PROCEDURE unfinished () BEGIN START TRANSACTION; INSERT INTO left_open VALUES (1); END")
+    assert "rolled back" in str(post(server, {"sql": "CALL unfinished()", "database": "shop"})[1])
     assert server.query("SELECT COUNT(*) FROM shop.left_open") == ((0,),)
     assert ask(server, "SELECT @@autocommit")[1] == [1]
 

@@ -8,7 +8,6 @@ SIGKILL.
 from __future__ import annotations
 
 import contextlib
-import select
 import time
 from collections import deque
 from collections.abc import Callable
@@ -97,9 +96,7 @@ class ServerSql:
                 connection = self._idle.pop()
             except IndexError:
                 return None
-            pending = select.poll()
-            pending.register(connection.transport, select.POLLIN)
-            if not pending.poll(0):
+            if not connection.has_hung_up():
                 return connection
             connection.close()
 

@@ -666,6 +666,7 @@ class ColumnDef:
     references: ReferenceClause | None = None  # InnoDB ignores an inline REFERENCES in MySQL; MariaDB honours it, and so do we
     invisible: bool = False
     secret: OneOf["", "HASHED", "ENCRYPTED", "ENCRYPTED DETERMINISTIC"] = ""
+    decrypts: bool = False  # NOT ENCRYPTED
 
 
 @dataclass(frozen=True, slots=True)

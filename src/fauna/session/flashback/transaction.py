@@ -214,7 +214,9 @@ def _undone(session: State, name: str) -> tuple[int, list[Undo]]:
             if undo is not None:
                 undone += _copies(session, undo) if placement_of(undo.table).kind == "BROADCAST" else _at_home(session, undo)
             if len(undone) > CHANGES_MAX:
-                raise unsupported(f"FLASHBACK TRANSACTION of more than {CHANGES_MAX} changes")
+                raise unsupported(
+                    f"FLASHBACK TRANSACTION of more than {CHANGES_MAX} changes; copy the old values from FOR SYSTEM_TIME AS OF"
+                )
         past.must_be_complete(header.shard, header.time_us)
     for shard in sorted({*headers[0].shards} - {header.shard for header in headers}):  # its part has no block
         past.must_be_complete(shard, headers[0].time_us)

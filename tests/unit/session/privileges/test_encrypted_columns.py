@@ -221,7 +221,8 @@ def test_becomes_encrypted_and_plain_again(db: Database) -> None:
     db.execute("CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, s VARCHAR(20), n DECIMAL(5,2) ENCRYPTED)")
     db.execute("INSERT INTO t VALUES (1, 'x', 1.5), (2, NULL, NULL)")
     for change in ("MODIFY s TEXT ENCRYPTED", "MODIFY n DECIMAL(9,4) ENCRYPTED DETERMINISTIC", "MODIFY id VARCHAR(9)",
-                   "ADD COLUMN d INT NOT NULL ENCRYPTED DEFAULT 7", "MODIFY s TEXT", "MODIFY n DECIMAL(9,4)"):  # fmt: skip
+                   "ADD COLUMN d INT NOT NULL ENCRYPTED DEFAULT 7", "MODIFY s VARCHAR(30) NOT ENCRYPTED",
+                   "MODIFY n DECIMAL(5,2) NOT ENCRYPTED"):  # fmt: skip
         db.execute(f"ALTER TABLE t {change}")
         rows = [(str(row["id"]), row["s"], None if row["n"] is None else float(row["n"])) for row in db.query("SELECT * FROM t")]
         assert sorted(rows) == [("1", "x", 1.5), ("2", None, None)], change
@@ -333,7 +334,7 @@ def test_masked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         ("SELECT id FROM t WHERE s = 'x' OR m > 4", "1143.*DECRYPT"),
         ("UPDATE t SET s = '<secret>'", "1366.*not real data but the mask"),
         ("INSERT INTO t SELECT id + 1, s, m FROM t", "1143.*DECRYPT"), ("UPDATE t SET m = m + 1", "1143.*DECRYPT"),
-        ("CREATE TABLE u AS SELECT m FROM t", "1143.*DECRYPT"), ("ALTER TABLE t MODIFY s TEXT", "1227.*DECRYPT"),
+        ("CREATE TABLE u AS SELECT m FROM t", "1143.*DECRYPT"), ("ALTER TABLE t MODIFY s TEXT NOT ENCRYPTED", "1227.*DECRYPT"),
     ):  # fmt: skip
         with pytest.raises(FaunaError, match=problem):
             run_on(bea, statement)

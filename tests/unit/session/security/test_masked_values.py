@@ -170,6 +170,8 @@ def test_a_null_mask_is_not_written_back(story: Story) -> None:
         ann: UPDATE IGNORE c SET pay = IF(id = 3, NULL, 1) => 1366
         ann: INSERT INTO c VALUES (1, 'w', NULL, 'n') ON DUPLICATE KEY UPDATE pay = VALUES(pay) => 1366
         ann: INSERT INTO c VALUES (4, 'w', NULL, 'n') ON DUPLICATE KEY UPDATE pay = VALUES(pay)
+        ann: REPLACE INTO c VALUES (2, 'y', 1, 'n'), (1, 'w', NULL, 'n') => 1366
+        ann: REPLACE INTO c SELECT 1, 'w', NULL, 'n' => 1366
         ann: UPDATE c SET pay = 51, note = NULL WHERE id = 1
         ann: UPDATE c SET pay = DEFAULT WHERE id = 2
         UPDATE c SET pay = NULL WHERE id = 3
@@ -186,7 +188,8 @@ def test_a_migration_neither_decrypts_by_omission_nor_breaks_a_trigger(story: St
         ALTER TABLE c CHANGE pin code VARCHAR(4) => 1235
         ALTER TABLE c MODIFY name TEXT ENCRYPTED => 1235
         ALTER TABLE c MODIFY pin VARCHAR(8) ENCRYPTED
-        ALTER TABLE c MODIFY pin VARCHAR(8)
+        ALTER TABLE c MODIFY pin VARCHAR(8) => 1235
+        ALTER TABLE c MODIFY pin VARCHAR(9) NOT ENCRYPTED
     """)
 
 

@@ -149,7 +149,7 @@ CREATE TABLE p (id INT PRIMARY KEY, was_encrypted VARCHAR(9) ENCRYPTED, was_plai
 INSERT INTO p VALUES (1, 'ann', 'ann'), (2, 'bob', 'bob')
 CREATE POLICY own ON p USING (was_encrypted <> 'bob')
 ALTER TABLE p ENABLE ROW LEVEL SECURITY
-ALTER TABLE p MODIFY was_encrypted VARCHAR(9)
+ALTER TABLE p MODIFY was_encrypted VARCHAR(9) NOT ENCRYPTED
 ann: SELECT DISTINCT id FROM p FOR SYSTEM_TIME ALL => [(1,)]
 ann: DELETE FROM s WHERE 'ann' NOT IN (SELECT was_encrypted FROM p FOR SYSTEM_TIME ALL) => 1143
 ALTER POLICY own ON p USING (was_plain <> 'bob')

@@ -55,7 +55,7 @@ def test_ddl_that_reads_a_secret_requires_decrypt(node: Instance, root: Session)
         "ADD x VARCHAR(100) DEFAULT (diag)", "ADD x TEXT ENCRYPTED DEFAULT (CONCAT(diag, ''))", "MODIFY diag INT ENCRYPTED",
         "ADD CHECK (CAST(diag AS SIGNED) = 0)", "ADD CHECK (diag LIKE 'a%')", "ADD x INT CHECK (diag LIKE 'a%')",
         "ALTER n SET DEFAULT (ASCII(diag))", "MODIFY other VARCHAR(50) ENCRYPTED DEFAULT (diag)", "ALTER CHECK later ENFORCED",
-        "MODIFY diag VARCHAR(3) ENCRYPTED", "MODIFY diag JSON ENCRYPTED", "MODIFY diag VARCHAR(50)",
+        "MODIFY diag VARCHAR(3) ENCRYPTED", "MODIFY diag JSON ENCRYPTED", "MODIFY diag VARCHAR(50) NOT ENCRYPTED",
         "MODIFY diag VARCHAR(50) ENCRYPTED DETERMINISTIC", "CONVERT TO CHARACTER SET ascii",
         "RENAME COLUMN diag TO z, ADD x TEXT DEFAULT (z)", "DROP other, RENAME COLUMN diag TO other",
     ):  # fmt: skip

@@ -55,7 +55,7 @@ def check_written(context: BindContext, values: BoundQuery, table: Table, target
                 context.needed.hashes.copies[_decrypt(secret_of(table, target)), _decrypt(origin)] = None
 
 
-def without_mask(table: Table, column: Column, written: ast.Expr, value: Typed) -> Typed:
+def without_mask(table: Table, column: Column, written: ast.Expr | None, value: Typed) -> Typed:
     """Return the new value of an assignment, which fails if a client writes back the NULL that it was shown as a mask."""
     has_null_mask = column.is_encrypted and column.sql_type.kind not in CHARS
     if not has_null_mask or isinstance(written, ast.DefaultValue):

@@ -277,6 +277,7 @@ class InsertBinder:
                     name, shared.references(self.table, self._so_far(values)), "INSERT"
                 )
                 value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
+                value = without_mask(self.table, column, expr, value) if self.statement.replace else value
             values[column.name] = value
             if column.auto_increment and isinstance(value, Const) and value.value is None:
                 continue  # later values still read the placeholder, 0
@@ -406,7 +407,8 @@ class InsertBinder:
             value = as_selected(loaded(self.context, ref), origin, column.sql_type)
             if ref.form == HASHED and not column.is_hashed:
                 value = carried(ref, output.expr)  # DECRYPT on the source column decides
-            values[column.name] = stored(self.context, value, self.table, given, insert=True)
+            value = stored(self.context, value, self.table, given, insert=True)
+            values[column.name] = without_mask(self.table, column, None, value) if self.statement.replace else value
         nodes = [values[c.name] if c.name in values else self._default(c) for c in written]
         for parts, output in zip(extra_names, query.outputs[len(named) :], strict=True):
             nodes.append(ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name))
