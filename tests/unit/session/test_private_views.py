@@ -6,7 +6,6 @@ import logging
 from contextlib import suppress
 from types import ModuleType
 
-import apsw
 import pytest
 
 from fauna import native
@@ -175,8 +174,7 @@ def test_a_view_survives_a_growing_log_and_checkpoints(pair):
     for n in range(1, 5):  # the WAL index has a region for every 16 MB
         run_on(second, "INSERT INTO padding VALUES (REPEAT('x', 9000000))")
         run_on(second, f"UPDATE t SET n = 1 WHERE id = {900 + n}")
-        with suppress(apsw.ThreadingViolationError):  # the background thread is already running one
-            first.storage.shards[0]._checkpointer.checkpoint()
+        first.storage.shards[0]._checkpointer.checkpoint()
         assert run_on(first, "UPDATE t SET n = n + 1 WHERE n > 0").affected_rows == 500 + n
     run_on(first, "COMMIT")
     assert_intact(first)

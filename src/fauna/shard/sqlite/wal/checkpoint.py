@@ -50,6 +50,7 @@ class WalCheckpointer:
     ) -> None:  # fmt: skip
         """Create the checkpointer. With `threads` False, only explicit calls of `checkpoint` copy pages."""
         self._connection = handle.connection
+        self._file = self._connection.filename
         self._queue = queue
         self._group = group
         self._room = room
@@ -198,7 +199,7 @@ class WalCheckpointer:
             return False
         except apsw.Error as raised:
             if self.failed != str(raised):
-                _LOG.error("cannot copy the write-ahead log into '%s', so the log grows: %s", self._connection.filename, raised)
+                _LOG.error("cannot copy the write-ahead log into '%s', so the log grows: %s", self._file, raised)
             self.failed = str(raised)
             if getattr(raised, "extendedresult", 0) == apsw.SQLITE_IOERR_FSYNC:
                 self._group.fail(self.failed)
