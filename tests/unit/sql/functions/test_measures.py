@@ -14,7 +14,7 @@ from fauna.sql.functions.measures import covers, distance
 WITHOUT = """
 import sys
 sys.modules["shapely"] = None
-from fauna.client import database
+from fauna import database
 
 with database.connect(path=sys.argv[1], database="d") as db:
     db.query("CREATE TABLE t (id INT PRIMARY KEY, p POINT NOT NULL, SPATIAL KEY (p))")
