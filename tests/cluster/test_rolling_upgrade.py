@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import sys
 from pathlib import Path
 
 import pymysql
@@ -23,6 +24,10 @@ def old_sources(tmp_path: Path) -> Path:
     if archive.returncode:
         pytest.skip(f"this clone lacks commit {SAME_PROTOCOL}")
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
+    old_dependency = "zstandard"
+    subprocess.run(
+        [sys.executable, "-m", "pip", "install", "-q", "--target", tmp_path / "old" / "src", old_dependency], check=True
+    )
     return tmp_path / "old"
 
 
