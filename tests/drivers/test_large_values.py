@@ -15,7 +15,7 @@ import pytest
 from tests.harness import Server, faunadb
 
 SIZE = 30_000_000
-MEMORY_KIB_MAX = 512 * 1024
+MEMORY_KIB_MAX = (100 + 426) * 1024  # an idle server, and the copies of the values
 BLOB = random.Random(1).randbytes(SIZE)
 _ESCAPES = {0: b"\\0", 10: b"\\n", 13: b"\\r", 26: b"\\Z", 34: b'\\"', 39: b"\\'", 92: b"\\\\"}
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import io
 from compression import zstd
 from typing import Final
 
@@ -16,6 +16,7 @@ IN_PARTS: Final = b"\x02"
 # Below this size compression is not worth it: it would take a tenth of a small commit's time.
 _PACKED_FROM_BYTES: Final = 4096
 _STEP_BYTES: Final = 1 << 18
+_SAMPLE_BYTES: Final = 8 << 20  # a payload that has not shrunk by then stays raw, which spares a second copy
 _PAYLOAD_BYTES_MAX: Final = 1 << 31
 _LENGTH_BYTES_MAX: Final = 10
 PART_BYTES: Final = 1 << 20
@@ -48,17 +49,21 @@ class Packer:
         """
         size = len(raw) - 1
         if _PACKED_FROM_BYTES <= size and (size <= _START_BYTES or size <= _size_max(raw[1 : 1 + _START_BYTES])):
-            small = [ZSTD, *self._compressed(memoryview(raw)[1:])]
-            if sum(map(len, small)) <= size:
-                return b"".join(small)
+            return self._compressed(memoryview(raw)[1:]) or raw
         return raw
 
-    def _compressed(self, data: memoryview) -> Iterator[bytes]:
-        """Yield one frame in pieces, because the compressor holds each result twice."""
-        while len(data) > _STEP_BYTES:
-            yield self._compressor.compress(data[:_STEP_BYTES])
-            data = data[_STEP_BYTES:]
-        yield self._compressor.compress(data, zstd.ZstdCompressor.FLUSH_FRAME)
+    def _compressed(self, data: memoryview) -> bytes | None:
+        """Return a smaller payload, or None. It is written in pieces, because the compressor holds each result twice."""
+        small, done = io.BytesIO(), 0
+        small.write(ZSTD)
+        while len(data) - done > _STEP_BYTES:
+            small.write(self._compressor.compress(data[done : done + _STEP_BYTES]))
+            done += _STEP_BYTES
+            if done >= _SAMPLE_BYTES and small.tell() > 0.95 * done:
+                self._compressor.flush()
+                return None
+        small.write(self._compressor.compress(data[done:], zstd.ZstdCompressor.FLUSH_FRAME))
+        return small.getvalue() if small.tell() <= len(data) else None
 
 
 def unpacked(payload: bytes) -> bytes:
