@@ -317,7 +317,7 @@ class Pool:
             raise OperationalError(
                 1040, f"timed out after {self._wait_s:g} s waiting for a free connection in the pool"
             ) from None
-        worker = WorkerThread()  # the borrower's own, so that its cancellations and its `close` reach no later one
+        worker = WorkerThread()  # the caller's own, so that its cancellations and its `close` reach no later one
         try:
             pooled = take_idle(self._free) or await self._open(worker)
             lease = Lease(pooled.link)
@@ -335,7 +335,7 @@ class Pool:
         return await worker.run(lambda: PooledLink(database.connect(self._uri, **self._options)._link))
 
     async def _give_back(self, pooled: PooledLink, lease: Lease, worker: WorkerThread) -> None:
-        if not worker.is_running:  # the borrower has closed the connection
+        if not worker.is_running:  # the caller has closed the connection
             return
         try:
             await worker.finish(pooled.take_back, lease)

@@ -1,7 +1,7 @@
-"""A pool's connection, and one borrower's access to it.
+"""A pool's connection, and one caller's access to it.
 
-Everything that a borrower makes (transactions, streams, views of the past) reaches the connection through its lease, so none of
-it can act in the next borrower's session.
+Everything that a caller makes (transactions, streams, views of the past) reaches the connection through its lease, so none of
+it can act in the next caller's session.
 """
 
 from __future__ import annotations
@@ -105,7 +105,7 @@ def refuse_if_returned(link: Link) -> None:
 
 
 class PooledLink:
-    """A link that is lent to one borrower after another, each time with the session that it was opened with."""
+    """A link that is checked out by one caller after another, each time with the session that it was opened with."""
 
     def __init__(self, link: Link) -> None:
         self.link = link

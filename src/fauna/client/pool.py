@@ -24,7 +24,7 @@ class Pool[Pooled]:
         self, connect: Callable[[], Link], lend: Callable[[Link], Pooled], size: int, wait_s: float,
         closed: Callable[[], None] | None = None,
     ) -> None:  # fmt: skip
-        """Create the pool. `lend` makes what a borrower gets, and `closed` is called when the pool is closed."""
+        """Create the pool. `lend` makes what a caller gets, and `closed` is called when the pool is closed."""
         if size < 1:
             raise InterfaceError(0, f"size= must be at least 1, not {size}")
         self._connect = connect
