@@ -1,0 +1,78 @@
+"""Searches: what a statement reads of each table, in a form that can be tested against a changed row.
+
+A search may cover more rows than the statement reads, but never fewer: if a change to a table alters the statement's result, its
+old or its new row matches one of the statement's searches of that table.
+
+    SELECT SUM(price) FROM line WHERE cart = 7 AND price > 10
+
+    columns (cart), whose key is the first parameter; confirm: price > the second parameter; uses {cart, price}
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+Params = Sequence[Any]
+"""Stored values, and objects that only the engine's registered functions understand."""
+
+
+@dataclass(frozen=True, slots=True)
+class SideQuery:
+    """A query that belongs to a search. It has no effects, needs no session, and any thread may run it at any later time.
+
+    params   picks its parameters from those of the statement
+    columns  for a test of one row: the columns whose stored values follow these parameters
+    """
+
+    sql: str
+    params: Callable[[Params], Params]
+    columns: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Probe:
+    """The keys that a join or a subquery looks up: each row of `query` has one value for each of `columns`.
+
+    The query reads only rows that earlier searches of the statement cover, with their probes and without their bounds."""
+
+    columns: tuple[str, ...]
+    query: SideQuery
+
+
+@dataclass(frozen=True, slots=True)
+class Bound:
+    """The end of a search that has a LIMIT.
+
+    last    returns one row with the sort key of the last row within the limit, or no row if the limit is not reached
+    within  a test of one row, with that sort key after the row's values: it returns a row unless the tested one sorts later
+    """
+
+    last: SideQuery
+    within: SideQuery
+
+
+@dataclass(frozen=True, slots=True)
+class Search:
+    """The rows that one reference to a table can read. A row matches if it passes all of the parts that are given.
+
+    All names are physical, and only of columns that rows store: never of VIRTUAL ones.
+
+    columns    each equals the parameter at the same position of `places`. A text is compared in its column's collation, and
+               any other value with Python's `==`. A NULL parameter matches nothing
+    is_unique  `columns` include a whole unique key, so at most one row matches
+    confirm    a test of one row against the other conditions: it returns a row if the tested one may match
+    uses       the columns that the statement reads there; for a VIRTUAL one, those that it is computed from
+    skips      the statement passes over rows that others have locked
+    """
+
+    table: str
+    uses: frozenset[str]
+    columns: tuple[str, ...] = ()
+    places: tuple[int, ...] = ()
+    is_unique: bool = False
+    confirm: SideQuery | None = None
+    probe: Probe | None = None
+    bound: Bound | None = None
+    skips: bool = False
