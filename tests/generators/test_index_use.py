@@ -364,6 +364,21 @@ def test_a_join_of_two_number_types_without_an_index_is_linear(
             assert client.work_so_far() - before < 20 * LARGE
 
 
+@pytest.mark.parametrize("key", ["id BIGINT UNSIGNED PRIMARY KEY", "id CHAR(9) PRIMARY KEY", "id INT, PRIMARY KEY (id, n)"])
+def test_the_order_of_a_scan_costs_no_sort_and_no_index(faunadb_server: Server, key: str) -> None:
+    with faunadb_server.database(DATABASE):
+        client = Client(faunadb_server, "+00:00")
+        with contextlib.closing(client.connection):
+            client.run(f"CREATE TABLE t (n INT, k INT, {key}, KEY (k)) SELECT seq n, seq k, seq id FROM seq_{LARGE}_to_1")
+            for rest in ("LIMIT 2", "WHERE n > 0 LIMIT 2", "WHERE k = 7", "WHERE k > 2998 LIMIT 5", "WHERE k = 7 OR k < 2"):
+                works = []
+                for _ in range(3):
+                    before = client.work_so_far()
+                    client.run(f"SELECT * FROM t {rest}")
+                    works.append(client.work_so_far() - before)
+                assert min(works) < LITTLE_WORK, rest
+
+
 def test_a_join_searches_a_timestamp_index_in_a_named_zone(faunadb_server: Server) -> None:
     with faunadb_server.database(DATABASE):
         client = Client(faunadb_server, "Europe/Berlin")

@@ -80,6 +80,7 @@ QUERY_NODE: Differences = {
 }
 # With plan_all_statements, besides those.
 PLANNED: Differences = {
+    "query/key_order": {"SELECT k FROM word": _ROW_ORDER},
     "fulltext/boolean_mode": {"SELECT id, ROUND(MATCH (a, b) AGAINST ('+apple banana' IN": _RELEVANCE},
     "fulltext/elsewhere": {"SELECT id, MATCH (t) AGAINST ('apple cherry') AS r FROM": _RELEVANCE},
     "fulltext/natural_language": {"SELECT id, ROUND(MATCH (title, body) AGAINST ('basil water'),": _RELEVANCE},

@@ -542,6 +542,12 @@ def indexed(node: Typed) -> bool:
     return any(index.parts[0].column.lower() == node.name.lower() for index in sorted_ones)
 
 
+def is_flag(sql_type: SqlType) -> bool:
+    """Tell whether a column's type suggests few distinct values, so that an equality keeps as many rows as a range."""
+    kind = sql_type.kind
+    return kind in (Kind.TINYINT, Kind.BIT, Kind.ENUM, Kind.SET) or kind in (Kind.CHAR, Kind.VARCHAR) and sql_type.length == 1
+
+
 def place_of(select: BoundSelect, key: OrderKey) -> int | None:
     """Return the index of the result column that `key` sorts by, or None."""
     if key.expr is None:

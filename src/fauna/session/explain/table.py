@@ -219,6 +219,8 @@ def _access(access: re.Match[str], tables: Tables, derived: Mapping[str, int], *
         return Access(name, "ALL", None, "", source, table)
     index = _index_of(table, used["name"])
     extra = "Using index" if used["covering"] else ""
+    if access["verb"] == "SCAN" and table is not None and index is table.clustered_key and not extra:
+        return Access(name, "ALL", None, "", source, table)  # in InnoDB that index is the table
     if access["verb"] == "SCAN":
         return Access(name, "index", index.name if index else None, extra, source, table, _parts(index, None))
     tests = used["tests"] or ""

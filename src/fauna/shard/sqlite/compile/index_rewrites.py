@@ -24,9 +24,10 @@ from fauna.ir.expressions import (
     all_of,
     conjuncts,
     has_window,
+    is_flag,
 )
 from fauna.ir.operations import Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
-from fauna.sqltypes import BOOL_TYPE, CHARS, Kind
+from fauna.sqltypes import BOOL_TYPE, CHARS
 
 _CONSTANTS = (Const, Slot, SessionValue, ValueList)
 
@@ -37,7 +38,7 @@ def for_indexes(select: BoundSelect) -> BoundSelect:
         terms = conjuncts(select.where)
         source, where = _with_narrowed_groups(select.source, terms), _with_selectivities(select.where, terms)
         return select if source is select.source and where is select.where else replace(select, source=source, where=where)
-    return _split_extremes(select) if select.aggregate else select
+    return _listed_by_key(_split_extremes(select)) if select.aggregate else select
 
 
 def _searched_column(term: Typed) -> ColumnRef | None:
@@ -81,15 +82,9 @@ def _with_selectivities(where: Typed, terms: list[Typed]) -> Typed:
         if not isinstance(term, Op) or column is None or column.table is None or is_in_index(column):
             continue
         is_narrow = term.name in ("=", "IN", "BETWEEN") or columns.count(column) > 1
-        hint = "RARE" if term.name == "=" and not _is_flag(column) else "SELECTIVE" if is_narrow else "HALF OPEN"
+        hint = "RARE" if term.name == "=" and not is_flag(column.type) else "SELECTIVE" if is_narrow else "HALF OPEN"
         hinted[place] = Op(term.type, term.nullable, hint, (term,), Native(hint))
     return where if all(new is old for new, old in zip(hinted, terms, strict=True)) else all_of(hinted)
-
-
-def _is_flag(column: ColumnRef) -> bool:
-    """Tell whether a column's type suggests few distinct values, so that an equality keeps as many rows as a range."""
-    kind = column.type.kind
-    return kind in (Kind.TINYINT, Kind.BIT, Kind.ENUM, Kind.SET) or kind in (Kind.CHAR, Kind.VARCHAR) and column.type.length == 1
 
 
 def is_in_index(column: ColumnRef) -> bool:
@@ -140,6 +135,38 @@ def _is_end_of_index(node: Typed, alias: str, fixed: set[str]) -> bool:
         return False
     (column,) = node.args
     return isinstance(column, ColumnRef) and column.source == alias and _follows_in_index(column, fixed)
+
+
+# ── aggregates in the order of the key ───────────────────────────────────────────────────────────────────────────
+
+
+def _listed_by_key(select: BoundSelect) -> BoundSelect:
+    """Let the primary key's index deliver the rows to aggregates that sort by it.  SQLite would sort them again for each."""
+    source = select.source
+    if not isinstance(source, TableSource) or select.group_by or source.past is not None:
+        return select
+    table, key = source.table, source.table.clustered_key
+    leaves = [leaf for output in select.outputs for leaf in _leaves(output.expr)]
+    orders = [leaf.order_by for leaf in leaves if isinstance(leaf, AggregateOp) and leaf.order_by and not leaf.distinct]
+    if key is None or not orders or table.rowid_column is not None or any(column.secret for column in table.columns):
+        return select
+    order = orders[0]
+    named = [(each.expr.name.lower(), each.descending) for each in order if isinstance(each.expr, ColumnRef)]
+    if named != [(part.column.lower(), part.descending) for part in key.parts] or len(named) != len(order):
+        return select
+    if any(each.collation for each in order) or any(isinstance(leaf, QueryOp) for leaf in leaves):
+        return select
+
+    def unsorted(node: Typed) -> Typed:
+        if isinstance(node, AggregateOp):
+            return replace(node, order_by=()) if node.order_by == order and not node.distinct else node
+        return replace(node, args=tuple([unsorted(arg) for arg in node.args])) if isinstance(node, Op) else node
+
+    names = ["_rowid_", *[column.physical for column in table.columns]]
+    columns = tuple([OutputColumn("", name, ColumnRef(BOOL_TYPE, True, source.alias, name, name)) for name in names])
+    rows = DerivedSource(BoundSelect(columns, source, select.where, order_by=order), source.alias)
+    outputs = tuple([replace(output, expr=unsorted(output.expr)) for output in select.outputs])
+    return replace(select, outputs=outputs, source=rows, where=None)
 
 
 # ── a join to grouped rows ───────────────────────────────────────────────────────────────────────────────────────

@@ -78,7 +78,7 @@ from fauna.sql.bind.queries.index_conditions import with_index_conditions, with_
 from fauna.sql.bind.queries.info_lookups import info_source, with_lookups
 from fauna.sql.bind.queries.joins import expand_star, merge_columns
 from fauna.sql.bind.queries.json_table import bind_json_table
-from fauna.sql.bind.queries.key_order import scan_order
+from fauna.sql.bind.queries.key_order import with_ordered_values
 from fauna.sql.bind.queries.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
 from fauna.sql.bind.queries.number_rows import number_rows
 from fauna.sql.bind.queries.outer_references import selected_column, with_anchor
@@ -86,7 +86,7 @@ from fauna.sql.bind.queries.partitions import in_partitions
 from fauna.sql.bind.queries.recursion import bind_recursive, in_binding_order, is_recursive, own_ctes
 from fauna.sql.bind.queries.select_names import HavingNames, SelectNames
 from fauna.sql.bind.queries.select_stages import in_stages
-from fauna.sql.bind.queries.sorted_first import has_effect, may_sort_first, sorted_first
+from fauna.sql.bind.queries.sorted_first import may_sort_first, sorted_first
 from fauna.sql.bind.queries.spatial import nearby
 from fauna.sql.bind.queries.system_time import bind_period, past_table, session_period
 from fauna.sql.bind.queries.ties import with_ties
@@ -263,8 +263,6 @@ class QueryBinder:
         aggregate = bool(aggregates) or bool(group_by)
         if not (order_by or aggregate or select.distinct):
             order_by = inherited_order(self.context, select, source, scope)
-            if not order_by and select.locking is None and _depends_on_scan(self.context, outputs, where, limit):
-                order_by = scan_order(source)
         self._check_group_mode(select, outputs, group_by, aggregates)
         if state.anchor:
             source = with_anchor(source, state.anchor)
@@ -284,6 +282,8 @@ class QueryBinder:
         )
         if select.rollup:
             check_grouping(bound)
+        if not state.rownum:
+            bound = with_ordered_values(self.context, bound, aggregates)
         ties = select.limit is not None and select.limit.ties
         sorts_first = may_sort_first(self.context, bound)
         staged = in_stages(self.context, bound, scope, partial(self._as_first_stage, select))
@@ -855,13 +855,6 @@ def _grouped(node: ast.Expr, binder: ExpressionBinder) -> Typed:
         if shown is None:
             raise
         return shown
-
-
-def _depends_on_scan(context: BindContext, outputs: list[OutputColumn], where: Typed | None, limit: Typed | None) -> bool:
-    """Tell whether the order of a whole table's rows decides which of them are returned, or how they are numbered."""
-    if where is not None or any(has_window_call(output.expr) for output in outputs):
-        return False
-    return limit is not None or any(has_effect(context, output.expr) for output in outputs)
 
 
 def _order_of_groups(group_by: tuple[OrderKey, ...], outputs: list[OutputColumn]) -> tuple[OrderKey, ...]:

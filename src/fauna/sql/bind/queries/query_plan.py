@@ -34,6 +34,7 @@ from fauna.sql.bind.queries.access import access_rules
 from fauna.sql.bind.queries.analyze import measured
 from fauna.sql.bind.queries.fastpath_eligibility import may_run_in_c
 from fauna.sql.bind.queries.inner_locks import are_all_locked, inner_locks
+from fauna.sql.bind.queries.key_order import with_ordered_rows
 from fauna.sql.bind.queries.locked_rows import check_names, locked_rows, without_locked_rows
 from fauna.sql.bind.queries.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.queries.metadata import result_columns
@@ -98,7 +99,9 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
             searched = conditions_of_read(context, search, locking, match_distribution)
             is_exclusive = locking.mode == "UPDATE" and locking.wait != SKIP_LOCKED and not locks
             unique_row = unique_read(context, bound) if is_exclusive and len(match) == 1 else None
-    statement = context.compiler.statement(bound)
+    # A cluster's shards scan in key order.  With LIMIT, a locking read must return the rows that its search has locked.
+    keeps_order = context.remote or bound.limit is not None and (locking is not None or locks)
+    statement = context.compiler.statement(bound if keeps_order else with_ordered_rows(bound))
     rules = access_rules(bound)
     tables = tuple(sorted({rule.table for rule in rules}))
     count = count_distribution = None

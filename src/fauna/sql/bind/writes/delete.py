@@ -99,8 +99,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)
     check_conditions(context, BoundSelect((), source, order_by=order, limit=limit, ctes=ctes))
-    if not order and limit is not None and where is None:
-        order = scan_order(source)
+    if not order and limit is not None:
+        order = scan_order(source, where)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     return replace(_rowwise_delete(context, statement, rows, targets, returned), returning=returning)
 

@@ -63,6 +63,7 @@ from fauna.sql.bind.expressions.operators import compare
 from fauna.sql.bind.expressions.quotients import as_quotient, item_quotient
 from fauna.sql.bind.expressions.volatile import AssignedValues, any_volatile
 from fauna.sql.bind.queries.access import access_rules
+from fauna.sql.bind.queries.key_order import with_ordered_rows
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secrets.masks import check_written, without_mask
@@ -392,6 +393,8 @@ class InsertBinder:
         check_written(self.context, query, self.table, named)
         timestamps = [place for place, column in enumerate(named) if column.sql_type.kind is Kind.TIMESTAMP]
         query = with_instants(self.context, _hex_as_numbers(query, named), timestamps)
+        if self.context.catalog.slots.shards == 1:
+            query = with_ordered_rows(query)
         alias = self.context.new_alias()
         self._query = DerivedSource(query, alias)
         values: dict[str, Typed] = {}

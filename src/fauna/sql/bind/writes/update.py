@@ -142,8 +142,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     match = None if late else matching_alone(context, source, where, statement, values, volatile=volatile)
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None) or shift_order
-    if not order and limit is not None and where is None:
-        order = scan_order(source)
+    if not order and limit is not None:
+        order = scan_order(source, where)
     if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
