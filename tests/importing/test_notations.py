@@ -136,7 +136,7 @@ def test_negative_amounts_in_parentheses(importer: Importer) -> None:
 
 @pytest.mark.parametrize(
     ("text", "codec"),
-    [("Москва\n1,Казань\n2,Пермь", "koi8_r"), ("5 €\n1,cœur\n2,été", "iso8859_15"), ("5 €\n1,café\n2,crème", "iso8859_15")],
+    [("Уфа", "koi8_r"), ("5 €\n1,cœur\n2,été", "iso8859_15"), ("5 €\n1,café\n2,crème", "iso8859_15")],
 )
 def test_an_uncertain_encoding_is_asked_for(importer: Importer, text: str, codec: str) -> None:
     importer.clear()

@@ -98,8 +98,8 @@ def test_no_dates(value: str) -> None:
     ],
 )
 def test_character_sets(codec: str, text: str) -> None:
-    found = encodings.recognised(text.encode(codec))
-    assert found is not None and text.encode(codec).decode(found) == text
+    found, _ = encodings.readings(text.encode(codec))
+    assert text.encode(codec).decode(found[0]) == text
 
 
 # Values that a server or a workbook library would change silently are kept, reported or refused.

@@ -20,7 +20,7 @@ from fauna.importing.dump import syntax
 from fauna.importing.dump.losses import DumpOrigin
 from fauna.importing.dump.options import Options
 from fauna.importing.dump.syntax import name_in, summary
-from fauna.importing.files.encodings import SAMPLE_BYTES, recognised
+from fauna.importing.files.encodings import SAMPLE_BYTES, readings
 from fauna.importing.report import Report
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -76,6 +76,6 @@ def _other_encoding(piece: Piece, problem: Error) -> str:
         return ""
     except UnicodeDecodeError:
         lines = [line for line in piece.sql.splitlines() if not line.isascii()]
-    found = recognised(b"\n".join(lines)[:SAMPLE_BYTES])
+    found = next(iter(readings(b"\n".join(lines)[:SAMPLE_BYTES])[0]), None)
     shown = lines[0].decode(found or "ascii", "replace").strip()
     return f"the text is not UTF-8; --encoding {found} reads it as {shown[:40]!r}" if found else "the text is not UTF-8"

@@ -199,14 +199,8 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
         )
     if not certain:
         raise InterfaceError(0, f"{name}, line {first}: the character set is ambiguous: {_options(sample, found)}")
-    if found[1:]:
-        doubts = [f"read as {found[0]}, but another character set is possible: {_options(sample, found)}"]
-    else:  # the detection is a heuristic, so only the reader can confirm it
-        doubts = [f"the character set {found[0]} is a guess; if {_shown(sample[0], found[0])!r} is garbled, use --encoding"]
-    if found[0] == "big5hkscs":
-        doubts.append("for a file from Windows in Taiwan, use --encoding cp950: big5hkscs reads symbols such as ～ differently")
-    doubts += collected.doubts(found[0])
-    return found[0], f"detected from line {first}: {_shown(sample[0], found[0])}", tuple(doubts)
+    guess = f"the character set {found[0]} is a guess; if {_shown(sample[0], found[0])!r} is garbled, use --encoding"
+    return found[0], f"detected from line {first}: {_shown(sample[0], found[0])}", (guess, *collected.doubts(found[0]))
 
 
 def _symbols(sample: list[bytes], codec: str) -> str:
