@@ -1,4 +1,4 @@
-"""Injectable clocks: the system clock, a manual clock for tests, and a hybrid logical clock."""
+"""Injectable clocks: the system clock and a hybrid logical clock."""
 
 from __future__ import annotations
 
@@ -32,24 +32,6 @@ class SystemClock:
 
     def utc_us(self) -> int:
         return time_ns() // 1000
-
-
-class ManualClock:
-    """A clock for tests that stands still until `advance` is called."""
-
-    __slots__ = ("_us",)
-
-    def __init__(self, utc_us: int = 1_700_000_000_000_000) -> None:
-        self._us = utc_us
-
-    def monotonic_s(self) -> float:
-        return self._us / 1_000_000
-
-    def utc_us(self) -> int:
-        return self._us
-
-    def advance(self, seconds: float) -> None:
-        self._us += round(seconds * 1_000_000)
 
 
 class HybridClock:

@@ -19,7 +19,7 @@ from fauna.backup.create import take
 from fauna.backup.errors import BackupError
 from fauna.backup.restore import AtTime
 from fauna.backup.verify import verify
-from fauna.clock import HybridClock, ManualClock
+from fauna.clock import HybridClock
 from fauna.database import Database
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
@@ -28,6 +28,7 @@ from fauna.txn.retention import Retention
 from tests.backup.commands import faunadb_command
 from tests.backup.workload import content, differences, opened, restored
 from tests.harness import Server, faunadb
+from tests.harness.clock import ManualClock
 from tests.unit.changes.streams import node_of
 
 pytestmark = pytest.mark.configurations("shards")

@@ -25,8 +25,8 @@ from cryptography.x509.oid import NameOID
 
 from fauna.cluster.certificates import make_authority, make_certificate
 from fauna.coordinator.access import BadAddress
-from fauna.coordinator.addresses import coordinator_address, open_coordinator
-from fauna.coordinator.protocol import CoordinatorRefused, CoordinatorUnreachable
+from fauna.coordinator.addresses import coordinator_address
+from fauna.coordinator.protocol import Coordinator, CoordinatorRefused, CoordinatorUnreachable
 from fauna.errors import FaunaError, StartError
 from tests.harness.server import free_port
 
@@ -42,6 +42,10 @@ _NETTY = (
 )
 _JARS = ("zookeeper", "slf4j-simple", *(f"netty-{name}" for name in _NETTY))
 HAS_ZOOKEEPER = shutil.which("java") is not None and Path("/usr/share/java/zookeeper.jar").exists()
+
+
+def open_coordinator(text: str) -> Coordinator:
+    return coordinator_address(text).open()
 
 
 @contextmanager

@@ -25,7 +25,7 @@ from fauna.backup.create import Completed, take
 from fauna.backup.errors import BackupError
 from fauna.backup.restorable import covers
 from fauna.backup.restore import AtTime
-from fauna.clock import HybridClock, ManualClock, shown
+from fauna.clock import HybridClock, shown
 from fauna.directories import remove_database
 from fauna.execute.engine import configure
 from fauna.link.exceptions import Error
@@ -34,6 +34,7 @@ from fauna.settings import Settings
 from fauna.txn.retention import Retention
 from fauna.verification.verify import Request, verify
 from tests.backup.workload import content, heads, opened, restored
+from tests.harness.clock import ManualClock
 
 HOUR_US = 3_600_000_000
 ROWS_MAX = 200_000

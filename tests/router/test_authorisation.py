@@ -14,7 +14,7 @@ from pymysql.constants import CLIENT
 
 from fauna import database
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
-from fauna.router.plain_text import in_mode, without_comments
+from fauna.router.plain_text import without_comments
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
 from tests.harness.statements import run
@@ -85,10 +85,6 @@ def fail_over(cluster: Cluster) -> None:
 )
 def test_comments_are_removed(text: str, flags: int, expected: str) -> None:
     assert without_comments(text, flags) == expected
-
-
-def test_deparsed_strings_follow_the_mode() -> None:
-    assert in_mode("f('a\\'b\\\\')", NO_BACKSLASH_ESCAPES) == "f('a''b\\')"
 
 
 @pytest.mark.parametrize(

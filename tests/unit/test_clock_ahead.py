@@ -9,8 +9,9 @@ import pytest
 import fauna
 from fauna import database
 from fauna.cli import main
-from fauna.clock import HybridClock, ManualClock
+from fauna.clock import HybridClock
 from fauna.settings import Settings
+from tests.harness.clock import ManualClock
 
 DAY_US = 86_400_000_000
 

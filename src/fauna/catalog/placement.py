@@ -58,19 +58,6 @@ def spread_unique_keys(table: Table) -> list[Index]:
     ]  # fmt: skip
 
 
-def co_located(a: Table, b: Table) -> bool:
-    """Return whether rows with pairwise equal shard keys in the two tables are on the same shard."""
-    here, there = placement_of(a), placement_of(b)
-    if "BROADCAST" in (here.kind, there.kind):
-        return True
-    if here.kind != there.kind:
-        return False
-    if here.kind == "SINGLE":
-        return True
-    # The hidden row ids of two tables have nothing to do with each other.
-    return bool(here.columns) and [*map(comparison_class, here.columns)] == [*map(comparison_class, there.columns)]
-
-
 def keeps_rows_on_shards(old: Table, new: Table) -> bool:
     """Return whether altering `old` to `new` is certain to leave every row on its shard.  Columns are matched by number."""
     before, after = placement_of(old), placement_of(new)

@@ -17,6 +17,7 @@ import ssl
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 from urllib.parse import SplitResult, urlsplit
@@ -51,18 +52,12 @@ class WitnessState:
     """The status of checkpoint export.
 
     target       the target as configured
-    made_us      the time of the checkpoint that was last exported or attempted; 0 before the first
-    exported_us  the time of the latest checkpoint that was delivered; 0 before the first
     exported     the number delivered since startup
-    attempts     the number of attempts for the last checkpoint
     problem      the reason why the last attempt failed; "" if it succeeded
     """
 
     target: str
-    made_us: int = 0
-    exported_us: int = 0
     exported: int = 0
-    attempts: int = 0
     problem: str = ""
 
 
@@ -74,25 +69,12 @@ def exporter(target: str, ca_file: str = "") -> Export:
 
     ca_file  a PEM file with the certificate authority of an https target, used instead of the system's
     """
-    parts = _url(target)
-    if parts is None:
-        return _to_path(target)
-    if parts.scheme == "https":
-        return _Post(parts, _tls(ca_file)).send
-    return _Post(parts, None).send
-
-
-def check_target(target: str) -> None:
-    """Raise WitnessError if the target is invalid. Nothing is opened."""
-    _url(target)
-
-
-def _url(target: str) -> SplitResult | None:
-    """Return the parts of a URL target, or None for a path."""
-    problem = problem_of_target(target)
-    if problem:
+    if problem := problem_of_target(target):
         raise WitnessError(problem)
-    return urlsplit(target) if "://" in target else None
+    if "://" not in target:
+        return _to_path(target)
+    parts = urlsplit(target)
+    return partial(_post, parts, _tls(ca_file) if parts.scheme == "https" else None)
 
 
 def _tls(ca_file: str) -> ssl.SSLContext:
@@ -129,33 +111,22 @@ def file_name(checkpoint: Checkpoint) -> str:
     return f"checkpoint-{moment:%Y%m%dT%H%M%S}.{microseconds:06}Z.json"
 
 
-class _Post:
-    """An exporter that sends a POST request to a URL."""
-
-    def __init__(self, parts: SplitResult, tls: ssl.SSLContext | None) -> None:
-        self._parts = parts
-        self._tls = tls
-        self._path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
-
-    def send(self, checkpoint: Checkpoint) -> None:
-        connection = self._connection()
-        body = f"{checkpoint.to_text()}\n".encode("ascii")
-        try:
-            connection.request("POST", self._path, body, {"Content-Type": "application/json", "Connection": "close"})
-            answer = connection.getresponse()
-            answer.read(ANSWER_MAX)
-        except (OSError, http.client.HTTPException) as problem:  # ssl.SSLError is an OSError
-            raise WitnessError(f"{self._parts.geturl()}: {problem or type(problem).__name__}") from None
-        finally:
-            connection.close()
-        if not 200 <= answer.status < 300:
-            raise WitnessError(f"{self._parts.geturl()} answered {answer.status} {answer.reason}")
-
-    def _connection(self) -> http.client.HTTPConnection:
-        host, port = str(self._parts.hostname), self._parts.port
-        if self._tls is None:
-            return http.client.HTTPConnection(host, port, timeout=TIMEOUT_S)
-        return http.client.HTTPSConnection(host, port, timeout=TIMEOUT_S, context=self._tls)
+def _post(parts: SplitResult, tls: ssl.SSLContext | None, checkpoint: Checkpoint) -> None:
+    """Send a checkpoint to a URL in a POST request."""
+    connect = http.client.HTTPConnection if tls is None else partial(http.client.HTTPSConnection, context=tls)
+    connection = connect(str(parts.hostname), parts.port, timeout=TIMEOUT_S)
+    path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
+    body = f"{checkpoint.to_text()}\n".encode("ascii")
+    try:
+        connection.request("POST", path, body, {"Content-Type": "application/json", "Connection": "close"})
+        answer = connection.getresponse()
+        answer.read(ANSWER_MAX)
+    except (OSError, http.client.HTTPException) as problem:  # ssl.SSLError is an OSError
+        raise WitnessError(f"{parts.geturl()}: {problem or type(problem).__name__}") from None
+    finally:
+        connection.close()
+    if not 200 <= answer.status < 300:
+        raise WitnessError(f"{parts.geturl()} answered {answer.status} {answer.reason}")
 
 
 def retry_delay_s(attempts: int) -> float:
@@ -189,7 +160,6 @@ class Witness:
         self._clock = clock or SystemClock()
         self._state = WitnessState(target)
         self._outcomes: dict[int, str] = {}
-        self._arrived = threading.Event()
         self._thread: threading.Thread | None = None
 
     def start(self) -> None:
@@ -203,10 +173,6 @@ class Witness:
     def outcomes(self) -> dict[int, str]:
         """Return the outcomes of the latest checkpoints by time: the last attempt's error, or ""."""
         return dict(self._outcomes)
-
-    def wait_exported(self, timeout_s: float) -> bool:
-        """Wait until a checkpoint has been delivered since startup; return False on timeout."""
-        return self._arrived.wait(timeout_s)
 
     def close(self) -> None:
         """Stop the thread, waiting a few seconds for a request in progress. Idempotent."""
@@ -233,7 +199,8 @@ class Witness:
             except Exception as problem:  # noqa: BLE001 (whatever it is, the next attempt is due, and the state says what it was)
                 self._failed(made, attempt, problem)
             else:
-                self._done(made, attempt)
+                self._state = replace(self._state, exported=self._state.exported + 1, problem="")
+                self._remember(made, "")
                 return True
             if self._stopping.is_set() or (attempt < ATTEMPTS_MAX and self._wait(retry_delay_s(attempt))):
                 return False
@@ -242,20 +209,10 @@ class Witness:
 
     def _failed(self, made: Checkpoint | None, attempt: int, problem: Exception) -> None:
         text = str(problem) if isinstance(problem, FaunaError) else f"{type(problem).__name__}: {problem}"
-        self._state = replace(
-            self._state, made_us=made.made_us if made is not None else self._state.made_us, attempts=attempt, problem=text
-        )
+        self._state = replace(self._state, problem=text)
         if made is not None:
             self._remember(made, text)
         log.warning("checkpoint export failed (attempt %d of %d): %s", attempt, ATTEMPTS_MAX, text)
-
-    def _done(self, made: Checkpoint, attempt: int) -> None:
-        self._state = replace(
-            self._state, made_us=made.made_us, exported_us=made.made_us, exported=self._state.exported + 1, attempts=attempt,
-            problem="",
-        )  # fmt: skip
-        self._remember(made, "")
-        self._arrived.set()
 
     def _remember(self, made: Checkpoint, problem: str) -> None:
         latest = {**self._outcomes, made.made_us: problem}

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from datetime import date, datetime, timedelta
+from datetime import date, datetime
 from datetime import time as time_of_day
 from pathlib import Path
 from types import TracebackType
@@ -68,7 +68,6 @@ ROWID: Final = TypeObject(())
 Date = date
 Time = time_of_day
 Timestamp = datetime
-TimeDelta = timedelta
 Binary = bytes
 
 

@@ -1,4 +1,4 @@
-"""Result formatting for terminals (table, vertical or tab-separated), as pure functions from rows to lines.
+"""Result formatting for terminals (table or vertical), as pure functions from rows to lines.
 
 Widths count terminal cells, so that Chinese, Japanese and Korean text lines up. Control characters are shown as escapes: a
 value must not be able to move the cursor or retitle the user's window.
@@ -87,23 +87,3 @@ def vertical(shape: Shape, rows: Iterable[Sequence[Any]], *, header: bool = True
         yield f"*************************** {number}. row ***************************"
         for name, value in zip(names, row, strict=True):
             yield f"{_pad(name, widest, True)}: {shown(value)}" if header else shown(value)
-
-
-def tabbed(shape: Shape, rows: Iterable[Sequence[Any]], *, header: bool = True) -> Iterator[str]:
-    """Yield tab-separated values, as the mariadb client prints to a pipe: \\t, \\n, \\\\ and \\0 are escaped."""
-    if header:
-        yield "\t".join(_tab_escaped(name) for name in shape.names)
-    for row in rows:
-        yield "\t".join(_tab_escaped(value) for value in row)
-
-
-def _tab_escaped(value: Any) -> str:
-    if value is None:
-        return "NULL"
-    text = value
-    if isinstance(value, bytes):
-        try:
-            text = value.decode("utf-8")
-        except UnicodeDecodeError:
-            return "0x" + value.hex().upper()
-    return str(text).replace("\\", "\\\\").replace("\t", "\\t").replace("\n", "\\n").replace("\0", "\\0")

@@ -63,10 +63,6 @@ def coordinator_address(text: str) -> CoordinatorAddress:
     return CoordinatorAddress(service, found, name, access)
 
 
-def open_coordinator(text: str) -> Coordinator:
-    return coordinator_address(text).open()
-
-
 def reach_coordinator(text: str) -> Coordinator:
     """Connect for a process that is starting, and wait for an answer; raise StartError if there is none."""
     address, ends_s = coordinator_address(text), time.monotonic() + _REACH_S

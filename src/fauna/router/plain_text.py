@@ -17,10 +17,8 @@ from fauna.parser.deparse import quote_name
 from fauna.parser.lexer import (
     ANSI_QUOTES,
     AROUND,
-    END,
     ERROR,
     NO_BACKSLASH_ESCAPES,
-    STRING,
     VARIABLE,
     WORD,
     string_pattern,
@@ -142,16 +140,3 @@ def may_split_characters(text: str) -> bool:
 
     Its backslash escapes one byte, not one character, and an invalid byte can swallow the quote or backslash after it."""
     return _ESCAPED_NON_ASCII.search(text) is not None or not is_text(text)
-
-
-def in_mode(deparsed: str, flags: int) -> str:
-    """Rewrite the strings of deparsed text, which has backslash escapes, for a session with NO_BACKSLASH_ESCAPES."""
-    if not flags & NO_BACKSLASH_ESCAPES or "\\" not in deparsed:
-        return deparsed
-    strings = [token for token in tokenize(deparsed) if token.kind != END and "\\" in deparsed[token.start : token.end]]
-    if any(token.kind != STRING for token in strings):
-        raise unsupported(
-            "a backslash in a name, or elsewhere outside an ordinary string, with NO_BACKSLASH_ESCAPES on a cluster; "
-            "remove that mode from sql_mode"
-        )
-    return _edited(deparsed, [(each.start, each.end, "'" + str(each.value).replace("'", "''") + "'") for each in strings])

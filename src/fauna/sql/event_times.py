@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from fauna.catalog.events import Event
@@ -94,7 +94,3 @@ def _later(start: datetime, months: int, microseconds: int) -> datetime:
 def local(event: Event, moment: str) -> str:
     """Convert a UTC time to the event's time zone."""
     return timestamp_from_utc(moment, event.time_zone, 0) if moment else ""
-
-
-def utc_now() -> str:
-    return datetime.now(UTC).strftime("%Y-%m-%d %H:%M:%S")

@@ -65,25 +65,6 @@ def caching_sha2_matches(digest: bytes, response: bytes, nonce: bytes) -> bool:
     return hmac.compare_digest(hashlib.sha256(once).digest(), digest)
 
 
-def scramble_native(password: str, nonce: bytes) -> bytes:
-    """Compute a client's response, for tests and for servers that log in to other servers."""
-    if not password:
-        return b""
-    once = hashlib.sha1(password.encode()).digest()
-    return _xor(once, hashlib.sha1(nonce + hashlib.sha1(once).digest()).digest())
-
-
-def scramble_caching_sha2(password: str, nonce: bytes) -> bytes:
-    if not password:
-        return b""
-    once = hashlib.sha256(password.encode()).digest()
-    return _xor(once, hashlib.sha256(_twice(once) + nonce).digest())
-
-
-def _twice(once: bytes) -> bytes:
-    return hashlib.sha256(once).digest()
-
-
 # --- the exchange ----------------------------------------------------------------------------------------------------
 
 

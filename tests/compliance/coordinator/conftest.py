@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from fauna.clock import ManualClock
 from fauna.coordinator.protocol import Coordinator
 from fauna.txn.decision_log.log import LocalCoordinator
+from tests.harness.clock import ManualClock
 from tests.harness.coordinators import CoordinatorServers
 from tests.harness.server import NotAvailable
 

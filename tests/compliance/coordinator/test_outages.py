@@ -130,8 +130,8 @@ def test_who_stood_still_has_lost_it(members: CoordinatorServers, shared: Coordi
     """The holder's session expires while it is paused.  On resuming, it learns that another node has the lease."""
     address = members.address("test_who_stood_still_has_lost_it")
     script = (
-        "from fauna.coordinator.addresses import open_coordinator\n"
-        f"coordinator = open_coordinator('{address}'); lease = coordinator.acquire_lease('group/0', 'node1', 2)\n"
+        "from fauna.coordinator.addresses import coordinator_address\n"
+        f"coordinator = coordinator_address('{address}').open(); lease = coordinator.acquire_lease('group/0', 'node1', 2)\n"
         "print(lease.epoch, flush=True); input(); print(coordinator.renew_lease(lease, 2), coordinator.lease('group/0').holder)"
     )
     holder = subprocess.Popen([sys.executable, "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
@@ -149,8 +149,8 @@ def test_a_process_that_dies_holds_nothing(members: CoordinatorServers, shared: 
     """The lease expires by itself, but not before its holder's deadline, which counts from before the request."""
     address = members.address("test_a_process_that_dies_holds_nothing")
     script = (
-        "import time; from fauna.coordinator.addresses import open_coordinator\n"
-        f"coordinator = open_coordinator('{address}'); sent_s = time.monotonic()\n"
+        "import time; from fauna.coordinator.addresses import coordinator_address\n"
+        f"coordinator = coordinator_address('{address}').open(); sent_s = time.monotonic()\n"
         "assert coordinator.acquire_lease('group/0', 'node1', 3); print(sent_s + 3, flush=True); time.sleep(600)"
     )
     holder = subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE, text=True)

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from fauna.catalog.placement import co_located, keeps_rows_on_shards, placement_of, spread_unique_keys
+from fauna.catalog.placement import keeps_rows_on_shards, placement_of, spread_unique_keys
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.catalog.sqlite import store
 from fauna.errors import SqlError
@@ -184,14 +184,6 @@ TABLES = {
     "settings": "(id int primary key) single",
     "counters": "(id int primary key) single",
 }
-TOGETHER = {
-    ("users", "orders"),
-    ("users", "order_lines"),
-    ("orders", "order_lines"),
-    ("names", "labels"),
-    ("moments", "days"),
-    ("settings", "counters"),
-}
 
 
 @pytest.mark.parametrize(("key", "is_spread"), [("k", False), ("n, k", False), ("n", True), ("k(2)", True)])
@@ -205,18 +197,6 @@ def test_alter_may_name_the_default_shard_key(server: Server) -> None:
     before = placement_of(server.table("t"))
     server.ddl("alter table t partition by key (id) partitions 3")
     assert placement_of(server.table("t")) == before and server.table("t").partitioning is not None
-
-
-def test_co_located(server: Server) -> None:
-    for name, text in TABLES.items():
-        server.ddl(f"create table {name} {text}")
-    for a in TABLES:
-        for b in TABLES:
-            if a == b:
-                expected = a not in ("log", "journal")  # there is no key to be equal in
-            else:
-                expected = "countries" in (a, b) or (a, b) in TOGETHER or (b, a) in TOGETHER
-            assert co_located(server.table(a), server.table(b)) is expected, (a, b)
 
 
 # ── the catalog on disk ──────────────────────────────────────────────────────────────────────────────────────────

@@ -11,7 +11,7 @@ from fauna.chain import checkpoints as module
 from fauna.chain.checkpoint import CheckpointError, sign
 from fauna.chain.checkpoint_key import KEY_FILE
 from fauna.chain.checkpoints import FILE, Checkpoints
-from fauna.clock import ManualClock
+from tests.harness.clock import ManualClock
 from tests.unit.chain.chains import DATABASE, ListChain
 from tests.unit.chain.signing import OTHER_KEY
 

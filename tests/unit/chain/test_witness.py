@@ -24,9 +24,9 @@ from cryptography.x509.oid import NameOID
 from fauna.chain import lines, witness
 from fauna.chain.checkpoint import Checkpoint, parse
 from fauna.chain.checkpoints import Checkpoints
-from fauna.chain.witness import ATTEMPTS_MAX, RETRY_MAX_S, Witness, WitnessError, check_target, exporter, file_name, retry_delay_s
-from fauna.clock import ManualClock
+from fauna.chain.witness import ATTEMPTS_MAX, RETRY_MAX_S, Witness, WitnessError, exporter, file_name, retry_delay_s
 from fauna.settings import Settings, SettingsError
+from tests.harness.clock import ManualClock
 from tests.unit.chain.chains import DATABASE, ListChain
 
 Make = Callable[[], Checkpoint]
@@ -191,8 +191,6 @@ def test_http_is_for_this_machine_only(make: Make) -> None:
 )
 def test_targets_that_cannot_be(target: str, message: str) -> None:
     with pytest.raises(WitnessError, match=message):
-        check_target(target)
-    with pytest.raises(WitnessError, match=message):
         exporter(target)
     with pytest.raises(SettingsError, match=f"checkpoint_target.*{message}"):
         Settings(checkpoint_target=target).checked()
@@ -285,9 +283,8 @@ def test_what_fails_is_tried_again_later_each_time(make: Make) -> None:
     one = Witness(make, failing(4, arrived), "there", 3600, wait=waits)
     assert one.export_one()
     assert waits.seconds == [1, 2, 4, 8]
-    state = one.state()
-    assert (state.target, state.attempts, state.problem, state.exported) == ("there", 5, "", 1)
-    assert state.exported_us == state.made_us == arrived[0].made_us
+    assert one.state() == witness.WitnessState("there", 1, "")
+    assert one.outcomes() == {arrived[0].made_us: ""}
 
 
 def test_attempts_are_bounded_and_the_problem_is_shown(make: Make, caplog: pytest.LogCaptureFixture) -> None:
@@ -303,7 +300,8 @@ def test_attempts_are_bounded_and_the_problem_is_shown(make: Make, caplog: pytes
         assert not one.export_one()
     assert len(waits.seconds) == ATTEMPTS_MAX - 1
     assert len(made) == 1  # the same checkpoint each time
-    assert one.state() == witness.WitnessState("there", made[0].made_us, 0, 0, ATTEMPTS_MAX, "out of reach")
+    assert one.state() == witness.WitnessState("there", 0, "out of reach")
+    assert one.outcomes() == {made[0].made_us: "out of reach"}
     assert "cannot export the checkpoint to there: out of reach" in caplog.text
     assert max(map(retry_delay_s, range(1, 10_000))) == RETRY_MAX_S
 

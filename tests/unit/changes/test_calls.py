@@ -349,8 +349,9 @@ def test_bounds_and_limits_end_the_reading(db: Database, monkeypatch: pytest.Mon
 
 
 def test_what_retention_has_removed_is_not_missed_silently(db: Database) -> None:
-    from fauna.clock import HybridClock, ManualClock
+    from fauna.clock import HybridClock
     from fauna.txn.retention import Retention
+    from tests.harness.clock import ManualClock
 
     node = db._link._session.instance  # type: ignore[attr-defined]
     db.execute("CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 DAY'")

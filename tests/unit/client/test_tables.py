@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.client.tables import tabbed, table, vertical
+from fauna.client.tables import table, vertical
 from fauna.link.interface import Column, Shape
 
 
@@ -33,7 +33,3 @@ def test_control_characters_cannot_reach_the_terminal() -> None:
 def test_vertical() -> None:
     lines = list(vertical(shape(("id", 3), ("name", 253)), [(1, "ada")]))
     assert lines == ["*************************** 1. row ***************************", "  id: 1", "name: ada"]
-
-
-def test_tabs_escape_what_would_break_a_line() -> None:
-    assert list(tabbed(shape(("a", 253), ("b", 3)), [("x\ty\nz\\", None)])) == ["a\tb", "x\\ty\\nz\\\\\tNULL"]

@@ -10,7 +10,7 @@ import pytest
 
 from fauna.access.accounts import CREATE as ACCOUNTS
 from fauna.catalog.sqlite import store
-from fauna.clock import HybridClock, ManualClock
+from fauna.clock import HybridClock
 from fauna.errors import FaunaError, SqlError, error
 from fauna.follow.applier import Applied, Applier, Group, HalfApplied, batches
 from fauna.follow.blocks import Block
@@ -27,6 +27,7 @@ from fauna.shard.sqlite.chain.replay import Applying
 from fauna.shard.sqlite.shard import InstanceParts, SqliteShard
 from fauna.ticket import OneShot
 from fauna.txn.commit_notifier import CommitNotifier
+from tests.harness.clock import ManualClock
 
 DATABASE = "d"
 Rows = list[list[tuple[object, ...]]]

@@ -8,11 +8,11 @@ import time
 
 import pytest
 
-from fauna.clock import ManualClock
 from fauna.errors import SqlError
 from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.write_lock import LockTicket, WriteQueue
 from fauna.ticket import OneShot, done_ticket
+from tests.harness.clock import ManualClock
 
 
 @pytest.fixture

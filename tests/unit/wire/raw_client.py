@@ -7,7 +7,8 @@ import ssl
 import struct
 from types import TracebackType
 
-from fauna.wire import auth
+from pymysql._auth import scramble_native_password
+
 from fauna.wire.framing import Reader
 from fauna.wire.protocol import (
     CLIENT_CONNECT_WITH_DB,
@@ -58,7 +59,7 @@ class RawClient:
     def login(self, user: str, password: str, capabilities: int) -> None:
         version_end = self.greeting.index(0, 1)
         nonce = self.greeting[version_end + 5 : version_end + 13] + self.greeting[version_end + 32 : version_end + 44]
-        scramble = auth.scramble_native(password, nonce)
+        scramble = scramble_native_password(password.encode(), nonce)
         extended = capabilities >> 32  # MariaDB's own, told where MySQL has zeros
         asked = (BASE | capabilities & 0xFFFFFFFF) & ~(CLIENT_LONG_PASSWORD if extended else 0)
         head = struct.pack("<IIB19xI", asked, 1 << 24, 45, extended)
@@ -71,7 +72,7 @@ class RawClient:
         if answer[0] == 0xFE:
             plugin, nonce = answer[1:].split(b"\0", 1)
             assert plugin == b"mysql_native_password", plugin
-            self.write(auth.scramble_native(password, nonce[:20]))
+            self.write(scramble_native_password(password.encode(), nonce[:20]))
             answer = self.read()
         self.check(answer)
 

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
+from pymysql._auth import scramble_caching_sha2, scramble_native_password
 
 from fauna.access import passwords
 from fauna.errors import SqlError
@@ -73,7 +74,9 @@ class Client:
 
     @staticmethod
     def scramble(plugin: str, password: str, nonce: bytes) -> bytes:
-        return (auth.scramble_native if plugin == "mysql_native_password" else auth.scramble_caching_sha2)(password, nonce)
+        return (scramble_native_password if plugin == "mysql_native_password" else scramble_caching_sha2)(
+            password.encode(), nonce
+        )
 
     @staticmethod
     def encrypt(pem: bytes, password: str, nonce: bytes) -> bytes:
@@ -140,7 +143,7 @@ def test_a_client_that_cannot_switch_is_1251(client: Client) -> None:
 
 def test_a_native_scramble_is_enough_once_the_password_is_known(client: Client) -> None:
     def login(user: str, password: str, *, can_switch: bool = False) -> Any:
-        response = auth.scramble_native(password, b"n" * 20)
+        response = scramble_native_password(password.encode(), b"n" * 20)
         attempt = auth.Attempt(user, "localhost", "mysql_native_password", response, b"n" * 20, can_switch, False)
         try:
             return next(client.authenticator.exchange(attempt))

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import logging
 import ssl
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, ThreadPoolExecutor
@@ -24,7 +23,6 @@ from fauna.cluster.proxy.sessions import ProxySessions
 from fauna.cluster.proxy.tls_connection import accepted
 from fauna.errors import FaunaError, SqlError
 
-log = logging.getLogger("fauna")
 _LINE_BYTES_MAX: Final = 64 * 1024
 _HELLO_S_MAX: Final = 10.0
 _BACKLOG: Final = 4096

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 
 from fauna.catalog import difference
 from fauna.catalog.partitioning import Partitioning
-from fauna.catalog.partitions import number, refused
+from fauna.catalog.partitions import refused
 from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.catalog.sqlite.columns import update_event
 from fauna.ddl.planned import DdlContext
@@ -18,12 +18,6 @@ from fauna.ddl.planned import DdlContext
 
 def compiled(table: Table, text: str, context: DdlContext) -> str:
     return context.compile_expression(table, context.parse_expression(text))[0]
-
-
-def number_of(table: Table, context: DdlContext) -> str:
-    """Return the SQLite expression for the position of a row's partition."""
-    assert table.partitioning is not None
-    return compiled(table, number(table.partitioning), context)
 
 
 def must_have_partitions(table: Table, context: DdlContext) -> list[ScriptLine]:

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import logging
 import ssl
 from collections import deque
 from collections.abc import Callable, Coroutine
@@ -29,7 +28,6 @@ from fauna.router.backend.session import BackendSession
 from fauna.router.backend.throttle import Throttle
 from fauna.router.relay_threads import RelayThreads
 
-log = logging.getLogger("fauna")
 _COM_INIT_DB: Final = b"\x02"
 _COM_RESET_CONNECTION: Final = b"\x1f"
 _NEUTRAL_DATABASE: Final = "information_schema"

@@ -29,7 +29,6 @@ from fauna.sqltypes import BYTES, Kind, SqlType, from_unsigned
 ZERO_DATE: Final = "0000-00-00"
 ZERO_DATETIME: Final = "0000-00-00 00:00:00"
 SECOND_US: Final = 1_000_000
-DAY_US: Final = 86_400 * SECOND_US
 NUMBER_MAX: Final = 10**30
 TIME_NUMBER_MAX: Final = 8_385_959  # 838:59:59 as a number; a larger one may be a date
 _EIGHT_DIGITS_MIN: Final = 10_000_000

@@ -362,24 +362,6 @@ def _finish_time(reader: _Reader, days: int, clock: list[int], most: int) -> Tim
     return result
 
 
-def parse_datetime(text: str) -> tuple[str, int, bool] | None:
-    """Return ('YYYY-MM-DD HH:MM:SS[.f]', fraction digits, truncated), or None when `text` is no datetime."""
-    fields = datetime_fields(text)
-    return None if fields is None else (fields.text(), fields.digits, fields.truncated)
-
-
-def parse_date(text: str) -> tuple[str, bool] | None:
-    """Return ('YYYY-MM-DD', truncated); a time part is dropped, which is no truncation."""
-    fields = datetime_fields(text)
-    return None if fields is None else (fields.date_text(), fields.truncated)
-
-
-def parse_time(text: str) -> int | None:
-    """Return microseconds, clipped to ±838:59:59, or None when `text` is no time."""
-    found = time_fields(text)
-    return None if found is None else found.microseconds
-
-
 def fields_from_number(number: int, microsecond: int = 0) -> Fields | None:
     """Read a number as YYMMDD, YYYYMMDD, YYMMDDHHMMSS or YYYYMMDDHHMMSS; return None if it is invalid."""
     if number < 0:
@@ -420,12 +402,6 @@ def _with_century(number: int, year_unit: int) -> int:
     if year > 99:
         return -1
     return number + (2000 if year < YEAR_PIVOT else 1900) * year_unit
-
-
-def datetime_from_number(number: int, microsecond: int = 0) -> tuple[str, int, bool] | None:
-    """Convert a number as `parse_datetime` converts a text."""
-    fields = fields_from_number(number, microsecond)
-    return None if fields is None else (fields.text(), fields.digits, False)
 
 
 def time_from_number(number: int, microsecond: int = 0) -> TimeFields | None:

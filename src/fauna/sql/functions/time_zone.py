@@ -129,14 +129,3 @@ def utc_now_fields() -> Fields:
     fields = Fields(has_time=True, digits=6)
     set_from_microseconds(fields, EPOCH_US + time.time_ns() // 1000)
     return fields
-
-
-def to_time_zone(text: str, source: str, target: str) -> str | None:
-    """Return a stored DATETIME moved between zones; None when a zone is unknown.  For TIMESTAMP columns."""
-    from fauna.sql.functions.temporal_parse import fields_of
-
-    source_zone, target_zone = zone_of(source), zone_of(target)
-    if source_zone is None or target_zone is None:
-        return None
-    fields = fields_of(text)
-    return convert(fields, source_zone, target_zone).text(fields.digits)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import time
 
-from fauna.clock import HybridClock, ManualClock
+from fauna.clock import HybridClock
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.txn.retention import Retention
+from tests.harness.clock import ManualClock
 from tests.unit.session.running import ask
 
 DAY_US = 86_400_000_000

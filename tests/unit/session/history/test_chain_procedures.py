@@ -213,7 +213,10 @@ def test_the_schedule_goes_where_the_settings_say(tmp_path: Path) -> None:
     node.checkpoints.sources = lambda: [chain]
     node.witness = witness = started_witness(replace(node.settings, checkpoint_interval=3600), node.checkpoints)
     assert witness is not None
-    assert witness.wait_exported(30)
+    ends_s = time.monotonic() + 30
+    while not witness.outcomes():
+        assert time.monotonic() < ends_s
+        time.sleep(0.01)
     (path,) = target.iterdir()
     session = connect(node)
     assert ask(session, "SELECT exported, problem, checkpoint FROM fauna.checkpoints LIMIT 1") == [

@@ -20,8 +20,8 @@ from fauna.sql.functions.json_text import DEPTH_MAX, JsonError, is_json, parse_c
 from fauna.sql.functions.regex import compile_pattern, regexp_like
 from fauna.sql.functions.registry import Arg, ArgInfo, Function
 from fauna.sql.functions.sqlite import register_all, wrapped
-from fauna.sql.functions.temporal_parse import datetime_from_number, parse_date, parse_datetime, parse_time
-from fauna.sql.functions.time_zone import to_time_zone
+from fauna.sql.functions.temporal_parse import Fields, datetime_fields, fields_from_number, fields_of, time_fields
+from fauna.sql.functions.time_zone import convert, zone_of
 from fauna.sql.functions.user_locks import LockRegistry
 from fauna.sqltypes import Kind, SqlType
 from tests.extent import extent
@@ -108,14 +108,19 @@ def test_waiting_is_interrupted() -> None:
 
 
 def test_parsing() -> None:
-    assert parse_datetime("2024-01-02T03:04:05.25") == ("2024-01-02 03:04:05.25", 2, False)
-    assert parse_datetime("24-1-2 3:4:5 x") == ("2024-01-02 03:04:05", 0, True)
-    assert parse_datetime("2024-02-30") is None
-    assert parse_date("20240102030405") == ("2024-01-02", False)
-    assert parse_time("-1 02:03:04.5") == -(26 * 3600 + 184) * 1_000_000 - 500_000
-    assert parse_time("10:60:00") is None
-    assert datetime_from_number(240102) == ("2024-01-02 00:00:00", 0, False)
-    assert datetime_from_number(20241301) is None
+    assert datetime_fields("2024-01-02T03:04:05.25") == Fields(2024, 1, 2, 3, 4, 5, 250_000, digits=2, has_time=True)
+    assert datetime_fields("24-1-2 3:4:5 x") == Fields(2024, 1, 2, 3, 4, 5, has_time=True, truncated=True)
+    assert datetime_fields("2024-02-30") is None
+    assert datetime_fields("20240102030405") == Fields(2024, 1, 2, 3, 4, 5, has_time=True)
+    assert time_fields("-1 02:03:04.5").microseconds == -(26 * 3600 + 184) * 1_000_000 - 500_000
+    assert time_fields("10:60:00") is None
+    assert fields_from_number(240102) == Fields(2024, 1, 2)
+    assert fields_from_number(20241301) is None
+
+
+def to_time_zone(text: str, source: str, target: str) -> str | None:
+    zones = zone_of(source), zone_of(target)
+    return None if None in zones else convert(fields_of(text), *zones).text()
 
 
 def test_time_zones() -> None:
