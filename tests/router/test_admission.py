@@ -14,10 +14,10 @@ from fauna.cluster.failover.fence import NOT_DONE
 from fauna.errors import SqlError
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendConnection, BackendRefused
 from fauna.router.backend.pool import Pool
+from fauna.router.backend.replies import rows_of
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import COMMIT, READ, WRITE, BackendSession, Command
 from fauna.router.backend.session_state import Prepared
-from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
 from fauna.wire.framing import frame
 from tests.harness.statements import run

@@ -15,8 +15,8 @@ from fauna.errors import SqlError
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, StaleCatalog
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF
 from fauna.router.backend.pool import Pool
+from fauna.router.backend.replies import rows_of
 from fauna.router.backend.session import READ, ROLLBACK, WRITE, BackendSession
-from fauna.router.backend.text_rows import rows_of
 from fauna.wire import protocol
 from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import Cluster, cluster

@@ -17,8 +17,8 @@ from fauna.errors import SqlError
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendConnection
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.replicas import kill_read
+from fauna.router.backend.replies import rows_of
 from fauna.router.backend.session import READ, BackendSession
-from fauna.router.backend.text_rows import rows_of
 from tests.harness.server import PASSWORD
 from tests.harness.statements import run
 from tests.router.cluster import Cluster

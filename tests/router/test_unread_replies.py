@@ -10,8 +10,8 @@ import pytest
 
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF
 from fauna.router.backend.pool import Pool
+from fauna.router.backend.replies import rows_of
 from fauna.router.backend.session import READ, BackendSession
-from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
 from tests.router.cluster import Cluster
 from tests.router.fixed_primary import FixedPrimary

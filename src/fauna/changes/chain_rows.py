@@ -18,6 +18,7 @@ from typing import Any, Final
 
 import apsw
 
+from fauna.catalog.literals import sqlite_name
 from fauna.catalog.schema import Table
 from fauna.chain.encoding import Header, block_hash, decode_header
 from fauna.changes.event import DDL
@@ -28,6 +29,7 @@ from fauna.changes.transaction_events import PendingEvent, by_transaction
 from fauna.clock import shown
 from fauna.shard.reading_blocks import Blocks
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
+from fauna.sql.runtime.row_tables import RowCursor, RowTable
 
 Source = Callable[[], ChangeSource | None]
 Masked = Callable[[Table], frozenset[str]]
@@ -66,10 +68,7 @@ def register(connection: apsw.Connection, source: Source, masked: Masked) -> Non
     }  # fmt: skip
     assert set(tables) == STREAMED
     for name, rows in tables.items():
-        module: Any = _Module(name, rows, source)
-        connection.create_module(
-            module_name(name), module, use_bestindex_object=True, eponymous=True, eponymous_only=True, read_only=True
-        )
+        _Table([column.name for column in COLUMNS[name]], rows, source).register(connection, module_name(name))
 
 
 def module_name(table: str) -> str:
@@ -206,23 +205,9 @@ def _dumped(value: Any) -> str | None:
 # ── virtual tables (https://rogerbinns.github.io/apsw/vtable.html) ────────────────────────────────────────────────────
 
 
-class _Module:
-    """A virtual table module. apsw requires these method names."""
-
-    def __init__(self, name: str, rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source) -> None:
-        self._names = tuple([column.name for column in COLUMNS[name]])
-        self._rows = rows
-        self._source = source
-
-    def Create(self, connection: Any, module: str, schema: str, table: str, *args: Any) -> tuple[str, _Table]:  # noqa: N802
-        columns = ", ".join([f'"{name}"' for name in self._names])
-        return f"CREATE TABLE ignored ({columns}, until HIDDEN)", _Table(self._names, self._rows, self._source)
-
-    Connect = Create
-
-
-class _Table:
+class _Table(RowTable):
     def __init__(self, names: Sequence[str], rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source) -> None:
+        super().__init__([*map(sqlite_name, names), "until HIDDEN"])
         self._names = names
         self._rows = rows
         self._source = source
@@ -251,23 +236,14 @@ class _Table:
         return f"{name}{_OPS[op]}" if name in _BOUNDED and op in _OPS else ""
 
     def Open(self) -> _Cursor:  # noqa: N802
-        return _Cursor(self._names, self._rows, self._source)
-
-    def Disconnect(self) -> None:  # noqa: N802
-        pass
-
-    Destroy = Disconnect
+        return _Cursor(self._rows, self._source)
 
 
-class _Cursor:
-    def __init__(self, names: Sequence[str], rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source) -> None:
-        self._names = names
+class _Cursor(RowCursor):
+    def __init__(self, rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source) -> None:
         self._make = rows
         self._source = source
         self._chains: _Chains | None = None
-        self._rows: Iterator[Row] = iter(())
-        self._row: Row | None = None
-        self._number = 0
 
     def Filter(self, number: int, plan: str, values: Sequence[Any]) -> None:  # noqa: N802
         source = self._source()
@@ -287,33 +263,13 @@ class _Cursor:
             bound = _time_us(value) if name == "time" else value
             if isinstance(bound, (int, float)) and not isinstance(bound, bool):
                 limits[name] = _narrowed(limits[name], op, bound)
-        self._number = 0
-        self._rows = iter(())
-        if source is not None and until_us:
-            if self._chains is None:
-                self._chains = _Chains(source)
-            bounds = Bounds(limits["shard"], limits["height"], limits["time"], gtrid)
-            self._rows = self._make(self._chains, bounds, until_us)
-        self.Next()
-
-    def Next(self) -> None:  # noqa: N802
-        self._row = next(self._rows, None)
-        self._number += 1
-
-    def Eof(self) -> bool:  # noqa: N802
-        return self._row is None
-
-    def Rowid(self) -> int:  # noqa: N802
-        return self._number
-
-    def Column(self, number: int) -> Any:  # noqa: N802
-        if number < 0 or number >= len(self._names):
-            return self._number if number < 0 else None
-        assert self._row is not None
-        return self._row[number]
+        if source is None or not until_us:
+            return self.start(())
+        self._chains = self._chains or _Chains(source)
+        self.start(self._make(self._chains, Bounds(limits["shard"], limits["height"], limits["time"], gtrid), until_us))
 
     def Close(self) -> None:  # noqa: N802
-        self._rows = iter(())
+        super().Close()
         if self._chains is not None:
             self._chains.close()
             self._chains = None

@@ -13,10 +13,10 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.errors import SqlError, error
+from fauna.router.backend.replies import error_in
 from fauna.router.backend.response_parser import PREPARED, ROWS
 from fauna.router.backend.session import IN_TRANSACTION, BackendSession, Command
 from fauna.router.backend.session_state import Prepared
-from fauna.router.backend.text_rows import error_in
 from fauna.router.classify import LOCAL, Route
 from fauna.router.hazards import Hazard, has_too_many_groups
 from fauna.router.prepared_on_shards import ShardPrepared

@@ -20,8 +20,8 @@ from fauna.cluster.proxy.tls_connection import beneath, connect, idle_socket
 from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
 from fauna.errors import SqlError
+from fauna.router.backend.replies import Row, error_in, rows_of
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PACKET_BYTES_MAX, ResponseParser
-from fauna.router.backend.text_rows import Row, error_in, rows_of
 
 if TYPE_CHECKING:
     from fauna.native.library import TlsRecords

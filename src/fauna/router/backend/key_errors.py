@@ -8,7 +8,7 @@ from typing import Final
 from fauna.access.privileges import GrantedPrivileges
 from fauna.access.visibility import sees_table
 from fauna.errors import SqlError, without_names
-from fauna.router.backend.text_rows import error_in
+from fauna.router.backend.replies import error_in
 
 OF_KEYS: Final = frozenset({1451, 1452, 1701, 1761})
 _NAME: Final = r"`((?:[^`]|``)*)`"

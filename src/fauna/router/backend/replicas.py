@@ -19,9 +19,9 @@ from fauna.errors import FaunaError, error
 from fauna.router.backend.connection import BackendClosed, BackendConnection
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
+from fauna.router.backend.replies import rows_of
 from fauna.router.backend.session import READ, BackendSession
 from fauna.router.backend.session_state import BackendSessionState
-from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
 
 log = logging.getLogger("fauna")

@@ -1,19 +1,33 @@
-"""Decoding of the replies to a multi-statement COM_QUERY, with the values as bytes.  Pure."""
+"""Decoding of the replies to COM_QUERY.  Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fauna.router.backend.text_rows import error_in, packets_of
+from fauna.errors import SqlError
 from fauna.rowstore.server import RawRow, Reply
 from fauna.wire.framing import Reader
+
+Row = tuple[str | None, ...]
 
 _LENGTH_BYTES: Final = {0xFC: 2, 0xFD: 3, 0xFE: 8}
 _SHORTEST_OK_BYTES: Final = 7
 
 
+def rows_of(data: bytes, deprecate_eof: bool) -> Sequence[Row]:
+    """Return the rows of the first result as text, or raise its error."""
+    return texts_of(replies_of(data, deprecate_eof)[0])
+
+
+def texts_of(reply: Reply) -> Sequence[Row]:
+    if reply.error is not None:
+        raise reply.error
+    return [tuple([None if cell is None else cell.decode("utf-8", "surrogateescape") for cell in row]) for row in reply.rows]
+
+
 def replies_of(data: bytes, deprecate_eof: bool) -> list[Reply]:
+    """Return the reply to each statement, with the values as bytes."""
     packets, replies = packets_of(data), []
     for first in packets:
         if first[0] == 0xFF:
@@ -44,11 +58,12 @@ def _result(packets: Iterator[bytes], end_bytes: int) -> Reply:
             return Reply(rows, error=error_in(packet))
         if packet[0] == 0xFE and len(packet) < end_bytes:
             break
-        rows.append(_cells(packet))
+        rows.append(cells_of(packet))
     return Reply(rows)
 
 
-def _cells(packet: bytes) -> RawRow:
+def cells_of(packet: bytes) -> RawRow:
+    """Return the values of a row; None is NULL."""
     cells: list[bytes | None] = []
     position, end = 0, len(packet)
     while position < end:
@@ -63,3 +78,22 @@ def _cells(packet: bytes) -> RawRow:
         cells.append(packet[position : position + size])
         position += size
     return cells
+
+
+def error_in(packet: bytes) -> SqlError:
+    """Decode an error packet."""
+    text = packet[3:].decode("utf-8", "replace")
+    sqlstate, text = (text[1:6], text[6:]) if text[:1] == "#" else ("HY000", text)
+    return SqlError(int.from_bytes(packet[1:3], "little"), sqlstate, text)
+
+
+def packets_of(reply: bytes) -> Iterator[bytes]:
+    position = 0
+    whole = b""
+    while position + 4 <= len(reply):
+        size = int.from_bytes(reply[position : position + 3], "little")
+        whole += reply[position + 4 : position + 4 + size]
+        position += 4 + size
+        if size < 0xFFFFFF:
+            yield whole
+            whole = b""

@@ -13,8 +13,8 @@ from typing import Any, Final, NamedTuple
 
 from fauna.errors import SqlError
 from fauna.result import Result
+from fauna.router.backend.replies import cells_of, error_in, packets_of
 from fauna.router.backend.response_parser import MORE_RESULTS_EXIST
-from fauna.router.backend.text_rows import cell, error_in, packets_of
 from fauna.sqltypes import Kind, MustMove, ResultColumn, SqlType
 from fauna.wire.framing import Reader
 from fauna.wire.protocol import (
@@ -77,8 +77,8 @@ def _next(reading: _Reading, *, inline: bool) -> Result:
     result = Result(columns=tuple([column for column, _ in read]), ready=reading.stop is None)
     packets = _row_packets(result, reading)
     rows = (
-        tuple([None if (value := cell(reader)) is None else convert(value) for _, convert in read])
-        for reader in map(Reader, packets)
+        tuple([None if value is None else convert(value) for value, (_, convert) in zip(cells, read, strict=True)])
+        for cells in map(cells_of, packets)
     )
     if reading.stop is None:
         result.rows = iter(list(rows))

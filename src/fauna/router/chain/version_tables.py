@@ -17,6 +17,7 @@ from fauna.router.chain.past import ClusterPast
 from fauna.router.chain.remote_shard import Condition, table_id_of
 from fauna.rowstore.engines import Engine
 from fauna.shard.sqlite_files import connect_to_scratch
+from fauna.sql.runtime.row_tables import RowCursor, RowTable
 from fauna.sqltypes import Row
 
 _NAME: Final = re.compile(rf"\b{SCHEMA}\.(h\d+_\d+)\b")
@@ -38,8 +39,8 @@ class VersionTables:
         """Create the virtual tables that a statement names."""
         for name in set(_NAME.findall(sql)) - engine.other_tables:
             for definition in self._past.shards()[0].ledgers.call("definition", name):
-                module: Any = _Table(self._past, name, _COLUMN.findall(definition), lambda: engine.running[-1])
-                engine.connection.create_module(name, module, use_bestindex_object=True, eponymous_only=True, read_only=True)
+                table = _Table(self._past, name, _COLUMN.findall(definition), lambda: engine.running[-1])
+                table.register(engine.connection, name)
                 engine.other_tables.add(name)
 
 
@@ -52,8 +53,8 @@ class _Scans:
     copy: apsw.Connection | None = None
 
 
-class _Table:
-    """A module and its only table. `running` returns the running statement, which has its shard's number."""
+class _Table(RowTable):
+    """The versions of one table. `running` returns the running statement, which has its shard's number."""
 
     def __init__(self, past: ClusterPast, name: str, columns: Sequence[tuple[str, str, str]], running: Callable[[], Any]) -> None:
         self._past, self._name, self._running = past, name, running
@@ -62,12 +63,7 @@ class _Table:
         self._collations = [each[2] or "BINARY" for each in columns]
         self._declared = {name: f"{name} {kind.replace('ANY', '')} COLLATE {how or 'BINARY'}" for name, kind, how in columns}
         self._scans: WeakKeyDictionary[Any, dict[str, _Scans]] = WeakKeyDictionary()
-
-    def Connect(self, *arguments: object) -> tuple[str, _Table]:
-        return f"CREATE TABLE x({', '.join(self._declared.values())})", self
-
-    def Disconnect(self) -> None:
-        pass
+        super().__init__(self._declared.values())
 
     def BestIndexObject(self, info: apsw.IndexInfo) -> bool:
         """Push down the comparisons in the column's own collation. SQLite tests them again."""
@@ -126,31 +122,19 @@ def _bounds(conditions: Sequence[Condition], column: str) -> list[int]:
     return [value for name, _, value in conditions if name == column and isinstance(value, int)]
 
 
-class _Cursor:
+class _Cursor(RowCursor):
     def __init__(self, table: _Table) -> None:
         self._table = table
         self._places: dict[str, int] = {}
-        self._rows: Iterator[Row] = iter(())
-        self._row: Any = None
 
     def Filter(self, number: int, plan: str, arguments: Sequence[Any]) -> None:
         columns, compared = json.loads(plan)
         self._places = {name: place for place, name in enumerate((*columns, *_TIMES))}
         conditions = [(name, operator, value) for (name, operator), value in zip(compared, arguments, strict=True)]
-        self._rows = self._table.rows(plan, columns, conditions)
-        self.Next()
-
-    def Eof(self) -> bool:
-        return self._row is None
-
-    def Next(self) -> None:
-        self._row = next(self._rows, None)
+        self.start(self._table.rows(plan, columns, conditions))
 
     def Column(self, position: int) -> Any:
         return self._row[self._places[self._table.names[position]] if position >= 0 else -1]
 
     def Rowid(self) -> Any:
         return self._row[-1]
-
-    def Close(self) -> None:
-        self._rows = iter(())

@@ -11,7 +11,7 @@ from typing import Final
 from fauna.errors import error
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendClosed, BackendConnection, BackendRefused, NotExecuted
 from fauna.router.backend.pool import Pool
-from fauna.router.backend.text_rows import Row
+from fauna.router.backend.replies import Row
 from fauna.sqltypes import MustMove
 
 TOKEN_SIZES: Final = ("innodb_ft_min_token_size", "innodb_ft_max_token_size")

@@ -17,7 +17,7 @@ from fauna.catalog.mariadb import SHARED
 from fauna.errors import SqlError, error
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendClosed, BackendConnection, BackendRefused
 from fauna.router.backend.pool import Pool
-from fauna.router.backend.text_rows import Row, rows_of
+from fauna.router.backend.replies import Row, rows_of
 from fauna.router.metadata.connection import ControlConnection
 from fauna.wire.framing import Reader
 

@@ -25,7 +25,7 @@ from fauna.ddl.mariadb.server_expressions import SETTINGS
 from fauna.ddl.mariadb.shards import Alteration
 from fauna.errors import STOPPED, SqlError
 from fauna.plan.context import Warning_
-from fauna.router.backend.text_rows import Row
+from fauna.router.backend.replies import Row
 from fauna.router.chain.publisher import Publisher
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import CatalogStore, Reservation

@@ -13,7 +13,7 @@ from typing import Final
 
 from fauna.catalog.schema import Catalog, View
 from fauna.errors import SqlError
-from fauna.router.backend.text_rows import Row
+from fauna.router.backend.replies import Row
 
 _WAITING: Final = "SELECT QUERY_ID, INFO FROM information_schema.PROCESSLIST WHERE STATE = 'Waiting for table metadata lock'"
 _ON_ROWS: Final = re.compile(

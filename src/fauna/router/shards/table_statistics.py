@@ -10,7 +10,7 @@ from functools import cached_property, partial
 from fauna.catalog.literals import quote_text
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Table
-from fauna.router.backend.text_rows import Row
+from fauna.router.backend.replies import Row, texts_of
 from fauna.router.metadata.table_statistics import TableFacts
 from fauna.rowstore.server import ask
 from fauna.rowstore.shards.node import Shards
@@ -49,8 +49,7 @@ class ShardedFacts:
 
     def _ask(self, shard: int, query: str) -> Sequence[Row]:
         with self._shards.admin_connection(shard) as server:
-            rows = ask(server, query)[0].rows
-        return [tuple([None if cell is None else cell.decode("utf-8", "surrogateescape") for cell in row]) for row in rows]
+            return texts_of(ask(server, query)[0])
 
 
 def facts_of(shards: Shards, shard: int, catalog: Catalog) -> ShardFacts:

@@ -12,14 +12,25 @@ from typing import Any, Final
 
 from fauna.catalog.values import format_double
 from fauna.errors import error
-from fauna.sql.functions.figures import DEPTH_MAX, POINT, figure_of
+from fauna.sql.functions.figures import (
+    COLLECTION,
+    DEPTH_MAX,
+    LINE,
+    MULTIPOINT,
+    POINT,
+    POLYGON,
+    Figure,
+    Line,
+    figure_of,
+    srid_of,
+    stored,
+)
 from fauna.sql.functions.measures import box_of
 from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.registry import register_geometry_function as register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, text_of
 from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 
-COORDINATES_MAX: Final = 1_000_000
 _TYPES: Final = {
     "POINT": 1, "LINESTRING": 2, "POLYGON": 3, "MULTIPOINT": 4, "MULTILINESTRING": 5, "MULTIPOLYGON": 6, "GEOMETRYCOLLECTION": 7,
 }  # fmt: skip
@@ -144,70 +155,29 @@ def _from_text(text: str, srid: int = 0) -> bytes | None:
 # ── binary to text ──
 
 
-class _Binary:
-    def __init__(self, data: bytes, position: int) -> None:
-        self.data, self.position, self._order = data, position, "<"
-
-    def _unpack(self, form: str) -> Any:
-        try:
-            values = struct.unpack_from(self._order + form, self.data, self.position)
-        except struct.error:
-            raise _Malformed from None
-        self.position += struct.calcsize(self._order + form)
-        return values
-
-    def head(self) -> int:
-        if self.position >= len(self.data) or self.data[self.position] > 1:
-            raise _Malformed
-        self._order = "<" if self.data[self.position] else ">"
-        self.position += 1
-        (kind,) = self._unpack("I")
-        return int(kind)
-
-    def coordinate(self) -> str:
-        x, y = self._unpack("dd")
-        return f"{_number(x)} {_number(y)}"
-
-    def listed(self, read: Any) -> str:
-        (count,) = self._unpack("I")
-        if count > COORDINATES_MAX:
-            raise _Malformed
-        return "(" + ",".join([read() for _ in range(count)]) + ")"
-
-    def text(self, depth: int = 0) -> str:
-        kind = self.head()
-        if kind not in _NAMES or depth > DEPTH_MAX:
-            raise _Malformed
-        return _NAMES[kind] + self._body(kind, depth)
-
-    def _body(self, kind: int, depth: int) -> str:
-        if kind == 1:
-            return f"({self.coordinate()})"
-        if kind == 2:
-            return self.listed(self.coordinate)
-        if kind == 3:
-            return self.listed(lambda: self.listed(self.coordinate))
-        if kind == 7:
-            return self.listed(lambda: self.text(depth + 1)).replace("()", " EMPTY")
-        return self.listed(lambda: self._member(kind - 3, depth))
-
-    def _member(self, kind: int, depth: int) -> str:
-        if self.head() != kind:
-            raise _Malformed
-        return self.coordinate() if kind == 1 else self._body(kind, depth + 1)
+def _text_of(figure: Figure) -> str:
+    return _NAMES[figure.kind] + _body(figure)
 
 
-def _number(value: float) -> str:
-    return format_double(value + 0.0)  # without the sign of -0
+def _body(figure: Figure) -> str:
+    kind, parts = figure
+    if kind <= LINE:
+        return _points([parts] if kind == POINT else parts)
+    if kind == MULTIPOINT:
+        return _points([point.parts for point in parts])
+    if kind == COLLECTION:
+        return f"({','.join(map(_text_of, parts))})".replace("()", " EMPTY")
+    return f"({','.join(map(_points if kind == POLYGON else _body, parts))})"
+
+
+def _points(points: Line) -> str:
+    pairs = [f"{format_double(x)} {format_double(y)}" for x, y in points]
+    return f"({','.join(pairs)})"
 
 
 def well_known_text(data: bytes) -> str | None:
-    try:
-        reader = _Binary(data, 4)
-        text = reader.text()
-    except _Malformed:
-        return None
-    return text if reader.position == len(data) else None
+    figure = figure_of(data)
+    return None if figure is None else _text_of(figure)
 
 
 def bound(which: str, data: bytes | None) -> float | None:
@@ -224,12 +194,12 @@ def _from_binary(data: bytes, srid: int = 0) -> bytes | None:
 
 
 def _geometry_type(data: bytes) -> str | None:
-    text = well_known_text(data)
-    return None if text is None else re.split(r"[ (]", text, maxsplit=1)[0]
+    figure = figure_of(data)
+    return None if figure is None else _NAMES[figure.kind]
 
 
 def _srid(data: bytes) -> int | None:
-    return int.from_bytes(data[:4], "little") if well_known_text(data) is not None else None
+    return srid_of(data) if figure_of(data) is not None else None
 
 
 def _coordinate(data: bytes, place: int) -> float | None:
@@ -244,37 +214,18 @@ def _gathered(kind: int, *parts: int) -> Callable[..., bytes | None]:
     """Build a constructor such as LINESTRING(point, …). `parts` are the allowed argument types; none means any."""
 
     def make(*shapes: bytes | None) -> bytes | None:
-        if any(shape is None for shape in shapes):
+        if None in shapes:
             return None
-        given = [shape for shape in shapes if shape is not None]
-        if any(well_known_text(shape) is None for shape in given):
+        given = [figure for shape in shapes if shape and (figure := figure_of(shape))]
+        if len(given) < len(shapes):
             raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "")
-        if parts and any(_kind_of(shape) not in parts for shape in given):
+        if parts and any(figure.kind not in parts for figure in given):
             return None
-        bare = 9 if kind in (2, 3) else 4  # the points of a line and the rings of a polygon stand without a head
-        members = [_little_endian(shape)[bare:] for shape in given]
-        if kind == 3 and any(not _is_ring(member) for member in members):
+        if kind == POLYGON and any(len(ring) < 4 or ring[0] != ring[-1] for _, ring in given):
             return None
-        return struct.pack("<IBII", 0, 1, kind, len(members)) + b"".join(members)
+        return stored(Figure(kind, [figure.parts for figure in given] if kind <= POLYGON else given))
 
     return make
-
-
-def _kind_of(shape: bytes) -> int:
-    return int.from_bytes(shape[5:9], "little" if shape[4] else "big")
-
-
-def _little_endian(shape: bytes) -> bytes:
-    if shape[4]:
-        return shape
-    text = well_known_text(shape)
-    assert text is not None
-    return _from_text(text) or shape
-
-
-def _is_ring(points: bytes) -> bool:
-    """Tell whether an encoded point list is a closed ring."""
-    return len(points) >= 4 + 4 * 16 and points[4:20] == points[-16:]
 
 
 _DOUBLE: Final = fixed(SqlType(Kind.DOUBLE, 23, 31))
@@ -294,7 +245,7 @@ register(
 )  # fmt: skip
 register(Function("ST_ASTEXT", _BLOB, 1, 1, text_of(BLOB_WIDTH), well_known_text), "ASTEXT", "ST_ASWKT", "ASWKT")
 register(
-    Function("ST_ASWKB", _BLOB, 1, 1, fixed(_GEOMETRY), lambda data: data[4:] if well_known_text(data) is not None else None),
+    Function("ST_ASWKB", _BLOB, 1, 1, fixed(_GEOMETRY), lambda data: data[4:] if figure_of(data) is not None else None),
     "ASWKB", "ST_ASBINARY", "ASBINARY",
 )  # fmt: skip
 register(Function("ST_GEOMETRYTYPE", _BLOB, 1, 1, text_of(20), _geometry_type), "GEOMETRYTYPE")

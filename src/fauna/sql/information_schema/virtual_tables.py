@@ -6,16 +6,17 @@ WHERE or of a join.  A query hands over its `InfoContext` as the argument.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import apsw
 
+from fauna.catalog.literals import sqlite_name
 from fauna.sql.information_schema import MYSQL_TABLES, TABLES, InfoTable
 from fauna.sql.information_schema.definitions import COLLATION
 from fauna.sql.information_schema.info_context import COUNTED, NUMBERED, InfoContext
 from fauna.sql.information_schema.name_filters import Condition, How, name_kind_of
-from fauna.sqltypes import Row
+from fauna.sql.runtime.row_tables import RowCursor, RowTable
 
 _EQUAL: Final = apsw.SQLITE_INDEX_CONSTRAINT_EQ
 _FUNCTIONS: Final[Mapping[str, int]] = {"is_named": 150, "is_like": 151}
@@ -30,33 +31,18 @@ def register(connection: apsw.Connection) -> None:
     for name in _FUNCTIONS:
         connection.create_scalar_function(name, _true, 2, deterministic=True)
     for name, table in (TABLES | MYSQL_TABLES).items():
-        module: Any = _Module(table)
-        connection.create_module(
-            f"info_{name.lower()}", module, use_bestindex_object=True, eponymous=True, eponymous_only=True, read_only=True
-        )
+        _Table(table).register(connection, f"info_{name.lower()}")
 
 
 def _true(*arguments: object) -> int:
     return 1
 
 
-class _Module:
-    """A virtual table module, whose method names apsw prescribes."""
-
-    def __init__(self, table: InfoTable) -> None:
-        self._table = table
-
-    def Create(self, connection: Any, module: str, schema: str, table: str, *args: Any) -> tuple[str, _Table]:  # noqa: N802
-        columns = ", ".join([f'"{column.name}"' for column in self._table.columns])
-        return f"CREATE TABLE ignored ({columns}, context HIDDEN)", _Table(self._table)
-
-    Connect = Create
-
-
-class _Table:
+class _Table(RowTable):
     def __init__(self, table: InfoTable) -> None:
         self._info = table
         self._names = [column.name for column in table.columns]
+        super().__init__([*map(sqlite_name, self._names), "context HIDDEN"])
 
     def FindFunction(self, name: str, arguments: int) -> tuple[int, Any] | None:  # noqa: N802
         return (_FUNCTIONS[name], _true) if name in _FUNCTIONS else None
@@ -95,18 +81,10 @@ class _Table:
     def Open(self) -> _Cursor:  # noqa: N802
         return _Cursor(self._info)
 
-    def Disconnect(self) -> None:  # noqa: N802
-        pass
 
-    Destroy = Disconnect
-
-
-class _Cursor:
+class _Cursor(RowCursor):
     def __init__(self, table: InfoTable) -> None:
         self._table = table
-        self._rows: Iterator[Row] = iter(())
-        self._row: Row | None = None
-        self._number = 0
 
     def Filter(self, number: int, plan: str, values: Sequence[Any]) -> None:  # noqa: N802
         columns, *wanted = plan.split(";")
@@ -121,28 +99,7 @@ class _Cursor:
             elif isinstance(value, str):
                 what, how = each.split(" ")
                 conditions.append(Condition(what, how, value))  # type: ignore[arg-type]
-        self._number = 0
-        self._rows = iter(())
-        if context is not None and not nothing:
-            wanted_now = context.names.wanted(conditions) if conditions else context.wanted
-            self._rows = iter(self._table.rows(context.narrowed(wanted_now, columns.split())))
-        self.Next()
-
-    def Next(self) -> None:  # noqa: N802
-        self._row = next(self._rows, None)
-        self._number += 1
-
-    def Eof(self) -> bool:  # noqa: N802
-        return self._row is None
-
-    def Rowid(self) -> int:  # noqa: N802
-        return self._number
-
-    def Column(self, number: int) -> Any:  # noqa: N802
-        try:
-            return self._row[number]  # type: ignore[index]
-        except IndexError:
-            return None  # the argument
-
-    def Close(self) -> None:  # noqa: N802
-        self._rows = iter(())
+        if context is None or nothing:
+            return self.start(())
+        wanted_now = context.names.wanted(conditions) if conditions else context.wanted
+        self.start(self._table.rows(context.narrowed(wanted_now, columns.split())))

@@ -15,6 +15,7 @@ import apsw
 
 from fauna.errors import unsupported
 from fauna.ir.expressions import UNPACKED_WIDTHS
+from fauna.sql.runtime.row_tables import RowCursor, RowTable
 from fauna.sqltypes import Stored
 
 PACKED_BYTES_MAX: Final = 256 * 1024 * 1024
@@ -74,15 +75,12 @@ def _unboxed(*arguments: Any) -> Any:
     return None if arguments[0] is None else marshal.loads(bytes.fromhex(arguments[0]))
 
 
-class _Unpacker:
-    """The module and the only table of `unpack_N`; apsw calls the methods by their names."""
+class _Unpacker(RowTable):
+    """The table of `unpack_N`."""
 
     def __init__(self, width: int) -> None:
+        super().__init__([*[f"k{number}" for number in range(1, width + 1)], "packed HIDDEN"])
         self._width = width
-
-    def Connect(self, *arguments: Any) -> tuple[str, _Unpacker]:  # noqa: N802
-        columns = ", ".join([f"k{number}" for number in range(1, self._width + 1)])
-        return f"CREATE TABLE ignored ({columns}, packed HIDDEN)", self
 
     def BestIndexObject(self, info: apsw.IndexInfo) -> bool:  # noqa: N802
         """Refuse every join order in which the argument is not known yet."""
@@ -97,36 +95,10 @@ class _Unpacker:
     def Open(self) -> _Cursor:  # noqa: N802
         return _Cursor()
 
-    def Disconnect(self) -> None:  # noqa: N802
-        """Do nothing: the table has no state."""
 
-
-class _Cursor:
-    __slots__ = ("_number", "_row", "_rows")
-
-    def __init__(self) -> None:
-        self.Close()
-
+class _Cursor(RowCursor):
     def Filter(self, number: int, name: str | None, arguments: tuple[Any, ...]) -> None:  # noqa: N802
-        self._rows: Iterator[Sequence[Stored]] = _unpack(arguments[0] or b"")
-        self._number = 0
-        self.Next()
-
-    def Next(self) -> None:  # noqa: N802
-        self._row: Sequence[Stored] = next(self._rows, ())
-        self._number += 1
-
-    def Eof(self) -> bool:  # noqa: N802
-        return not self._row
-
-    def Column(self, place: int) -> Stored:  # noqa: N802
-        return self._row[place] if place < len(self._row) else None
-
-    def Rowid(self) -> int:  # noqa: N802
-        return self._number
-
-    def Close(self) -> None:  # noqa: N802
-        self._rows, self._row = iter(()), ()
+        self.start(_unpack(arguments[0] or b""))
 
 
 def register_packed_rows(connection: apsw.Connection) -> None:
@@ -135,7 +107,4 @@ def register_packed_rows(connection: apsw.Connection) -> None:
     connection.create_scalar_function("unboxed_", _unboxed, 1, deterministic=True)
     connection.create_aggregate_function("a_pack_rows", Packer, -1)
     for width in UNPACKED_WIDTHS:
-        module: Any = _Unpacker(width)
-        connection.create_module(
-            f"unpack_{width}", module, use_bestindex_object=True, eponymous=True, eponymous_only=True, read_only=True
-        )
+        _Unpacker(width).register(connection, f"unpack_{width}")
