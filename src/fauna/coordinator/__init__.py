@@ -1,25 +1,17 @@
-"""The coordinator: the topology, leases and decisions of cross-shard transactions on which all nodes agree.
+"""The coordinator: the topology and the leases on which all nodes agree.
 
 It holds values that must be the same on every node and survive any node's failure, but no table rows. No statement waits for
-the coordinator, except that a cross-shard commit waits for its decision.
+the coordinator.
 
     protocol.py   `Coordinator`, the interface of every implementation, and its value types
     addresses.py  `zookeeper://host:port,…/name` and `etcd://…` addresses; access.py: TLS and login
     zookeeper.py  for a cluster: ZooKeeper, through kazoo
     etcd.py       for a cluster: etcd, through its JSON gateway
 
-A standalone server uses `txn.decision_log` instead.
+A standalone server uses `txn.decision_log` instead, which also records the decisions of cross-shard commits.
 
 Invariants (tests/compliance/coordinator checks them for every implementation)
     - A decision that was reported or can be read is durable. The first one written for a gtrid is final.
     - A value's version only increases. Of two writers that saw the same version, one wins.
     - A lease's epoch only increases, even across restarts. Two holders never have the same epoch.
-
-Known limits
-    - Decisions are written one after another, each with a sync: a few hundred per second.
-
-Example
-    ticket = coordinator.decide("7-1042", Decision(Verdict.COMMIT, (0, 2)))
-    ticket.wait()                       # one sync to disk, shared by all waiting decisions
-    ticket.standing.verdict             # COMMIT, unless ABORT was recorded first
 """

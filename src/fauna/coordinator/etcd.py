@@ -3,7 +3,6 @@
 /NAME/values/…      values; a version is the key's mod_revision
 /NAME/leases/…      each lease's holder, attached to an etcd lease and deleted with it
 /NAME/epochs/…      each lease's last epoch, which persists
-/NAME/decisions/…   decision records
 """
 
 from __future__ import annotations
@@ -12,15 +11,13 @@ import contextlib
 import json
 import math
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from fauna.coordinator.access import FREE, Access
-from fauna.coordinator.decision_records import decided_by, decision_of, decision_text
 from fauna.coordinator.etcd_gateway import EtcdGateway, EtcdRefused, Reply
 from fauna.coordinator.etcd_watches import EtcdWatches
-from fauna.coordinator.protocol import Coordinator, Decision, DecisionTicket, Lease, Versioned
+from fauna.coordinator.protocol import Coordinator, Lease, Versioned
 from fauna.errors import FaunaError
 
 
@@ -34,7 +31,6 @@ class EtcdCoordinator(Coordinator):
         self._watches = EtcdWatches(self._gateway, self._root, ("values/", "leases/"))
         self._held: dict[str, tuple[Lease, str]] = {}  # by name, with etcd's own lease
         self._kept_at: dict[str, tuple[Lease, str]] = {}  # by name, with a revision of the store at which it was held
-        self._writer = ThreadPoolExecutor(1, "fauna-etcd")  # writes decisions in request order
 
     # ── values ──
 
@@ -121,29 +117,7 @@ class EtcdCoordinator(Coordinator):
         with contextlib.suppress(EtcdRefused):  # already expired
             self._gateway.ask("/v3/lease/revoke", {"ID": granted})
 
-    # ── decisions ──
-
-    def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        return decided_by(self._writer, lambda: self._decide_once(gtrid, decision))
-
-    def _decide_once(self, gtrid: str, decision: Decision) -> Decision:
-        """Write the decision unless one exists, and return the one in effect. Safe to retry."""
-        key = self._key(f"decisions/{gtrid}")
-        body = {"compare": [_is_at(key, 0)], "success": [_put(key, decision_text(decision))],
-                "failure": [{"request_range": {"key": key}}]}  # fmt: skip
-        answer = self._gateway.ask("/v3/kv/txn", body)
-        if answer.get("succeeded"):
-            return decision
-        return decision_of(_value(answer["responses"][0]["response_range"]["kvs"][0]))
-
-    def decisions(self) -> Mapping[str, Decision]:
-        return {gtrid: decision_of(_value(found)) for gtrid, found in self._all("decisions/")}
-
-    def forget(self, gtrid: str) -> None:
-        self._gateway.ask("/v3/kv/deleterange", {"key": self._key(f"decisions/{gtrid}")})
-
     def close(self) -> None:
-        self._writer.shutdown()
         self._watches.close()
         while self._held:
             _, granted = self._held.popitem()[1]

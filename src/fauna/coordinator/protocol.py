@@ -167,7 +167,7 @@ class Coordinator(ABC):
     def leases(self, prefix: str) -> tuple[Lease, ...]:
         """Return the held leases whose names begin with `prefix`, ordered by name."""
 
-    # ── decisions ──
+    # ── decisions: only a standalone server records them here; a cluster keeps them on its shards ──
 
     def decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
         """Record the decision unless one exists. The ticket reports the one in effect.
@@ -177,16 +177,16 @@ class Coordinator(ABC):
         _check_name(gtrid, GTRID_BYTES_MAX)
         return self._decide(gtrid, decision)
 
-    @abstractmethod
-    def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket: ...
+    def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
+        raise NotImplementedError
 
-    @abstractmethod
     def decisions(self) -> Mapping[str, Decision]:
         """Return all recorded decisions that have not been forgotten. Each is durable."""
+        raise NotImplementedError
 
-    @abstractmethod
     def forget(self, gtrid: str) -> None:
         """Delete the record eventually. A crash may bring it back, in which case it is simply forgotten again."""
+        raise NotImplementedError
 
     @abstractmethod
     def close(self) -> None:

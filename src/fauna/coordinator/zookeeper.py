@@ -2,23 +2,20 @@
 
     /NAME/values/…      values; a version is the node's, counted from 1
     /NAME/leases/…      see zookeeper_leases
-    /NAME/decisions/…   decision records
 
 Names are percent-encoded: a slash in one does not make a folder.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Sequence
 from typing import Final
 from urllib.parse import quote, unquote
 
 from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError
 
 from fauna.coordinator.access import FREE, Access
-from fauna.coordinator.decision_records import decided_by, decision_of, decision_text
-from fauna.coordinator.protocol import Coordinator, Decision, DecisionTicket, Lease, Versioned
+from fauna.coordinator.protocol import Coordinator, Lease, Versioned
 from fauna.coordinator.zookeeper_leases import ZooKeeperLeases
 from fauna.coordinator.zookeeper_session import ZooKeeperSession
 from fauna.coordinator.zookeeper_watches import ZooKeeperWatches
@@ -40,7 +37,6 @@ class ZooKeeperCoordinator(Coordinator):
         self._session = ZooKeeperSession(members, _SESSION_S, access)
         self._leases = ZooKeeperLeases(self._session, lambda timeout_s: ZooKeeperSession(members, timeout_s, access))
         self._watches = ZooKeeperWatches(self._session, self._watched)
-        self._writer = ThreadPoolExecutor(1, "fauna-zookeeper")  # writes decisions in request order
 
     def _path(self, folder: str, name: str) -> str:
         return f"{self._root}/{folder}/{quote(name, safe='').replace('.', '%2E')}"
@@ -99,38 +95,6 @@ class ZooKeeperCoordinator(Coordinator):
         found = [self.lease(name) for name in names]
         return tuple(lease for lease in found if lease is not None)
 
-    # ── decisions ──
-
-    def _decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        return decided_by(self._writer, lambda: self._decide_once(gtrid, decision))
-
-    def _decide_once(self, gtrid: str, decision: Decision) -> Decision:
-        """Write the decision unless one exists, and return the one in effect. Safe to retry."""
-        path, client = self._path("decisions", gtrid), self._session.client
-        try:
-            self._session.ask(lambda: client.create_async(path, decision_text(decision), makepath=True))
-            return decision
-        except NodeExistsError:
-            return decision_of(self._session.ask(lambda: client.get_async(path))[0])
-
-    def decisions(self) -> Mapping[str, Decision]:
-        client = self._session.client
-        found = {}
-        for gtrid in self._children("decisions"):
-            path = self._path("decisions", gtrid)
-            try:
-                found[gtrid] = decision_of(self._session.ask(lambda path=path: client.get_async(path))[0])  # type: ignore[misc]
-            except NoNodeError:
-                continue  # forgotten meanwhile
-        return found
-
-    def forget(self, gtrid: str) -> None:
-        path, client = self._path("decisions", gtrid), self._session.client
-        try:
-            self._session.ask(lambda: client.delete_async(path))
-        except NoNodeError:
-            return
-
     def _children(self, folder: str) -> list[str]:
         path, client = f"{self._root}/{folder}", self._session.client
 
@@ -144,7 +108,6 @@ class ZooKeeperCoordinator(Coordinator):
             return []
 
     def close(self) -> None:
-        self._writer.shutdown()
         self._watches.close()
         self._leases.close()
         self._session.close()

@@ -7,11 +7,17 @@ import threading
 import pytest
 
 from fauna.coordinator.protocol import GTRID_BYTES_MAX, Coordinator, Decision, Verdict
-from tests.compliance.coordinator.conftest import Open
+from tests.compliance.coordinator.conftest import KINDS, Kind, Open
 
 COMMIT = Decision(Verdict.COMMIT, (0, 2))
 ABORT = Decision(Verdict.ABORT, (0, 2))
 THREADS, EACH = 8, 20
+
+
+@pytest.fixture(scope="session")
+def kind() -> Kind:
+    """Only a standalone server's coordinator records decisions."""
+    return KINDS[0]
 
 
 def decided(coordinator: Coordinator, gtrid: str, decision: Decision) -> Decision:
