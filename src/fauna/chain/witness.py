@@ -5,7 +5,7 @@
     /mnt/witness/shop.jsonl     as a line of that file
     https://host/path           as the body of a POST; any 2xx response is success, and redirects are not followed
 
-A failed export is retried with increasing delays before the next checkpoint is made. `state()` reports the latest outcome.
+A failed export is retried with increasing delays before the next checkpoint is made. `outcomes()` has the results.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ import logging
 import ssl
 import threading
 from collections.abc import Callable
-from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -45,20 +44,6 @@ ANSWER_MAX: Final = 64 * 1024
 
 class WitnessError(FaunaError):
     """A failed export or an invalid target. The message gives the reason."""
-
-
-@dataclass(frozen=True, slots=True)
-class WitnessState:
-    """The status of checkpoint export.
-
-    target       the target as configured
-    exported     the number delivered since startup
-    problem      the reason why the last attempt failed; "" if it succeeded
-    """
-
-    target: str
-    exported: int = 0
-    problem: str = ""
 
 
 Export = Callable[[Checkpoint], None]
@@ -158,7 +143,7 @@ class Witness:
         self._stopping = threading.Event()
         self._wait = wait or self._stopping.wait
         self._clock = clock or SystemClock()
-        self._state = WitnessState(target)
+        self._target = target
         self._outcomes: dict[int, str] = {}
         self._thread: threading.Thread | None = None
 
@@ -166,9 +151,6 @@ class Witness:
         assert self._thread is None
         self._thread = threading.Thread(target=self.run, name="fauna-witness", daemon=True)
         self._thread.start()
-
-    def state(self) -> WitnessState:
-        return self._state
 
     def outcomes(self) -> dict[int, str]:
         """Return the outcomes of the latest checkpoints by time: the last attempt's error, or ""."""
@@ -196,23 +178,18 @@ class Witness:
             try:
                 made = made or self._make()
                 self._export(made)
-            except Exception as problem:  # noqa: BLE001 (whatever it is, the next attempt is due, and the state says what it was)
-                self._failed(made, attempt, problem)
+            except Exception as problem:  # noqa: BLE001 (whatever it is, the next attempt is due)
+                text = str(problem) if isinstance(problem, FaunaError) else f"{type(problem).__name__}: {problem}"
             else:
-                self._state = replace(self._state, exported=self._state.exported + 1, problem="")
                 self._remember(made, "")
                 return True
+            if made is not None:
+                self._remember(made, text)
+            log.warning("checkpoint export failed (attempt %d of %d): %s", attempt, ATTEMPTS_MAX, text)
             if self._stopping.is_set() or (attempt < ATTEMPTS_MAX and self._wait(retry_delay_s(attempt))):
                 return False
-        log.error("cannot export the checkpoint to %s: %s", self._state.target, self._state.problem)
+        log.error("cannot export the checkpoint to %s: %s", self._target, text)
         return False
-
-    def _failed(self, made: Checkpoint | None, attempt: int, problem: Exception) -> None:
-        text = str(problem) if isinstance(problem, FaunaError) else f"{type(problem).__name__}: {problem}"
-        self._state = replace(self._state, problem=text)
-        if made is not None:
-            self._remember(made, text)
-        log.warning("checkpoint export failed (attempt %d of %d): %s", attempt, ATTEMPTS_MAX, text)
 
     def _remember(self, made: Checkpoint, problem: str) -> None:
         latest = {**self._outcomes, made.made_us: problem}

@@ -8,7 +8,6 @@ import sys
 from typing import Any
 
 from fauna.cli.sql import add_connection, connector
-from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 
 # The fields to show, each with its name in SHOW GLOBAL STATUS.
@@ -54,10 +53,7 @@ def read_status(link: Link) -> dict[str, Any]:
     """Return the server's status, with None for values that it does not report."""
     version, connection = next(iter(link.run("SELECT VERSION(), CONNECTION_ID()").rows))
     found: dict[str, Any] = {"status": "up", "version": version, "this_connection": connection}
-    try:
-        values = {str(name).lower(): value for name, value in link.run("SHOW GLOBAL STATUS").rows}
-    except Error:
-        values = {}  # an old server without it is still up
+    values = {str(name).lower(): value for name, value in link.run("SHOW GLOBAL STATUS").rows}
     for name, variable in STATUS.items():
         text = values.get(variable.lower())
         if text is None and variable.startswith("Follower"):

@@ -26,7 +26,6 @@ _BUFFER_BYTES: Final = 32 << 20  # for all shards together
 _CHUNK_BYTES_MIN: Final = 64 << 10
 _CHUNK_BYTES_MAX: Final = 4 << 20
 _SERVER_LOST: Final = 2013
-_NO_SUCH_PROCEDURE: Final = 1305
 _NOT_SUPPORTED: Final = 1235
 
 
@@ -76,8 +75,6 @@ class Source:
         try:
             rows = list(self._link.run(f"CALL fauna.chain_heads({arguments})").rows)
         except Error as problem:
-            if problem.errno == _NO_SUCH_PROCEDURE:
-                raise self._too_old() from None
             if problem.errno == _NOT_SUPPORTED:
                 raise WrongSource(
                     f"{self._where} has no hash chain (chain=off): only a server with a hash chain can be followed"
@@ -128,26 +125,13 @@ class Source:
 
     def row_keys(self, after: int, shredded: int) -> tuple[list[str], list[tuple[bytes, int]]]:
         """Return the row keys written since change `after`, and the destroyed keys unless their count is still `shredded`."""
-        try:
-            rows = list(self._link.run(f"CALL fauna.row_keys({after}, {shredded})").rows)
-        except Error as problem:
-            if problem.errno == _NO_SUCH_PROCEDURE:
-                return [], []  # that release has no encrypted columns
-            raise
+        rows = list(self._link.run(f"CALL fauna.row_keys({after}, {shredded})").rows)
         lines = [str(line) for line, at_us in rows if at_us is None]
         return lines, [(bytes.fromhex(line), int(at_us)) for line, at_us in rows if at_us is not None]
 
     def file(self, shard: int) -> Iterator[tuple[int, int, bytes, str]]:
         """Yield a copy of the shard's file in parts; see `CALL fauna.shard_file`."""
-        try:
-            yield from self._link.run(f"CALL fauna.shard_file({shard})", stream=True).rows
-        except Error as problem:
-            if problem.errno == _NO_SUCH_PROCEDURE:
-                raise self._too_old() from None
-            raise
-
-    def _too_old(self) -> WrongSource:
-        return WrongSource(f"{self._where} runs a FaunaDB that is too old to be followed: upgrade it")
+        yield from self._link.run(f"CALL fauna.shard_file({shard})", stream=True).rows
 
     def abandon(self) -> None:
         """Abort the current request. Thread-safe."""

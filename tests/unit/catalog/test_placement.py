@@ -164,28 +164,6 @@ def test_an_alter_may_send_rows_to_other_shards(server: Server) -> None:
     server.ddl("alter table own drop primary key")
 
 
-# ── co-location ──────────────────────────────────────────────────────────────────────────────────────────────────
-
-TABLES = {
-    "users": "(id int primary key)",
-    "orders": "(id int primary key, user_id bigint) partition by key (user_id)",
-    "order_lines": "(order_id int, user_id decimal(12,0), primary key (order_id)) partition by key (user_id)",
-    "by_two": "(a int, b int, primary key (a, b))",
-    "names": "(name varchar(10) primary key)",
-    "labels": "(name char(30) primary key)",
-    "words": "(name varchar(10) collate utf8mb4_bin primary key)",
-    "times": "(at timestamp primary key)",
-    "moments": "(at datetime primary key)",
-    "days": "(at date primary key)",
-    "ids": "(id uuid primary key)",
-    "log": "(a int)",
-    "journal": "(a int)",
-    "countries": "(id int primary key) broadcast",
-    "settings": "(id int primary key) single",
-    "counters": "(id int primary key) single",
-}
-
-
 @pytest.mark.parametrize(("key", "is_spread"), [("k", False), ("n, k", False), ("n", True), ("k(2)", True)])
 def test_a_unique_key_without_the_whole_shard_key_spans_shards(server: Server, key: str, is_spread: bool) -> None:
     server.ddl(f"create table t (k varchar(9) primary key, n int, unique key u ({key}))")

@@ -21,7 +21,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from fauna.chain import lines, witness
+from fauna.chain import lines
 from fauna.chain.checkpoint import Checkpoint, parse
 from fauna.chain.checkpoints import Checkpoints
 from fauna.chain.witness import ATTEMPTS_MAX, RETRY_MAX_S, Witness, WitnessError, exporter, file_name, retry_delay_s
@@ -283,7 +283,6 @@ def test_what_fails_is_tried_again_later_each_time(make: Make) -> None:
     one = Witness(make, failing(4, arrived), "there", 3600, wait=waits)
     assert one.export_one()
     assert waits.seconds == [1, 2, 4, 8]
-    assert one.state() == witness.WitnessState("there", 1, "")
     assert one.outcomes() == {arrived[0].made_us: ""}
 
 
@@ -300,19 +299,18 @@ def test_attempts_are_bounded_and_the_problem_is_shown(make: Make, caplog: pytes
         assert not one.export_one()
     assert len(waits.seconds) == ATTEMPTS_MAX - 1
     assert len(made) == 1  # the same checkpoint each time
-    assert one.state() == witness.WitnessState("there", 0, "out of reach")
     assert one.outcomes() == {made[0].made_us: "out of reach"}
     assert "cannot export the checkpoint to there: out of reach" in caplog.text
     assert max(map(retry_delay_s, range(1, 10_000))) == RETRY_MAX_S
 
 
-def test_a_checkpoint_that_cannot_be_made_is_a_failed_attempt(make: Make) -> None:
+def test_a_checkpoint_that_cannot_be_made_is_a_failed_attempt(caplog: pytest.LogCaptureFixture) -> None:
     def cannot() -> Checkpoint:
         raise RuntimeError("no disk")
 
     one = Witness(cannot, failing(0, []), "there", 3600, wait=Waits(100))
     assert not one.export_one()
-    assert one.state().problem == "RuntimeError: no disk"
+    assert "cannot export the checkpoint to there: RuntimeError: no disk" in caplog.text
 
 
 def test_a_schedule(make: Make) -> None:
@@ -329,7 +327,7 @@ def test_a_schedule(make: Make) -> None:
     one.run()
     assert len(arrived) == len(waits.seconds) == 4
     assert waits.seconds == [55, 55, 55, 55]
-    assert one.state().exported == 4
+    assert one.outcomes() == {each.made_us: "" for each in arrived}
 
 
 def test_a_thread_exports_and_ends(https: Server, authority: Authority, make: Make) -> None:
@@ -340,7 +338,7 @@ def test_a_thread_exports_and_ends(https: Server, authority: Authority, make: Ma
     assert first == second
     one.close()
     one.close()
-    assert one.state().exported == 1
+    assert list(one.outcomes().values()) == [""]
 
 
 def test_closing_ends_a_wait(make: Make) -> None:
