@@ -18,10 +18,10 @@ from fauna.sql.functions.json import from_sql
 from fauna.sql.functions.json_text import dump, escape
 from fauna.sql.functions.json_values import json_key
 from fauna.sql.functions.registry import Aggregate, Arg, ArgInfo, register_aggregate
-from fauna.sql.functions.results import NOT_FIXED, bigint_type, collation_of, fixed, width
+from fauna.sql.functions.results import NOT_FIXED, bigint_type, fixed, width
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sql.runtime.declared import order_key
-from fauna.sqltypes import FLOATS, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, decimal_type, from_wide, to_wide
+from fauna.sqltypes import FLOATS, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType
 
 VARIANCES: Final = {
     **dict.fromkeys(("VAR_POP", "VARIANCE"), (False, False)),
@@ -35,57 +35,6 @@ _DOUBLE_FRACTION_BITS: Final = 1074
 
 GROUP_CONCAT_CHARS: Final = 4_194_304
 _ALL_BITS: Final = (1 << 64) - 1
-
-
-class GroupConcat:
-    """GROUP_CONCAT. The result is cut at group_concat_max_len bytes, with a warning."""
-
-    def __init__(self) -> None:
-        self._values: deque[str | bytes] = deque()
-        self._separator: str | bytes = ","
-        self._size = 0
-        self._warned = False
-
-    def step(self, value: str | bytes | None, separator: str | bytes = ",") -> None:
-        if value is None:
-            return
-        self._separator = separator
-        limit = current().limits.group_concat_max_len
-        if self._size > limit:
-            return
-        if len(value) > limit:
-            value = value[: limit + 1]
-        self._values.append(value)
-        self._size += (len(value) if isinstance(value, bytes) else _utf8_size(value)) + (
-            len(separator) if len(self._values) > 1 else 0
-        )
-        if self._size > limit and not self._warned:
-            self._warned = True
-            report("CUT_VALUE_GROUP_CONCAT", len(self._values), "GROUP_CONCAT()")
-
-    def inverse(self, value: str | bytes | None, _separator: str | bytes = ",") -> None:
-        if value is not None and self._values:
-            gone = self._values.popleft()
-            self._size -= (len(gone) if isinstance(gone, bytes) else _utf8_size(gone)) + len(self._separator)
-
-    def value(self) -> str | bytes | None:
-        if not self._values:
-            return None
-        if any(isinstance(value, bytes) for value in self._values):
-            glue = self._separator if isinstance(self._separator, bytes) else self._separator.encode()
-            joined = glue.join(value if isinstance(value, bytes) else value.encode() for value in self._values)
-            return joined[: current().limits.group_concat_max_len]
-        separator = self._separator if isinstance(self._separator, str) else self._separator.decode("utf-8", "replace")
-        text = separator.join(value for value in self._values if isinstance(value, str))
-        if self._size <= current().limits.group_concat_max_len:
-            return text
-        return text.encode()[: current().limits.group_concat_max_len].decode("utf-8", "ignore")
-
-    final = value
-
-
-def _utf8_size(text: str) -> int:
-    return len(text) if text.isascii() else len(text.encode("utf-8", "surrogatepass"))
 
 
 class BitCounter:
@@ -331,79 +280,6 @@ class JsonObjectAgg(_JsonItems):
     final = value
 
 
-class DecimalSum:
-    """The exact SUM of stored DECIMALs or integers. The result has the wide form of 28 bytes, and is NULL without values."""
-
-    def __init__(self) -> None:
-        self._total = 0
-        self._count = 0
-
-    def step(self, value: int | bytes | None, *_more: int) -> None:
-        if value is not None:
-            self._total += value if isinstance(value, int) else from_wide(value)
-            self._count += 1
-
-    def inverse(self, value: int | bytes | None, *_more: int) -> None:
-        if value is not None:
-            self._total -= value if isinstance(value, int) else from_wide(value)
-            self._count -= 1
-
-    def value(self) -> bytes | None:
-        return to_wide(self._total) if self._count else None
-
-    def final(self) -> bytes | None:
-        return self.value()
-
-
-class DecimalAverage(DecimalSum):
-    """The exact AVG, rounded half away from zero: step(value, extra digits of the result, 1 if it is wide)."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._more, self._wide = 0, 0
-
-    def step(self, value: int | bytes | None, *more: int) -> None:
-        self._more, self._wide = more
-        super().step(value)
-
-    def value(self) -> Any:
-        if not self._count:
-            return None
-        average = divide_rounded(self._total * 10**self._more, self._count)
-        return to_wide(average) if self._wide else average
-
-
-class BigIntSum(DecimalSum):
-    """The sum of BIGINT UNSIGNED values, of which large ones are stored as 8 bytes."""
-
-    def step(self, value: int | bytes | None, *_more: int) -> None:
-        super().step(int.from_bytes(value, "big") if isinstance(value, bytes) else value)
-
-    def inverse(self, value: int | bytes | None, *_more: int) -> None:
-        super().inverse(int.from_bytes(value, "big") if isinstance(value, bytes) else value)
-
-
-class BigIntAverage(DecimalAverage):
-    def step(self, value: int | bytes | None, *more: int) -> None:
-        super().step(int.from_bytes(value, "big") if isinstance(value, bytes) else value, *more)
-
-    def inverse(self, value: int | bytes | None, *_more: int) -> None:
-        super().inverse(int.from_bytes(value, "big") if isinstance(value, bytes) else value)
-
-
-def divide_rounded(number: int, divisor: int) -> int:
-    """Return number / divisor, rounded half away from zero."""
-    quotient, rest = divmod(abs(number), abs(divisor))
-    quotient += rest * 2 >= abs(divisor)
-    return -quotient if (number < 0) != (divisor < 0) else quotient
-
-
-def _group_concat_rule(args: Sequence[ArgInfo]) -> SqlType:
-    collation = collation_of(args[:1])
-    kind = Kind.BLOB if collation == "binary" else Kind.TEXT
-    return SqlType(kind, GROUP_CONCAT_CHARS, collation=collation)
-
-
 def _digits(sql_type: SqlType) -> int:
     """Return decimal digits of a numeric type: an integer's default width counts the sign."""
     if sql_type.kind is Kind.DECIMAL:
@@ -421,19 +297,8 @@ def _variance_rule(args: Sequence[ArgInfo]) -> SqlType:
     return SqlType(Kind.DOUBLE, _digits(sql_type) * 2 + 6, min(sql_type.scale + 4, 30))
 
 
-def _sum_rule(args: Sequence[ArgInfo]) -> SqlType:
-    sql_type = args[0].type
-    return decimal_type(_digits(sql_type) + 22, sql_type.scale, wide=True)
-
-
-def _average_rule(args: Sequence[ArgInfo]) -> SqlType:
-    sql_type = args[0].type
-    return decimal_type(_digits(sql_type) + 4, min(sql_type.scale + 4, 38))
-
-
 _TEXT: Final = fixed(SqlType(Kind.TEXT, GROUP_CONCAT_CHARS))
 _BITS: Final = bigint_type(21, unsigned=True)
-register_aggregate(Aggregate("GROUP_CONCAT", (Arg.STRING, Arg.STRING), _group_concat_rule, GroupConcat))
 register_aggregate(Aggregate("BIT_AND", (Arg.INTEGER,), _BITS, BitAnd))
 register_aggregate(Aggregate("BIT_OR", (Arg.INTEGER,), _BITS, BitOr))
 register_aggregate(Aggregate("BIT_XOR", (Arg.INTEGER,), _BITS, BitXor))
@@ -442,9 +307,5 @@ for _name, _form in VARIANCES.items():
     register_aggregate(Aggregate(f"WINDOW_{_name}", (Arg.REAL,), _variance_rule, partial(WindowVariance, *_form)))
 register_aggregate(Aggregate("JSON_ARRAYAGG", (Arg.ANY,), _TEXT, JsonArrayAgg, pass_types=True))
 register_aggregate(Aggregate("JSON_OBJECTAGG", (Arg.STRING, Arg.ANY), _TEXT, JsonObjectAgg, pass_types=True))
-# For the binder: their arguments are stored values, unconverted.
+# For the binder: its arguments are stored values, unconverted.
 register_aggregate(Aggregate("DECLARED_EXTREME", (Arg.ANY,), lambda args: args[0].type, DeclaredExtreme))
-register_aggregate(Aggregate("DECIMAL_SUM", (Arg.ANY,), _sum_rule, DecimalSum))
-register_aggregate(Aggregate("DECIMAL_AVG", (Arg.ANY, Arg.INTEGER, Arg.INTEGER), _average_rule, DecimalAverage))
-register_aggregate(Aggregate("UBIGINT_SUM", (Arg.ANY,), _sum_rule, BigIntSum))
-register_aggregate(Aggregate("UBIGINT_AVG", (Arg.ANY, Arg.INTEGER, Arg.INTEGER), _average_rule, BigIntAverage))

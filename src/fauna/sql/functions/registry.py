@@ -143,7 +143,6 @@ def register_geometry_function(function: Function, *synonyms: str) -> None:
     register(replace(function, of_shapes=True, cost=8), *synonyms)
 
 
-def register_aggregate(aggregate: Aggregate, *synonyms: str) -> None:
-    for name in (aggregate.name, *synonyms):
-        assert name not in AGGREGATES, name
-        AGGREGATES[name] = aggregate
+def register_aggregate(aggregate: Aggregate) -> None:
+    assert aggregate.name not in AGGREGATES, aggregate.name
+    AGGREGATES[aggregate.name] = aggregate

@@ -220,7 +220,7 @@ class _PacedWindow(_Window):
 
 
 def _window_factory(aggregate: Aggregate, pace: WorkMeter) -> Callable[[], _Window]:
-    keeps = aggregate.pass_types or Arg.STRING in aggregate.args
+    keeps = aggregate.pass_types
     return partial(_PacedWindow, aggregate, pace) if keeps else partial(_Window, aggregate)
 
 
@@ -253,11 +253,6 @@ def _decimal_argument(*values: Any) -> Any:
     return value if value is None else format_scaled(scaled_of(value), scale)
 
 
-def _unsigned_argument(*values: Any) -> Any:
-    """Pass a stored BIGINT UNSIGNED on unchanged, because the function wrappers decode it."""
-    return values[0]
-
-
 _OFFSET: Final[Call] = partial(steady_offset_s, zone_of)
 _LOOKUPS: Final[dict[str, Call]] = dict.fromkeys(("f_convert_tz", "f_unix_timestamp", "f_from_unixtime"), _OFFSET)
 
@@ -277,4 +272,3 @@ def register_all(connection: apsw.Connection) -> None:
     register_scalar(connection, "count_item_", pace.count_item, 3)
     connection.create_scalar_function("with_setting", MethodType(_with_setting, pace), deterministic=True)
     connection.create_scalar_function("d_arg", _decimal_argument, 2, deterministic=True)
-    connection.create_scalar_function("u_arg", _unsigned_argument, 1, deterministic=True)

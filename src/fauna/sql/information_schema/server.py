@@ -7,9 +7,10 @@ from decimal import Decimal
 from typing import Final
 
 from fauna.catalog.charsets import CHARSETS, COLLATIONS, charset_of
+from fauna.parser.keywords import AGGREGATES
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.fulltext.words import STOP_WORDS
-from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS
+from fauna.sql.functions.registry import FUNCTIONS
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.keywords import KEYWORDS
 from fauna.sqltypes import BYTES, CHARS, DEFAULT_COLLATION, Kind, Row, SqlType, Stored
