@@ -124,3 +124,9 @@ def shown(time_us: int) -> str:
         return (_EPOCH + timedelta(microseconds=time_us)).strftime("%Y-%m-%d %H:%M:%S.%f")
     except OverflowError:
         return str(time_us)
+
+
+def parsed_us(text: str) -> int:
+    """Parse an ISO 8601 time, in UTC unless it has an offset, to microseconds since 1970; raise ValueError if it is invalid."""
+    moment = datetime.fromisoformat(text)
+    return (moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH) // timedelta(microseconds=1)

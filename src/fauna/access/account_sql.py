@@ -10,6 +10,7 @@ from fauna.access.blocked_accounts import UNBOUNDED
 from fauna.access.granting import SERVER, Level, held
 from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NO_PASSWORD_MATCHES
 from fauna.access.privileges import GRANT_OPTION, Grants, Privileges, specificity
+from fauna.catalog.literals import quote_name
 from fauna.parser.accounts import LIMITS
 from fauna.parser.privilege_words import DECRYPT, PRIVILEGES
 
@@ -34,13 +35,13 @@ def grants_of(acl: AclSnapshot, name: Name, quick: Quick) -> list[str]:
     for proxied, may_grant in document.proxies.items():
         lines.append(f"GRANT PROXY ON {_to(proxied)} TO {_to(name)}" + (" WITH GRANT OPTION" if may_grant else ""))
     if document.default_role:
-        lines.append(f"SET DEFAULT ROLE {_quoted(document.default_role)} FOR {_to(name)}")
+        lines.append(f"SET DEFAULT ROLE {quote_name(document.default_role)} FOR {_to(name)}")
     return lines
 
 
 def _roles(document: Document, name: Name) -> list[str]:
     granted = document.roles.items()
-    return [f"GRANT {_quoted(each)} TO {_to(name)}" + (" WITH ADMIN OPTION" if admin else "") for each, admin in granted]
+    return [f"GRANT {quote_name(each)} TO {_to(name)}" + (" WITH ADMIN OPTION" if admin else "") for each, admin in granted]
 
 
 def _granted(grants: Grants, name: Name, proof: tuple[str, str] = ("", "")) -> Iterator[str]:
@@ -85,7 +86,7 @@ def _listed(privileges: Privileges, level: Level, columns: Columns) -> list[str]
         if name in privileges:
             parts.append(name)
         if name in columns:
-            parts.append(f"{name} ({', '.join(map(_quoted, columns[name]))})")
+            parts.append(f"{name} ({', '.join(map(quote_name, columns[name]))})")
     return parts
 
 
@@ -93,7 +94,7 @@ def _on(level: Level) -> str:
     if level == SERVER:
         return "*.*"
     kind = f"{level.routine} " if level.routine else ""
-    return f"{kind}{_quoted(level.database)}.{_quoted(level.table) if level.table else '*'}"
+    return f"{kind}{quote_name(level.database)}.{quote_name(level.table) if level.table else '*'}"
 
 
 def create_user(account: StoredAccount, quick: Quick) -> str:
@@ -176,11 +177,7 @@ def _comment(ours: str) -> str:
 def _to(name: Name) -> str:
     if name == Name(PUBLIC):
         return PUBLIC
-    return _quoted(name.user) + (f"@{_quoted(name.host)}" if name.host else "")
-
-
-def _quoted(name: str) -> str:
-    return f"`{name.replace('`', '``')}`"
+    return quote_name(name.user) + (f"@{quote_name(name.host)}" if name.host else "")
 
 
 def _text(value: str) -> str:

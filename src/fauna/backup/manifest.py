@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hmac
 import json
-import os
 from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, fields
 from hashlib import sha256
@@ -16,8 +15,7 @@ from fauna.backup.directory_lock import must_be_local
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import Encryption, Key, Secret, new_key, open_key
 from fauna.clock import shown
-from fauna.directories import open_private, sync_directory
-from fauna.operating_system import sync_file
+from fauna.directories import sync_directory, write_private
 
 FORMAT: Final = 1
 NAME: Final = "manifest.json"
@@ -244,13 +242,7 @@ def write(directory: Path, manifest: Manifest, key: Key | None) -> None:
 def write_sealed(directory: Path, found: dict[str, Any], key: Key | None) -> None:
     """Replace the manifest durably, adding its checksum."""
     found["check"] = _check(found, key).decode()
-    path = directory / NAME
-    temporary = path.with_name(NAME + TEMPORARY)
-    with open_private(temporary) as file:
-        file.write(json.dumps(found, indent=1).encode())
-        file.flush()
-        sync_file(file.fileno())
-    os.replace(temporary, path)
+    write_private(directory / NAME, json.dumps(found, indent=1).encode(), TEMPORARY)
     sync_directory(directory)
 
 

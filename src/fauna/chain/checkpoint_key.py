@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import stat
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -12,9 +13,8 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from fauna.chain.checkpoint import CheckpointError
-from fauna.directories import sync_directory
+from fauna.chain.lines import replace_file
 from fauna.encryption.private_keys import password_of, pem
-from fauna.operating_system import sync_file
 
 KEY_FILE: Final = "checkpoint-key.pem"
 _KEY_MAX: Final = 64 * 1024
@@ -25,7 +25,8 @@ def load_or_make(directory: Path) -> Ed25519PrivateKey:
     path = directory / KEY_FILE
     try:
         if not os.path.lexists(path):
-            _make(path)
+            with suppress(FileExistsError):  # a concurrent caller's key came first and is used
+                replace_file(path, pem(Ed25519PrivateKey.generate(), path), mode=0o600, move=os.link)
         return _load(path)
     except OSError as problem:
         raise CheckpointError(
@@ -76,22 +77,3 @@ def _load(path: Path) -> Ed25519PrivateKey:
             "restore it from a backup, or move it away: a new key is then generated, and you must distribute its public key",
         )
     return key
-
-
-def _make(path: Path) -> None:
-    """Write a new key with mode 0600, and give it its final name only when it is complete and no key exists."""
-    key = pem(Ed25519PrivateKey.generate(), path)
-    temporary = path.with_name(f"{path.name}.{os.urandom(8).hex()}")
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-    try:
-        with os.fdopen(descriptor, "wb") as file:
-            file.write(key)
-            file.flush()
-            sync_file(file.fileno())
-        try:
-            os.link(temporary, path)  # unlike a rename, this fails if a key exists
-        except FileExistsError:
-            return  # a concurrent caller's key came first and is used
-    finally:
-        temporary.unlink(missing_ok=True)
-    sync_directory(path.parent)

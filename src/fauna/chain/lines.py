@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from pathlib import Path
 
 from fauna.directories import sync_directory
 from fauna.operating_system import sync_file
 
 
-def replace_file(path: Path, data: bytes, *, mode: int = 0o644) -> None:
-    """Replace a file's content atomically and durably."""
+def replace_file(path: Path, data: bytes, *, mode: int = 0o644, move: Callable[[Path, Path], None] = os.replace) -> None:
+    """Replace a file's content atomically and durably. With `move=os.link`, an existing file raises FileExistsError instead."""
     temporary = path.with_name(f"{path.name}.{os.urandom(8).hex()}")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, mode)
     try:
@@ -18,10 +19,9 @@ def replace_file(path: Path, data: bytes, *, mode: int = 0o644) -> None:
             file.write(data)
             file.flush()
             sync_file(file.fileno())
-        os.replace(temporary, path)
-    except BaseException:
+        move(temporary, path)
+    finally:
         temporary.unlink(missing_ok=True)
-        raise
     sync_directory(path.parent)
 
 

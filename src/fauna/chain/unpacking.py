@@ -6,6 +6,7 @@ A few bytes can expand to gigabytes, so everything that comes from a file or a c
 from __future__ import annotations
 
 import zlib
+from collections.abc import Callable
 from compression import zstd
 
 from fauna.errors import FaunaError
@@ -26,12 +27,7 @@ class TooLarge(DecompressionError):
 def unpack_zstd(data: bytes, bytes_max: int) -> bytes:
     """Return a Zstandard frame's content; raise TooLarge if it exceeds `bytes_max`."""
     unpacker = zstd.ZstdDecompressor()
-    try:
-        found = unpacker.decompress(data, bytes_max + 1)
-    except zstd.ZstdError as problem:
-        raise DecompressionError(str(problem)) from None
-    if len(found) > bytes_max:
-        raise TooLarge(found)
+    found = _bounded(unpacker.decompress, data, bytes_max)
     if not unpacker.eof:
         raise DecompressionError("the compressed data is truncated")
     return found
@@ -39,10 +35,13 @@ def unpack_zstd(data: bytes, bytes_max: int) -> bytes:
 
 def unpack_zlib(data: bytes, bytes_max: int) -> bytes:
     """Return a zlib stream's content; raise TooLarge if it exceeds `bytes_max`."""
-    unpacker = zlib.decompressobj()
+    return _bounded(zlib.decompressobj().decompress, data, bytes_max)
+
+
+def _bounded(decompress: Callable[[bytes, int], bytes], data: bytes, bytes_max: int) -> bytes:
     try:
-        found = unpacker.decompress(data, bytes_max + 1)
-    except zlib.error as problem:
+        found = decompress(data, bytes_max + 1)
+    except (zlib.error, zstd.ZstdError) as problem:
         raise DecompressionError(str(problem)) from None
     if len(found) > bytes_max:
         raise TooLarge(found)

@@ -12,7 +12,6 @@ import json
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Final
 
@@ -26,7 +25,7 @@ from fauna.changes.later_secrets import with_masks
 from fauna.changes.position import Position
 from fauna.changes.reader import ChangeSource
 from fauna.changes.transaction_events import PendingEvent, by_transaction
-from fauna.clock import shown
+from fauna.clock import parsed_us, shown
 from fauna.shard.reading_blocks import Blocks
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
 from fauna.sql.runtime.row_tables import RowCursor, RowTable
@@ -36,7 +35,6 @@ Masked = Callable[[Table], frozenset[str]]
 """A function that returns the columns to mask for the running statement, given an earlier definition of a table."""
 Row = tuple[Any, ...]
 _LARGEST: Final = (1 << 62) - 1
-_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _EQUAL: Final = apsw.SQLITE_INDEX_CONSTRAINT_EQ
 _OPS: Final = {
     _EQUAL: "=",
@@ -288,7 +286,6 @@ def _narrowed(limits: tuple[int, int], op: str, bound: float) -> tuple[int, int]
 def _time_us(value: Any) -> int | None:
     """Convert a DATETIME(6) to the chain's time. Return None, meaning no bound, for an invalid value."""
     try:
-        since = datetime.fromisoformat(str(value)).replace(tzinfo=UTC) - _EPOCH
+        return parsed_us(str(value))
     except ValueError:
         return None
-    return (since.days * 86_400 + since.seconds) * 1_000_000 + since.microseconds

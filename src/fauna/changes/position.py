@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from typing import Final
 
+from fauna.clock import parsed_us
 from fauna.errors import error
 
 NOW: Final = "now"
@@ -21,7 +21,6 @@ EXPECTED: Final = (
 )
 _POSITION: Final = re.compile(r"(\d{1,18})\.(?:0([1-9]\d{9,16})|(\d{1,18}))", re.ASCII)
 _BLOCK: Final = re.compile(r"(\d{1,9}):(\d{1,18})", re.ASCII)
-_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -62,10 +61,6 @@ def parse(text: str) -> Position | BlockName | None:
 def parse_time(word: str) -> int:
     """Parse an ISO 8601 time, in UTC unless it has an offset. Raise error 1236 for anything else."""
     try:
-        moment = datetime.fromisoformat(word)
+        return max(0, parsed_us(word))
     except ValueError:
         raise error("WRONG_POSITION", word, EXPECTED) from None
-    if moment.tzinfo is None:
-        moment = moment.replace(tzinfo=UTC)
-    since = moment - _EPOCH
-    return max(0, (since.days * 86_400 + since.seconds) * 1_000_000 + since.microseconds)

@@ -6,13 +6,13 @@ import argparse
 import os
 import sys
 from collections.abc import Iterable
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
 
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Secret, secret_of
 from fauna.cli.serve import add_key
+from fauna.clock import parsed_us
 from fauna.errors import StartError
 from fauna.printable import printable
 from fauna.progress import Progress, shown_bytes
@@ -78,11 +78,9 @@ def progress_watcher(progress: Progress) -> Watcher:
 def time_us_of(text: str) -> int:
     """Return the value of --to-time in microseconds since 1970; raise StartError if it is invalid."""
     try:
-        moment = datetime.fromisoformat(text)
-        since = (moment if moment.tzinfo is not None else moment.replace(tzinfo=UTC)) - datetime(1970, 1, 1, tzinfo=UTC)
+        return parsed_us(text)
     except ValueError, OverflowError:
         raise StartError(f"invalid --to-time {text!r}: expected YYYY-MM-DD HH:MM:SS, such as '2026-12-01 09:30:00'") from None
-    return since // timedelta(microseconds=1)
 
 
 def warn(warnings: Iterable[object]) -> None:

@@ -24,12 +24,10 @@ def open_private(path: Path) -> IO[bytes]:
     return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600), "wb")
 
 
-def write_private(path: Path, data: bytes) -> None:
+def write_private(path: Path, data: bytes, temporary_suffix: str = ".new") -> None:
     """Write a file atomically, with mode 0600 from the start. A crash leaves either the old file or the new one."""
-    temporary = path.with_name(path.name + ".new")
-    temporary.unlink(missing_ok=True)
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    with os.fdopen(descriptor, "wb") as file:
+    temporary = path.with_name(path.name + temporary_suffix)
+    with open_private(temporary) as file:
         file.write(data)
         file.flush()
         sync_file(file.fileno())

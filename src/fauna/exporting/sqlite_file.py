@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.catalog.literals import quote_for_any_mode, quote_name
+from fauna.catalog.literals import quote_for_any_mode, quote_name, sqlite_name
 from fauna.exporting.delimited import float_number
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.sqlite_defaults import defaults_of
@@ -62,7 +62,7 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
 def _broken_references(file: Any, table: str) -> list[str]:
     """Report foreign keys that do not hold by SQLite's collations, or whose parent has no unique key."""
     try:
-        orphan = next(file.execute(f"PRAGMA foreign_key_check({_id(table)})"), None)
+        orphan = next(file.execute(f"PRAGMA foreign_key_check({sqlite_name(table)})"), None)
     except apsw.SQLError as problem:
         return [f"{table}: a usable foreign key; SQLite says: {problem}"]
     return [f"{table}: a valid foreign key; by SQLite's rules, some rows have no parent in {orphan[2]}"] if orphan else []
@@ -142,12 +142,8 @@ def _lost_protections(table: str, definition: str) -> list[str]:
     return lost + [f"{table}: its row policies"] * ("ROW LEVEL SECURITY" in mask)
 
 
-def _id(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
-
-
 def _names(names: Iterable[str]) -> str:
-    return ", ".join(map(_id, names))
+    return ", ".join(map(sqlite_name, names))
 
 
 def _write_table(source: Snapshot, file: Any, table: str, taken: set[str], progress: Callable[[str, int], None]) -> list[str]:
@@ -174,12 +170,12 @@ def _write_table(source: Snapshot, file: Any, table: str, taken: set[str], progr
     if "PRIMARY" in keys and not counted:
         parts.append(f"PRIMARY KEY ({_names(keys['PRIMARY'][1])})")
     parts += _foreign_keys(source, table, lost)
-    file.execute(f"CREATE TABLE {_id(table)} ({', '.join(parts)})")
+    file.execute(f"CREATE TABLE {sqlite_name(table)} ({', '.join(parts)})")
     _write_rows(source, file, table, columns, progress)
     for name, (unique, names) in keys.items():
         if name != "PRIMARY":
-            index = _id(_free_name(f"{table}_{name}", taken))
-            file.execute(f"CREATE {'UNIQUE ' if unique else ''}INDEX {index} ON {_id(table)} ({_names(names)})")
+            index = sqlite_name(_free_name(f"{table}_{name}", taken))
+            file.execute(f"CREATE {'UNIQUE ' if unique else ''}INDEX {index} ON {sqlite_name(table)} ({_names(names)})")
     following = source.strings(f"SELECT auto_increment FROM information_schema.tables WHERE {_of(table)}")
     if counted and following and following[0].isdigit():
         file.execute("DELETE FROM sqlite_sequence WHERE name = ?", (table,))
@@ -231,9 +227,9 @@ def _column_definitions(
     found = []
     required = source.strings(f"SELECT column_name FROM information_schema.columns WHERE {_of(table)} AND is_nullable = 'NO'")
     for column in columns:
-        text = f"{_id(column.name)} {'TEXT' if column.name in long else _declared(column)}"
+        text = f"{sqlite_name(column.name)} {'TEXT' if column.name in long else _declared(column)}"
         if column.name in counted:
-            found.append(f"{_id(column.name)} INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL")
+            found.append(f"{sqlite_name(column.name)} INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL")
             continue
         if column.name in required:
             text += " NOT NULL"
@@ -295,7 +291,7 @@ def _foreign_keys(source: Snapshot, table: str, lost: list[str]) -> list[str]:
         else:
             lost.append(f"{table}.{row[1]}: its foreign key to {row[6]}.{row[2]}, which is in another database")
     return [
-        f"FOREIGN KEY ({_names(str(row[1]) for row in rows)}) REFERENCES {_id(str(rows[0][2]))} "
+        f"FOREIGN KEY ({_names(str(row[1]) for row in rows)}) REFERENCES {sqlite_name(str(rows[0][2]))} "
         f"({_names(str(row[3]) for row in rows)}) ON UPDATE {rows[0][4]} ON DELETE {rows[0][5]}"
         for rows in keys.values()
     ]
@@ -312,7 +308,7 @@ def _write_rows(source: Snapshot, file: Any, table: str, columns: Sequence[Colum
                     _real(columns[place], value) if place in floats and value is not None else value
                     for place, value in enumerate(row)
                 )
-            file.execute(f"INSERT INTO {_id(table)} VALUES ({marks})", row)
+            file.execute(f"INSERT INTO {sqlite_name(table)} VALUES ({marks})", row)
             if not count % 10_000:
                 progress(table, count)
     progress(table, count)
@@ -334,9 +330,9 @@ def _takes(file: Any, name: str, sql: str) -> bool:
     except apsw.Error:
         return False
     try:
-        file.execute(f"SELECT * FROM {_id(name)} LIMIT 0")
+        file.execute(f"SELECT * FROM {sqlite_name(name)} LIMIT 0")
     except apsw.Error:
-        file.execute(f"DROP VIEW {_id(name)}")
+        file.execute(f"DROP VIEW {sqlite_name(name)}")
         return False
     return True
 

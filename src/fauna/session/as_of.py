@@ -6,11 +6,11 @@ import datetime
 import re
 from typing import Any, Final
 
+from fauna.clock import parsed_us
 from fauna.errors import error
 from fauna.sql.convert.timestamp import TIMESTAMP_MAX, is_zero, timestamp_from_utc, timestamp_to_utc
 from fauna.sql.functions.temporal_parse import datetime_fields, month_days
 
-_EPOCH: Final = datetime.datetime(1970, 1, 1)
 _LATEST: Final = 1 << 62  # for times beyond the TIMESTAMP range
 _WITH_ZONE: Final = re.compile(r"(.*:[\d.]+) ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?)", re.ASCII | re.IGNORECASE)
 _TEXT_MAX: Final = 255
@@ -39,8 +39,7 @@ def microseconds(text: str, zone: str) -> int:
     utc = timestamp_to_utc(text, zone)
     if utc is None or is_zero(utc):
         return 0 if text < TIMESTAMP_MAX else _LATEST
-    passed = datetime.datetime.fromisoformat(utc) - _EPOCH
-    return (passed.days * 86400 + passed.seconds) * 1_000_000 + passed.microseconds
+    return parsed_us(utc)
 
 
 def as_of_value(name: str, value: Any, zone: str) -> str:

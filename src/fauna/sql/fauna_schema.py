@@ -16,12 +16,12 @@ The following tables stream their rows from the chains (see `fauna.changes.chain
 
 from __future__ import annotations
 
-import datetime
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.slot_map import SlotMap
+from fauna.clock import shown
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, DEFAULT_COLLATION, Kind, ResultColumn, Row, SqlType, datetime_type, varchar
 
 if TYPE_CHECKING:
@@ -178,9 +178,8 @@ def shards(slots: SlotMap, facts: Callable[[int], ShardFacts]) -> Iterable[Row]:
 def checkpoints(kept: Sequence[Checkpoint], outcomes: Mapping[int, str]) -> Iterable[Row]:
     """Return the rows of `checkpoints`.  `outcomes` maps a checkpoint's time to its export error, or ""."""
     for each in kept:
-        moment = datetime.datetime(1970, 1, 1) + datetime.timedelta(microseconds=each.made_us)
         problem = outcomes.get(each.made_us)
         yield (
-            f"{moment:%Y-%m-%d %H:%M:%S.%f}", len(each.shards), sum([head.height for head in each.shards]), each.key_id,
+            shown(each.made_us), len(each.shards), sum([head.height for head in each.shards]), each.key_id,
             None if problem is None else int(not problem), problem or None, each.to_text(),
         )  # fmt: skip

@@ -14,7 +14,7 @@ from typing import Any, Final, Literal
 
 import apsw
 
-from fauna.catalog.literals import NAME_MAX
+from fauna.catalog.literals import NAME_MAX, sqlite_name
 from fauna.importing.files import dates, layout
 from fauna.importing.files.inference import SECOND_DIGITS
 from fauna.importing.sqlite.types import SCALES, ColumnStatistics, is_temporal
@@ -41,14 +41,10 @@ class Index:
     descending: frozenset[str] = frozenset()
 
 
-def quoted(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
-
-
 def stored_value(literal: str, declared: str) -> Any:
     """Return the value that a column of the declared type stores for a literal."""
     with closing(apsw.Connection(":memory:")) as scratch:
-        scratch.execute(f"CREATE TABLE t (c {declared and quoted(declared)}); INSERT INTO t VALUES ({literal})")
+        scratch.execute(f"CREATE TABLE t (c {declared and sqlite_name(declared)}); INSERT INTO t VALUES ({literal})")
         return next(scratch.execute("SELECT c FROM t"))[0]
 
 
@@ -111,8 +107,8 @@ class SqliteFile:
         This happens in a temporary copy of the file, where SQLite also rewrites the keys, checks and views that use them."""
         changes, notes = [], []
         for table in tables:
-            for old, new in _new_names([row[1] for row in self.run(f"PRAGMA table_xinfo({quoted(table)})")]):
-                changes.append(f"ALTER TABLE {quoted(table)} RENAME COLUMN {quoted(old)} TO {quoted(new)}")
+            for old, new in _new_names([row[1] for row in self.run(f"PRAGMA table_xinfo({sqlite_name(table)})")]):
+                changes.append(f"ALTER TABLE {sqlite_name(table)} RENAME COLUMN {sqlite_name(old)} TO {sqlite_name(new)}")
                 rule = f"be unique, have 1 to {NAME_MAX} characters and not end with a space"
                 notes.append(f"{table}: the column {old!r} is renamed to {new}, because a name must {rule}")
         if changes:
@@ -127,7 +123,7 @@ class SqliteFile:
         return list(self._connection.execute(sql, values))
 
     def rows(self, table: str, columns: Sequence[str]) -> Iterator[tuple[Any, ...]]:
-        return iter(self._connection.execute(f"SELECT {', '.join(map(quoted, columns))} FROM {quoted(table)}"))
+        return iter(self._connection.execute(f"SELECT {', '.join(map(sqlite_name, columns))} FROM {sqlite_name(table)}"))
 
     def read_bounded(self, sql: str, consume: Callable[[Iterator[tuple[Any, ...]]], None], steps: int) -> str:
         """Pass a query's rows to `consume`, within so many steps of SQLite's; return why that failed, or ""."""
@@ -160,8 +156,8 @@ class SqliteFile:
 
     def indexes(self, table: str) -> list[Index]:
         found = []
-        for _, name, unique, origin, partial in self.run(f"PRAGMA index_list({quoted(table)})"):
-            parts = [row for row in self.run(f"PRAGMA index_xinfo({quoted(name)})") if row[5]]
+        for _, name, unique, origin, partial in self.run(f"PRAGMA index_list({sqlite_name(table)})"):
+            parts = [row for row in self.run(f"PRAGMA index_xinfo({sqlite_name(name)})") if row[5]]
             columns, collations = tuple(row[2] for row in parts), tuple(str(row[4]).upper() for row in parts)
             descending = frozenset(row[2] for row in parts if row[3])
             found.append(Index(name, bool(unique), origin == "pk", bool(partial), columns, collations, descending))
@@ -169,19 +165,21 @@ class SqliteFile:
 
     def collides(self, table: str, columns: Sequence[str], changed: set[str], how: Literal["folded", "temporal"]) -> bool:
         """Check whether two rows are equal in `columns` once the `changed` ones ignore case, or are read as dates and times."""
-        groups = ", ".join(f"fauna_{how}({quoted(name)})" if name in changed else quoted(name) for name in columns)
-        present = " AND ".join(f"{quoted(name)} IS NOT NULL" for name in columns)
-        return bool(self.run(f"SELECT 1 FROM {quoted(table)} WHERE {present} GROUP BY {groups} HAVING COUNT(*) > 1 LIMIT 1"))
+        groups = ", ".join(f"fauna_{how}({sqlite_name(name)})" if name in changed else sqlite_name(name) for name in columns)
+        present = " AND ".join(f"{sqlite_name(name)} IS NOT NULL" for name in columns)
+        return bool(self.run(f"SELECT 1 FROM {sqlite_name(table)} WHERE {present} GROUP BY {groups} HAVING COUNT(*) > 1 LIMIT 1"))
 
     def has_orphans(self, table: str, columns: Sequence[str], parent: str, targets: Sequence[str]) -> bool:
-        present = " AND ".join(f"c.{quoted(name)} IS NOT NULL" for name in columns)
-        equal = " AND ".join(f"p.{quoted(target)} = c.{quoted(name)}" for name, target in zip(columns, targets, strict=True))
-        missing = f"NOT EXISTS (SELECT 1 FROM {quoted(parent)} AS p WHERE {equal})"
-        return bool(self.run(f"SELECT 1 FROM {quoted(table)} AS c WHERE {present} AND {missing} LIMIT 1"))
+        present = " AND ".join(f"c.{sqlite_name(name)} IS NOT NULL" for name in columns)
+        equal = " AND ".join(
+            f"p.{sqlite_name(target)} = c.{sqlite_name(name)}" for name, target in zip(columns, targets, strict=True)
+        )
+        missing = f"NOT EXISTS (SELECT 1 FROM {sqlite_name(parent)} AS p WHERE {equal})"
+        return bool(self.run(f"SELECT 1 FROM {sqlite_name(table)} AS c WHERE {present} AND {missing} LIMIT 1"))
 
     def facts(self, table: str, column: str, declared: str) -> ColumnStatistics:
         """Collect a column's statistics in one pass; a column of dates or times takes a second one."""
-        name = quoted(column)
+        name = sqlite_name(column)
         number, real, text = f"typeof({name}) IN ('integer', 'real')", f"typeof({name}) = 'real'", f"typeof({name}) = 'text'"
         classes = ", ".join(f"TOTAL(typeof({name}) = '{kind}')" for kind in ("integer", "real", "text", "blob", "null"))
         scales = ", ".join(f"TOTAL({real} AND ROUND({name}, {scale}) <> {name})" for scale in SCALES)
@@ -189,7 +187,8 @@ class SqliteFile:
         found = self.run(
             f"SELECT {classes}, MIN({name}) FILTER (WHERE {number}), MAX({name}) FILTER (WHERE {number}), MAX({length}), "
             f"TOTAL({text} AND {name} COLLATE BINARY <> RTRIM({name})), "
-            f"TOTAL(typeof({name}) = 'integer' AND {name} NOT BETWEEN -{1 << 53} AND {1 << 53}), {scales} FROM {quoted(table)}"
+            f"TOTAL(typeof({name}) = 'integer' AND {name} NOT BETWEEN -{1 << 53} AND {1 << 53}), {scales} "
+            f"FROM {sqlite_name(table)}"
         )[0]
         integers, reals, texts, blobs, nulls = (int(count) for count in found[:5])
         bounds = [value if value is not None and math.isfinite(value) else 0 for value in found[5:7]]

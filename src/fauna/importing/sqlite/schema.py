@@ -8,13 +8,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from fauna.catalog.literals import NAME_MAX, quote_name, quote_plain
+from fauna.catalog.literals import NAME_MAX, quote_name, quote_plain, sqlite_name
 from fauna.importing.definitions import make
 from fauna.importing.files import keys
 from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
 from fauna.importing.sqlite import expressions
-from fauna.importing.sqlite.reader import Index, SqliteFile, quoted, stored_value
+from fauna.importing.sqlite.reader import Index, SqliteFile, stored_value
 from fauna.importing.sqlite.types import ColumnStatistics, is_narrower, keeps_value, type_note, type_of
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
@@ -123,9 +123,9 @@ class Schema:
     def _read(self, name: str) -> Table:
         file, indexes = self._file, self._file.indexes(name)
         in_keys = {column.lower() for index in indexes for column in index.columns if column}
-        in_keys |= {row[3].lower() for row in file.run(f"PRAGMA foreign_key_list({quoted(name)})")}
+        in_keys |= {row[3].lower() for row in file.run(f"PRAGMA foreign_key_list({sqlite_name(name)})")}
         columns = []
-        for place, column, declared, required, default, key_place, hidden in file.run(f"PRAGMA table_xinfo({quoted(name)})"):
+        for place, column, declared, required, default, key_place, hidden in file.run(f"PRAGMA table_xinfo({sqlite_name(name)})"):
             facts = file.facts(name, column, declared)
             if default and default.endswith((" '", ' "')):
                 facts = replace(facts, padded=True)
@@ -283,9 +283,9 @@ class Schema:
 
     def _compute(self, table: Table, column: Column, expression: str) -> str:
         """Compare the expression with the stored values and attach it; return why it is left out, or ""."""
-        name = quoted(column.name)
+        name = sqlite_name(column.name)
         same = f"HEX({name}) <=> HEX({expression})" if column.is_text else f"{name} <=> {expression}"
-        query = f"SELECT COUNT(*) FROM {quoted(table.name)} WHERE NOT ({same})"
+        query = f"SELECT COUNT(*) FROM {sqlite_name(table.name)} WHERE NOT ({same})"
         with _dialect(self._link):
             try:
                 differing = int(value_of(self._link, expressions.respelled(query)) or 0)
@@ -295,7 +295,7 @@ class Schema:
             return f"{differing:,} of its values would differ"
         check = f" CHECK ({name} IS NOT NULL)" if column.required else ""  # MariaDB has no NOT NULL here
         change = f"MODIFY {_name_and_type(column)} AS {expression} STORED{check}"
-        why = run_in_dialect(self._link, f"ALTER TABLE {quoted(table.name)} {change}")
+        why = run_in_dialect(self._link, f"ALTER TABLE {sqlite_name(table.name)} {change}")
         if differing and not why:
             effect = f"the last digits of {differing:,} of its values differ from SQLite's"
             self._report.notes.append(f"{table.name}.{column.name}: it is computed with decimal arithmetic here, so {effect}")
@@ -343,7 +343,7 @@ class Schema:
 
     def add_foreign_keys(self, table: Table, tables: list[Table]) -> None:
         by_number: dict[int, list[tuple[Any, ...]]] = {}
-        for row in self._file.run(f"PRAGMA foreign_key_list({quoted(table.name)})"):
+        for row in self._file.run(f"PRAGMA foreign_key_list({sqlite_name(table.name)})"):
             by_number.setdefault(row[0], []).append(row)
         if by_number and re.search(r"(?i)\bINITIALLY\s+DEFERRED\b", self._file.definition(table.name)):
             self._report.left_out.append(f"{table.name}: INITIALLY DEFERRED; its foreign keys are checked for each row at once")

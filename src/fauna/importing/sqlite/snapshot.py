@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.literals import quote_name, quote_plain, sqlite_name
 from fauna.importing.definitions import DUPLICATE_ENTRY
 from fauna.importing.empty_database import Databases
 from fauna.importing.files import dates, numbers
@@ -19,7 +19,7 @@ from fauna.importing.literals import changed_time, family
 from fauna.importing.report import Report, Table
 from fauna.importing.sqlite import expressions, views
 from fauna.importing.sqlite import schema as sqlite_schema
-from fauna.importing.sqlite.reader import SqliteFile, quoted
+from fauna.importing.sqlite.reader import SqliteFile
 from fauna.importing.sqlite.schema import Column, Schema, run_in_dialect
 from fauna.importing.target import RefusedRow, Row, insert, orphan_notes, set_modes
 from fauna.link.exceptions import InterfaceError
@@ -110,7 +110,7 @@ def _negative_zeros(file: SqliteFile, table: sqlite_schema.Table) -> Iterator[st
 def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, str], report: Report) -> None:
     definition = file.definition(table)
     for condition in expressions.checks(definition):
-        problem = run_in_dialect(link, f"ALTER TABLE {quoted(table)} ADD CHECK {condition}")
+        problem = run_in_dialect(link, f"ALTER TABLE {sqlite_name(table)} ADD CHECK {condition}")
         if problem:
             report.left_out.append(f"{table}: CHECK {condition[:60]}: {problem}")
         elif different := expressions.check_differences(condition, families, definition):

@@ -9,14 +9,14 @@ from decimal import Decimal
 from functools import partial
 from typing import Any, Final
 
-from fauna.catalog.literals import quote_name
+from fauna.catalog.literals import quote_name, sqlite_name
 from fauna.importing.definitions import run_in_dependency_order
 from fauna.importing.files import dates
 from fauna.importing.literals import family
 from fauna.importing.report import Report
 from fauna.importing.server.checksums import row_hash
 from fauna.importing.sqlite import expressions
-from fauna.importing.sqlite.reader import SqliteFile, quoted
+from fauna.importing.sqlite.reader import SqliteFile
 from fauna.importing.sqlite.schema import run_in_dialect
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
@@ -82,7 +82,7 @@ def _difference(link: Link, file: SqliteFile, name: str, sql: str) -> str:
     )  # fmt: skip
     kinds = ["double" if str(row[0]) in ("double", "float") else family(str(row[0])) for row in columns.rows]
     source = _Checksums(kinds)
-    if why := file.read_bounded(f"SELECT * FROM {quoted(name)} LIMIT {ROWS_MAX + 1}", source.add, _STEPS_MAX):
+    if why := file.read_bounded(f"SELECT * FROM {sqlite_name(name)} LIMIT {ROWS_MAX + 1}", source.add, _STEPS_MAX):
         raise _NotComparable(why)
     if source.rows > ROWS_MAX:
         raise _NotComparable(f"the view has more than {ROWS_MAX:,} rows")

@@ -17,8 +17,18 @@ from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.numeric import Random
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, register
-from fauna.sql.functions.results import BLOB_WIDTH, bytes_of, bytes_per_char, constant_int, fixed, string_type, text_of, width
-from fauna.sqltypes import STRINGS, Kind, SqlType
+from fauna.sql.functions.results import (
+    BLOB_WIDTH,
+    bytes_of,
+    bytes_per_char,
+    constant_int,
+    fixed,
+    octets,
+    string_type,
+    text_of,
+    width,
+)
+from fauna.sqltypes import Kind, SqlType
 
 _B: Final = (Arg.BYTES,)
 _SHA2: Final = {0: hashlib.sha256, 224: hashlib.sha224, 256: hashlib.sha256, 384: hashlib.sha384, 512: hashlib.sha512}
@@ -26,10 +36,6 @@ _UINT32: Final = 0xFFFF_FFFF
 _CASTAGNOLI: Final = 0x82F63B78  # the polynomial of CRC-32C, reflected
 RANDOM_BYTES_MAX: Final = 1024
 UNCOMPRESSED_MASK: Final = 0x3FFF_FFFF
-
-
-def _octets(info: ArgInfo) -> int:
-    return width(info.type) * (bytes_per_char(info.type.collation) if info.type.kind in STRINGS else 1)
 
 
 def _sha2(data: bytes | None, bits: int | None) -> str | None:
@@ -160,9 +166,9 @@ def _aes_decrypt(data: bytes, key: bytes, *rest: bytes | str) -> bytes | None:
 
 _MODE: Final = ("block_encryption_mode",)
 register(
-    Function("AES_ENCRYPT", _B, 2, 3, lambda a: string_type(_octets(a[0]) // 16 * 16 + 16, "binary"), _aes_encrypt, session=_MODE)
+    Function("AES_ENCRYPT", _B, 2, 3, lambda a: string_type(octets(a[0]) // 16 * 16 + 16, "binary"), _aes_encrypt, session=_MODE)
 )
-register(Function("AES_DECRYPT", _B, 2, 3, lambda a: string_type(_octets(a[0]), "binary"), _aes_decrypt, session=_MODE))
+register(Function("AES_DECRYPT", _B, 2, 3, lambda a: string_type(octets(a[0]), "binary"), _aes_decrypt, session=_MODE))
 
 
 def _random_bytes(count: int) -> bytes | None:
@@ -246,7 +252,7 @@ def _uncompressed_length(data: bytes) -> int | None:
     return int.from_bytes(data[:4], "little") & UNCOMPRESSED_MASK
 
 
-register(Function("COMPRESS", _B, 1, 1, lambda a: string_type(_octets(a[0]) * 120 // 100 + 12, "binary"), _compress))
+register(Function("COMPRESS", _B, 1, 1, lambda a: string_type(octets(a[0]) * 120 // 100 + 12, "binary"), _compress))
 register(Function("UNCOMPRESS", _B, 1, 1, bytes_of(BLOB_WIDTH), _uncompress))
 register(Function("UNCOMPRESSED_LENGTH", _B, 1, 1, fixed(SqlType(Kind.INT, 10)), _uncompressed_length))
 

@@ -13,9 +13,9 @@ from fauna.catalog.values import format_double, format_time
 from fauna.errors import error
 from fauna.ir.operations import CallbackFunction, Native, Operation
 from fauna.plan.context import current
-from fauna.sql.convert.modes import report
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import double_rule, fixed, int_type, text_of
+from fauna.sql.runtime.arithmetic import division_by_zero
 from fauna.sqltypes import Kind, SqlType
 
 _R: Final = (Arg.REAL,)
@@ -53,16 +53,11 @@ def _logarithm(compute: Callable[[float], float]) -> Callable[[float], float | N
 
     def call(x: float) -> float | None:
         if x <= 0.0:
-            _warn_division_by_zero()
+            division_by_zero()
             return None
         return compute(x)
 
     return call
-
-
-def _warn_division_by_zero() -> None:
-    if current().division_by_zero:
-        report("DIVISION_BY_ZERO")
 
 
 def _log(x: float, *rest: float) -> float | None:
@@ -70,7 +65,7 @@ def _log(x: float, *rest: float) -> float | None:
         return _logarithm(math.log)(x)
     base, value = x, rest[0]
     if base <= 0.0 or value <= 0.0 or base == 1.0:
-        _warn_division_by_zero()
+        division_by_zero()
         return None
     return math.log(value) / math.log(base)
 

@@ -228,3 +228,7 @@ def type_letter(sql_type: SqlType, made_by: str = "", *, boolean: bool | None = 
         Kind.TIMESTAMP: "T",
         Kind.TIME: "t",
     }[kind]
+
+
+def octets(info: ArgInfo) -> int:
+    return width(info.type) * (bytes_per_char(info.type.collation) if info.type.kind in STRINGS else 1)

@@ -34,6 +34,7 @@ from fauna.sql.functions.results import (
     collation_of,
     constant_int,
     int_type,
+    octets,
     same_width,
     string_type,
     sum_of_widths,
@@ -104,13 +105,9 @@ def _unhex(text: Text) -> bytes | None:
         return None
 
 
-def _octets(info: ArgInfo) -> int:
-    return width(info.type) * (bytes_per_char(info.type.collation) if info.type.kind in STRINGS else 1)
-
-
 def _hex_rule(args: Sequence[ArgInfo]) -> SqlType:
     if args[0].type.kind in STRINGS or args[0].type.kind in TEMPORAL:
-        return string_type(_octets(args[0]) * 2)
+        return string_type(octets(args[0]) * 2)
     return string_type(40 if args[0].type.is_big_unsigned else 16)
 
 
@@ -148,7 +145,7 @@ register(
 register(Function("ASCII", _S, 1, 1, int_type(3), _ascii, nullable=False, bytes_too=True, own_bytes=True))
 register(Function("ORD", _S, 1, 1, int_type(7), _ord, nullable=False, bytes_too=True))
 register(Function("HEX", (Arg.ANY,), 1, 1, _hex_rule, _hex, pass_types=True, own_bytes=True))
-register(Function("UNHEX", _S, 1, 1, lambda args: string_type((1 + _octets(args[0])) // 2, "binary"), _unhex, bytes_too=True))
+register(Function("UNHEX", _S, 1, 1, lambda args: string_type((1 + octets(args[0])) // 2, "binary"), _unhex, bytes_too=True))
 
 
 def keyword_of(info: ArgInfo) -> str | None:
@@ -714,7 +711,7 @@ def _base64_size(size: int) -> int:
 
 
 def _to_base64_rule(args: Sequence[ArgInfo]) -> SqlType:
-    return string_type(_base64_size(_octets(args[0])))
+    return string_type(_base64_size(octets(args[0])))
 
 
 def _format(value: Any, digits: int | None, *rest: Any) -> str | None:
@@ -756,7 +753,7 @@ def _format_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 register(Function("TO_BASE64", _S, 1, 1, _to_base64_rule, _to_base64, bytes_too=True, own_bytes=True))
 register(
-    Function("FROM_BASE64", _S, 1, 1, lambda args: string_type(_octets(args[0]) * 3 // 4, "binary"), _from_base64, bytes_too=True)
+    Function("FROM_BASE64", _S, 1, 1, lambda args: string_type(octets(args[0]) * 3 // 4, "binary"), _from_base64, bytes_too=True)
 )
 register(Function("FORMAT", (Arg.ANY, Arg.INTEGER, Arg.STRING), 2, 3, _format_rule, _format, null_aware=True, pass_types=True))
 

@@ -17,7 +17,7 @@ from fauna.bounded_cache import BoundedCache
 from fauna.catalog import foreign_keys
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
-from fauna.catalog.literals import constant_text, definer_clause, quote_name, quote_text
+from fauna.catalog.literals import constant_text, definer_clause, quote_name, quote_text, sqlite_name
 from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Catalog, Column, Database, Index, IndexPart, Sequence, Table, View
 from fauna.catalog.values import column_type_text
@@ -203,10 +203,6 @@ def show_create_view(view: View, catalog: Catalog, database: str | None) -> str:
     return text + (f" WITH {view.check_option} CHECK OPTION" if view.check_option else "")
 
 
-def ansi_quoted(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
-
-
 def requoted(text: str, *, ansi: bool, always: bool = True) -> str:
     """Rewrite the quoted names of a SHOW CREATE: in double quotes if `ansi`, and only where needed unless `always`."""
 
@@ -214,7 +210,7 @@ def requoted(text: str, *, ansi: bool, always: bool = True) -> str:
         name = found[1]
         if name is not None and not always and _BARE.fullmatch(name) and name.upper() not in RESERVED:
             return name
-        return ansi_quoted(name.replace("``", "`")) if name is not None and ansi else found[0]
+        return sqlite_name(name.replace("``", "`")) if name is not None and ansi else found[0]
 
     return text if always and not ansi else _QUOTED.sub(rewritten, text)
 

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
-from fauna.catalog.literals import definer_clause, quote_name, quote_text
+from fauna.catalog.literals import definer_clause, quote_name, quote_text, sqlite_name
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.catalog.values import type_text
 from fauna.sql.routines.stored import is_aggregate
-from fauna.sql.show.create import ansi_quoted
 from fauna.sqltypes import CHARS
 
 
 def show_create_routine(procedure: Procedure, name: str) -> str:
     """Return SHOW CREATE for a routine.  As in MariaDB, it shows `name` as the statement spells it."""
     user, _, host = procedure.definer.partition("@")
-    quote = ansi_quoted if "ANSI_QUOTES" in procedure.sql_mode.split(",") else quote_name
+    quote = sqlite_name if "ANSI_QUOTES" in procedure.sql_mode.split(",") else quote_name
     returns = f" RETURNS {returns_text(procedure.returns)}" if procedure.returns is not None else ""
     parameters = parameters_text(procedure)
     kind = "AGGREGATE FUNCTION" if is_aggregate(procedure) else procedure.kind
