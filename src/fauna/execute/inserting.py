@@ -577,8 +577,8 @@ class Inserter:
     def _conflicts(self, replacement: Replacement, row: Sequence[Stored]) -> Iterator[tuple[int, Stored]]:
         """Lock the rows that share a unique key with the new one, key by key, and yield their shards and rowids."""
         run, place, named = self.run, self.plan.place, self._named(row)
-        for names, find in replacement.finds:
-            key = [named[name] for name in names]
+        for lookup in replacement.finds:
+            key, find = [named[name] for name in lookup.columns], lookup.sql
             match = MatchCheck(find, key, self.plan.table.physical)
             for shard in _FIRST if place is None or place.everywhere else range(run.shards):
                 for found in list(run.transaction.writer(shard).lock_query(find, key, (), match=match, inline=False)):
@@ -710,11 +710,11 @@ class Inserter:
         assert self.plan.upsert is not None
         keys = list(enumerate(self.plan.upsert.finds))
         if self.run.locking_duplicates is not None and self.numbering.generated:  # a search for a new id locks the table's end
-            keys.sort(key=lambda key: self.names[self.plan.auto] in key[1][0])
-        for place, (names, find) in keys:
-            values = [given.get(name) for name in names]
+            keys.sort(key=lambda key: self.names[self.plan.auto] in key[1].columns)
+        for place, lookup in keys:
+            values = [given.get(name) for name in lookup.columns]
             if None not in values:
-                yield place, MatchCheck(find, values, self.plan.table.physical)
+                yield place, MatchCheck(lookup.sql, values, self.plan.table.physical)
 
     def _claim_updated(self, upsert: Upsert, shard: int, rowid: Stored) -> None:
         """Check that the keys changed by ON DUPLICATE KEY UPDATE are free on the other shards."""
@@ -741,7 +741,7 @@ def _replace_on(writer: Statements, replacement: Replacement, values: Sequence[S
     if not replacement.identical:
         return replaced(writer.write(replacement.delete, values, inline=inline))
     same = list(writer.query(replacement.identical, values, (), inline=False))
-    key = values[: len(set(replacement.finds[0][0]))]
+    key = values[: len(set(replacement.finds[0].columns))]
     return replaced(Written(writer.write(replacement.delete, key).changes, 0, same)) if same else 0
 
 

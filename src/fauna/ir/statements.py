@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fauna.catalog.schema import Column, Table
+from fauna.catalog.schema import Column
 from fauna.ir.expressions import BoundQuery, ParamSource, TableSource, Typed
 from fauna.ir.row_statements import Insert
 
@@ -37,7 +37,7 @@ class Matching:
 class Named:
     """A test of whether a rowid exists."""
 
-    table: Table
+    source: TableSource
     rowid: ParamSource
 
 

@@ -13,6 +13,7 @@ With several shards, `steps` chooses which of them each run uses.
 
 Invariants
   - A plan holds no argument values and no times; parameters are described by `ParamSource`s and computed for each run.
+  - Each statement has searches that cover all rows that it reads (`searches`, `table_references`, `key_lookups`).
   - A plan declares the rows that it reads, as rowid ranges where the statement fixes them: possibly too many, never too few.
     Conflict detection relies on this.
 """

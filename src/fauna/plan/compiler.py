@@ -8,7 +8,10 @@ from fauna.ir.dialect import Dialect
 from fauna.ir.expressions import BoundSelect
 from fauna.ir.statements import Statement
 from fauna.plan.fixed_columns import fixed_columns
+from fauna.plan.key_lookups import KeyStatement, lookup_searches
 from fauna.plan.parameters import Grouping, ShardStatement, parameters
+from fauna.plan.searches import LazySearches
+from fauna.shard.searches import Search
 
 
 class Compiler:
@@ -21,11 +24,19 @@ class Compiler:
 
     def statement(self, statement: Statement) -> ShardStatement:
         """Compile a reusable statement whose parameters come from each run's arguments."""
-        text, sources = self._dialect.statement(statement)
+        dialect = self._dialect
+        emitted = dialect.statement(statement)
+        text, sources, _, tables, is_pure, calls, reads_past = emitted
         grouping = None
         if isinstance(statement, BoundSelect) and (statement.aggregate or statement.group_by):
             grouping = Grouping(statement, tuple(sources))
-        return ShardStatement(text, parameters(sources), grouping, fixed_columns(self._dialect, statement, sources))
+        searches = LazySearches(dialect, statement, emitted) if emitted.references else tuple
+        fixed = fixed_columns(dialect, statement, sources)
+        return ShardStatement(text, parameters(sources), grouping, tables, searches, is_pure, calls, reads_past, fixed)
+
+    def lookup_searches(self, statement: KeyStatement) -> tuple[Search, ...]:
+        """Return a search for each key that a row statement looks up.  `places` refer to the statement's parameters."""
+        return lookup_searches(self._dialect, statement)
 
     def recording(self) -> RecordingCompiler:
         return RecordingCompiler(self._dialect)

@@ -34,7 +34,7 @@ def fixed_columns(dialect: Dialect, statement: Statement, sources: Sequence[Para
         rowid = table.rowid_column
         if is_parameter and column.column is rowid:  # the statement's read set names that row
             continue
-        sql, own = ("", [value]) if is_parameter else dialect.statement(Computed(value))
+        sql, own = ("", [value]) if is_parameter else dialect.statement(Computed(value))[:2]
         if all(each in sources for each in own):
             places = tuple([sources.index(each) for each in own])
             fixed = found.setdefault(column.source, FixedColumns(table.physical, {}, {}, rowid.physical if rowid else ""))

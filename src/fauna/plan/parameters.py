@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
@@ -13,6 +13,7 @@ import apsw
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import DIRECT_MAX, BoundSelect, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
 from fauna.plan.context import current
+from fauna.shard.searches import Search
 from fauna.shard.shard import FixedColumns
 from fauna.sqltypes import Stored
 
@@ -170,11 +171,23 @@ class Grouping:
 
 @dataclass(frozen=True, slots=True)
 class ShardStatement:
-    """A SQLite statement with its parameters."""
+    """A SQLite statement with its parameters.
+
+    tables      the physical tables whose present rows it reads or writes
+    searches    returns what it reads of them, for the parameters that `params.build` returns.  An upsert's target has none
+    is_pure     running it has no effect, apart from warnings and the rows that it writes
+    calls       it calls stored functions, which may use any table
+    reads_past  it reads row versions
+    """
 
     sql: str
     params: Parameters
     grouping: Grouping | None = None
+    tables: tuple[str, ...] = ()
+    searches: Callable[[], tuple[Search, ...]] = field(default=tuple, compare=False)
+    is_pure: bool = True
+    calls: bool = False
+    reads_past: bool = False
     fixed: tuple[FixedColumns, ...] = ()
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from fauna.shard.searches import Search
 from fauna.sqltypes import Stored
 
 # The placement of a written table: "" for the first shard only, HASH for any shard, BROADCAST for a copy on each.
@@ -32,6 +33,7 @@ class CrossShardKey:
 
     index       its SQLite name; "" for the rowid
     columns     lower-case names, in the order of the parameters of `find`, which selects a row with the same value
+    search      that of `find`
     collations  one per column; "" for non-text columns
     lengths     of each column's prefix; 0 for the whole value
     identifies  it is the primary key, or the unique key that InnoDB would use in its place
@@ -41,6 +43,7 @@ class CrossShardKey:
     columns: tuple[str, ...]
     collations: tuple[str, ...]
     find: str
+    search: Search
     lengths: tuple[int, ...]
     identifies: bool
 

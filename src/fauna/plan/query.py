@@ -80,10 +80,13 @@ class ShortSort:
 class LockedRows:
     """The rows of a table that a locking read locks.  `find` selects their rowids in its first column; with several shards
     it selects those of all tables, in order.
+
+    are_first_rows  with several shards: the query has a LIMIT, and reads this one table without a join
     """
 
     find: ShardStatement
     table: str
+    are_first_rows: bool = False
 
 
 INSIDE: Final = "INSIDE"

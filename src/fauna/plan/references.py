@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from fauna.catalog.cascaded_values import Fit
 from fauna.catalog.schema import Table
 from fauna.plan.placement import CrossShardKey, RowMove, Spread
+from fauna.shard.searches import Search
 from fauna.sqltypes import Stored
 
 
@@ -20,6 +21,7 @@ class ParentCheck:
     problem   the error that a trigger would have raised
     parent    None if the parent table does not exist
     find      selects the parent row's rowid in `physical`, given the values
+    search    that of `find`; None if the parent table does not exist
     shards    the shards that may hold the parent; None for any
     own_key   the referenced columns, if the parent table is the row's own
     """
@@ -29,6 +31,7 @@ class ParentCheck:
     parent: Table | None
     physical: str
     find: str
+    search: Search | None
     shards: Callable[[Sequence[Stored]], Sequence[int] | None]
     own_key: tuple[str, ...] = ()
 
@@ -41,7 +44,7 @@ class ChildAction:
     """A referential action on the rows of `table` whose parent is deleted or updated.
 
     ref_columns, columns   the parent's and the child's columns, by lower-case name
-    match                  selects the rowids of the child rows for a value
+    match, search          select the rowids of the child rows for a value
     delete, update         write one child row by rowid; update takes new values for `columns`
     move                   set if the update may move the row to another shard
     keys, parents          the child's cross-shard unique keys and other foreign keys that an update affects
@@ -57,6 +60,7 @@ class ChildAction:
     on_delete: str
     on_update: str
     match: str
+    search: Search
     delete: str
     update: str
     spread: Spread

@@ -15,6 +15,7 @@ from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
 from fauna.plan.query import InnerLock, LockedRows
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
+from fauna.shard.searches import Search
 from fauna.shard.shard import Into, NewRow, TableAccess
 from fauna.sqltypes import ResultColumn, Stored
 
@@ -141,25 +142,36 @@ class UpsertByRow:
 
 
 @dataclass(frozen=True, slots=True)
+class KeyLookup:
+    """The query for the rowids that have a value of a unique key.  columns: its parameters, by lower-case name."""
+
+    columns: tuple[str, ...]
+    sql: str
+    search: Search
+
+
+@dataclass(frozen=True, slots=True)
 class Upsert:
     """ON DUPLICATE KEY UPDATE.
 
     sql       like `InsertPlan.insert`, with ON CONFLICT DO UPDATE.  After the RETURNING values it returns the AUTO_INCREMENT
               column, if any, and the rowid if there are `keys` or `parents`
     params    follow the values of the row
+    searches  returns those of the subqueries in `sql`, for `params` alone
     keys      the updated unique keys that must be checked on other shards
     parents   the updated foreign keys that are enforced above the engine
     order     all unique keys, in the order that decides which conflicting row is updated; empty if one shard decides
-    finds     for each unique key, in order of precedence: its columns, and the query for rows with its value
+    finds     for each unique key, in order of precedence
     by_row    replaces `sql` if set
     """
 
     sql: str
     params: Parameters
+    searches: Callable[[], tuple[Search, ...]]
     keys: tuple[CrossShardKey, ...]
     parents: tuple[ParentCheck, ...]
     order: tuple[CrossShardKey, ...]
-    finds: tuple[tuple[tuple[str, ...], str], ...]
+    finds: tuple[KeyLookup, ...]
     by_row: UpsertByRow | None = None
 
 
@@ -169,6 +181,7 @@ class Replacement:
 
     delete      may return for each row whether it equals the new one; "" if a key has a generated column
     positions   the positions of its parameters among the values
+    searches    those of `delete` and of `identical`, one for each key
     finds       the row-by-row alternative: see `Upsert`
     identical   where `delete` cannot return anything, the query that does; `delete` then takes only the key's values
     policy_check  fails if row policies protect a conflicting row; it runs once that row is locked
@@ -176,7 +189,8 @@ class Replacement:
 
     delete: str
     positions: tuple[int, ...]
-    finds: tuple[tuple[tuple[str, ...], str], ...]
+    searches: tuple[Search, ...]
+    finds: tuple[KeyLookup, ...]
     identical: str = ""
     policy_check: RowQuery | None = None
 

@@ -31,7 +31,7 @@ from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
 from fauna.rowstore.server import CannotPeek, Effect, Evicted, RawRow, Reply
 from fauna.rowstore.server_warnings import SHOW_WARNINGS, WARNINGS_MAX
-from fauna.rowstore.table_names import TABLE_NAME, calls_routines
+from fauna.rowstore.table_names import TABLE_NAME
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
 from fauna.rowstore.values import IRREGULAR_DATE
@@ -571,9 +571,10 @@ class RemoteStatements:
 
     def _computed(self, select: BoundSelect, value_of: Callable[[Typed], Stored]) -> Stored:
         """Return the value of a constant. One that fails or warns is left to the engine, which may never evaluate it."""
-        sql, sources = SqliteDialect().statement(select)
-        if calls_routines(sql):
+        emitted = SqliteDialect().statement(select)
+        if emitted.calls:
             raise NotPushable
+        sql, sources = emitted.sql, emitted.sources
         params, context = [value_of(each) for each in sources], current()
         listed, count = len(context.warnings), context.warnings_count
         try:

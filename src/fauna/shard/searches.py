@@ -22,6 +22,8 @@ Params = Sequence[Any]
 class SideQuery:
     """A query that belongs to a search. It has no effects, needs no session, and any thread may run it at any later time.
 
+    It may warn, as for a division by zero, so it is run outside any statement's context, or leniently.
+
     params   picks its parameters from those of the statement
     columns  for a test of one row: the columns whose stored values follow these parameters
     """
@@ -43,7 +45,8 @@ class Probe:
 
 @dataclass(frozen=True, slots=True)
 class Bound:
-    """The end of a search that has a LIMIT.
+    """The end of a search that has a LIMIT.  Without ORDER BY, the sort key is the rowid, and a change beyond the bound may
+    alter which rows are found, but not make the found ones wrong.
 
     last    returns one row with the sort key of the last row within the limit, or no row if the limit is not reached
     within  a test of one row, with that sort key after the row's values: it returns a row unless the tested one sorts later
@@ -57,11 +60,11 @@ class Bound:
 class Search:
     """The rows that one reference to a table can read. A row matches if it passes all of the parts that are given.
 
-    All names are physical, and only of columns that rows store: never of VIRTUAL ones.
+    All names are physical, and only of columns that rows store: never of VIRTUAL ones.  A hidden rowid is `_rowid`.
 
     columns    each equals the parameter at the same position of `places`. A text is compared in its column's collation, and
                any other value with Python's `==`. A NULL parameter matches nothing
-    is_unique  `columns` include a whole unique key, so at most one row matches
+    is_unique  `columns` are those of a unique key, in its order, so at most one row matches
     confirm    a test of one row against the other conditions: it returns a row if the tested one may match
     uses       the columns that the statement reads there; for a VIRTUAL one, those that it is computed from
     skips      the statement passes over rows that others have locked

@@ -12,6 +12,7 @@ from fauna.ir import statements as s
 from fauna.ir.expressions import BoundSelect, Typed
 from fauna.parser import ast, parse
 from fauna.plan.parameters import ShardStatement, parameters
+from fauna.shard.searches import Search
 from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.queries.times import Times
 from fauna.sql.bind.statement import bind_statement
@@ -41,6 +42,9 @@ class Asked:
     def row_statement(self, statement: r.RowStatement) -> str:
         self.of.append(statement)
         return type(statement).__name__
+
+    def lookup_searches(self, statement: r.RowStatement) -> tuple[Search, ...]:
+        return (Search(ITEM.physical, frozenset()),)
 
     def expression(self, node: Typed) -> str | None:
         raise AssertionError("no definition is planned")

@@ -17,7 +17,6 @@ from fauna.plan.parameters import Grouping, ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.rowstore.store import RowStore, StoreTransaction
-from fauna.rowstore.table_names import TABLE_NAME, calls_routines, has_no_effects, names_tables
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Params, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored
@@ -47,7 +46,7 @@ class RemoteRows:
         reads: Sequence[TableAccess], *, inline: bool,
     ) -> Rows:  # fmt: skip
         session = self._session
-        if inline and names_tables(statement.sql):
+        if inline and _reads_rows(statement):
             raise MustMove
         if inline:
             params = statement.params.build(args, session.supply)
@@ -120,7 +119,7 @@ class RemoteRows:
             finally:
                 reading.end_query()
 
-        shards = None if calls_routines(statement.sql) else _shards_of(step)
+        shards = None if statement.calls else _shards_of(step)
         with self._store.reading(transaction, shards, self._query_level) as reading:
             if not self._store.holds_table_locks:
                 reading.lock_definitions(statement.sql)
@@ -128,7 +127,7 @@ class RemoteRows:
 
     def _on_one_snapshot(self, transaction: StoreTransaction, statement: ShardStatement, run: Callable[[], Rows]) -> Rows:
         """Run a query. At READ COMMITTED, repeat it until its pages are of one state; see `rowstore.query_snapshot`."""
-        if transaction.isolation is not READ_COMMITTED or self._store.holds_table_locks or not has_no_effects(statement.sql):
+        if transaction.isolation is not READ_COMMITTED or self._store.holds_table_locks or not statement.is_pure:
             return run()
         from fauna.rowstore.query_snapshot import QuerySnapshot  # a standalone server never needs that module
 
@@ -191,7 +190,7 @@ class RemoteRows:
     def read_past(self, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool) -> Rows:
         if inline:
             raise MustMove
-        shards = None if calls_routines(statement.sql) else ()  # sealed rows need no snapshot
+        shards = None if statement.calls else ()  # sealed rows need no snapshot
         with self._planned_catalog(), self._store.reading(None, shards) as reading:
             return self._rows(
                 step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, (), inline=False)
@@ -275,7 +274,7 @@ def _has_lax_sources(plan: InsertPlan | ChangePlan) -> bool:
 
 def _names_sources(plan: InsertPlan | ChangePlan) -> bool:
     """Tell whether a write with lax sources reads other tables itself or in stored functions, and not only in triggers."""
-    if isinstance(plan, UpdatePlan) and len(set(TABLE_NAME.findall(plan.statement.sql))) > 1:
+    if isinstance(plan, UpdatePlan) and len(plan.statement.tables) > 1:
         return True
     return isinstance(plan, InsertPlan) or plan.requirements.calls or isinstance(plan, RowwiseUpdatePlan) and plan.reads_others
 
@@ -293,5 +292,9 @@ def _shards_of(step: OnOneShard | GatherAndFinish) -> set[int]:
     return {step.shard} if isinstance(step, OnOneShard) else {shard for each in step.gathers for shard in each.shards}
 
 
+def _reads_rows(statement: ShardStatement) -> bool:
+    return bool(statement.tables) or statement.reads_past
+
+
 def _reads_between_rows(plan: InsertPlan) -> bool:
-    return plan.requirements.calls or any(row.evaluate is not None and names_tables(row.evaluate.sql) for row in plan.rows)
+    return plan.requirements.calls or any(row.evaluate is not None and _reads_rows(row.evaluate) for row in plan.rows)

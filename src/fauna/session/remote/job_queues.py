@@ -5,7 +5,6 @@ The query first runs on connections that keep no locks. The transaction then loc
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from contextlib import closing
 from itertools import islice
@@ -22,14 +21,12 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _ROWS_MAX: Final = 1000
-_SOURCE: Final = re.compile(r"\bt[0-9]+ AS ")
 
 
 def lock_first_free(session: State, transaction: Transaction, plan: QueryPlan, args: Sequence[Stored]) -> MatchCheck | None:
     """Lock the rows of a query on one table, and return them; None if the query has to lock what it scans."""
     table, find = plan.match[0].table, plan.match[0].find
-    has_one_source = len(_SOURCE.findall(plan.statement.sql)) == 1 and " JOIN " not in plan.statement.sql
-    if " LIMIT " not in find.sql or not has_one_source or session.statement.calls or plan.count:
+    if not plan.match[0].are_first_rows or session.statement.calls or plan.count:
         return None
 
     def rowids(match: MatchCheck) -> frozenset[int]:

@@ -60,6 +60,7 @@ def _spread_key(compiler: Compiler, table: Table, index: Index) -> CrossShardKey
         tuple([column.name.lower() for column in columns]),
         tuple([column_collation(column).removeprefix(" COLLATE ") for column in columns]),
         compiler.row_statement(ReadKey(table, index)),
+        compiler.lookup_searches(ReadKey(table, index))[0],
         tuple([part.length or 0 for part in index.parts]),
         index is table.clustered_key,
     )

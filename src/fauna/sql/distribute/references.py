@@ -62,11 +62,12 @@ def _parent_check(compiler: Compiler, catalog: Catalog, table: Table, key: Forei
     targets = [parent.column(name) for name in key.ref_columns] if isinstance(parent, Table) else []
     columns = [column for column in targets if column is not None]
     if not isinstance(parent, Table) or len(columns) != len(key.columns):
-        return ParentCheck(names, text, None, "", "", lambda values: None)
+        return ParentCheck(names, text, None, "", "", None, lambda values: None)
     sources = tuple([(table, table.by_name[name]) for name in names])
-    find = compiler.row_statement(ReadEqual(parent, tuple(columns), sources))
+    lookup = ReadEqual(parent, tuple(columns), sources)
+    find, (search,) = compiler.row_statement(lookup), compiler.lookup_searches(lookup)
     own_key = tuple([column.name.lower() for column in columns]) if parent is table else ()
-    return ParentCheck(names, text, parent, parent.physical, find, _shards(catalog, parent, columns), own_key)
+    return ParentCheck(names, text, parent, parent.physical, find, search, _shards(catalog, parent, columns), own_key)
 
 
 def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ChildAction, ...]:
@@ -99,6 +100,7 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
         # InnoDB lets ON UPDATE CASCADE and SET NULL act as RESTRICT where they would come back to the same table.
         "RESTRICT" if parent.id == child.id else key.on_update,
         compiler.row_statement(ReadEqual(child, columns, sources)),
+        compiler.lookup_searches(ReadEqual(child, columns, sources))[0],
         compiler.row_statement(DeleteRow(child)),
         compiler.row_statement(SetReferences(child, columns, sources)),
         spread_of(catalog, child),

@@ -4,6 +4,7 @@
     queries.py      SELECT, with parts in set_operations.py, rollup.py, past_rows.py and index_rewrites.py
     writes.py       INSERT, UPDATE, DELETE
     rows.py         statements on rows identified by rowid or key
+    side_queries.py the queries that belong to a search
     table.py        the dispatch table of operations
     the others      one family of operations each
 

@@ -51,6 +51,7 @@ from fauna.ir.expressions import (
     has_window,
     indexed,
     is_associative,
+    is_stored_call,
     is_volatile_call,
     of_definer,
     place_of,
@@ -73,6 +74,7 @@ from fauna.ir.operations import (
 )
 from fauna.shard.sqlite.compile.conditions import logic, planned_once, with_column_collation
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
+from fauna.shard.sqlite.compile.effects import has_no_effect
 from fauna.shard.sqlite.compile.exists_as_in import exists_as_in, hides_indexes
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes
 from fauna.shard.sqlite.compile.initializers import has_initializer, initializers_first
@@ -138,6 +140,7 @@ class Emitter:
     params  the parameters in the order of their numbers
     given   the number of preceding parameters that the caller supplies: the values of a row
     has_barrier  the statement decrypts or has a CASE that is a barrier; its conditions are right only if this was known at first
+    references, tables, is_pure, calls, reads_past  as in `Emitted`
     """
 
     def __init__(self, whole: object = None, *, searches: bool = True, has_barrier: bool = False) -> None:
@@ -148,6 +151,9 @@ class Emitter:
         self.has_barrier = has_barrier
         self.params: list[ParamSource] = []
         self.given = 0
+        self.references: list[TableSource] = []
+        self.tables: dict[str, None] = {}
+        self.is_pure, self.calls, self.reads_past = True, False, False
         self._numbers: dict[ParamSource, int] = {}
         self._copies = MergedCopies()
         self._unindexed_ctes: set[str] = set()
@@ -164,6 +170,13 @@ class Emitter:
             self.params.append(source)
             number = self._numbers[source] = self.given + len(self.params)
         return f"?{number}" if number <= DIRECT_MAX else f"pick(?{DIRECT_MAX + 1}, {number - DIRECT_MAX - 1})"
+
+    def table(self, source: TableSource) -> str:
+        """Write a reference to a table's present rows, and record it."""
+        name = source.table.physical
+        self.references.append(source)
+        self.tables[name] = None
+        return f"{name} AS {source.alias}"
 
     # ── expressions ──
 
@@ -260,8 +273,10 @@ class Emitter:
                 text = EXPRESSIONS[type(operation)](operation, args)
             else:
                 text = self._once(node, operation, args)
-            if not node.deterministic and is_volatile_call(node):
-                self._volatile += 1
+            if not node.deterministic:
+                self._volatile += is_volatile_call(node)
+                self.is_pure = self.is_pure and has_no_effect(node)
+                self.calls = self.calls or is_stored_call(node)
             return text
         if isinstance(node, Const):
             literal = sql_literal(node.value) if self._searches else definition_literal(node.value)
@@ -392,8 +407,9 @@ class Emitter:
     def source(self, source: Source) -> str:
         if isinstance(source, TableSource):
             if source.past is not None:
+                self.reads_past = self.reads_past or bool(source.past.versions)
                 return f"({past_rows(source, source.past, self.place, self.expr)}) AS {source.alias}"
-            return f"{source.table.physical} AS {source.alias}"
+            return self.table(source)
         if isinstance(source, InfoSource):
             name = "info" if source.rows == "TABLE" else f"info:{source.name}"
             rows = self.place(SessionValue(SqlType(Kind.LONGTEXT), False, of_definer(name, source.definer)))

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.ir import row_statements as r
 from fauna.ir import statements as s
-from fauna.ir.expressions import BoundSelect, BoundSetOperation, BoundValues, ParamSource, Typed
-from fauna.shard.sqlite.compile import rows, writes
+from fauna.ir.dialect import Emitted
+from fauna.ir.expressions import BoundSelect, BoundSetOperation, BoundValues, Typed
+from fauna.shard.sqlite.compile import rows, side_queries, writes
 from fauna.shard.sqlite.compile.queries import Emitter
 
 STATEMENTS: Final[dict[type[s.Statement], Callable[[Emitter, Any], str]]] = {
@@ -48,13 +49,17 @@ ROW_STATEMENTS: Final[dict[type[r.RowStatement], Callable[[Any], str]]] = {
 class SqliteDialect:
     """The SQLite implementation of `ir.dialect.Dialect`."""
 
-    def statement(self, statement: s.Statement) -> tuple[str, Sequence[ParamSource]]:
+    side_query = staticmethod(side_queries.side_query)
+    row_test = staticmethod(side_queries.row_test)
+
+    def statement(self, statement: s.Statement) -> Emitted:
         emitter = Emitter(statement)
         text = STATEMENTS[type(statement)](emitter, statement)
         if emitter.has_barrier:
             emitter = Emitter(statement, has_barrier=True)
             text = STATEMENTS[type(statement)](emitter, statement)
-        return text, emitter.params
+        tables = tuple(emitter.tables)
+        return Emitted(text, emitter.params, emitter.references, tables, emitter.is_pure, emitter.calls, emitter.reads_past)
 
     def row_statement(self, statement: r.RowStatement) -> str:
         return ROW_STATEMENTS[type(statement)](statement)

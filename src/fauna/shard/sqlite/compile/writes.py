@@ -23,7 +23,7 @@ def computed(emitter: Emitter, statement: s.Computed) -> str:
 
 def matching(emitter: Emitter, statement: s.Matching) -> str:
     source = statement.source
-    text = f"SELECT {source.alias}._rowid_ FROM {source.table.physical} AS {source.alias}"
+    text = f"SELECT {source.alias}._rowid_ FROM {emitter.table(source)}"
     if statement.where is None:
         return text
     long = if_long(source.table, source.alias) if statement.deletes else ""
@@ -31,7 +31,7 @@ def matching(emitter: Emitter, statement: s.Matching) -> str:
 
 
 def named(emitter: Emitter, statement: s.Named) -> str:
-    return f"SELECT 1 FROM {statement.table.physical} WHERE _rowid_ = {emitter.place(statement.rowid)}"
+    return f"SELECT 1 FROM {emitter.table(statement.source)} WHERE _rowid_ = {emitter.place(statement.rowid)}"
 
 
 # ── UPDATE ───────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -44,7 +44,7 @@ def update(emitter: Emitter, statement: s.Update) -> str:
     matched = _matched(emitter, source.table, source.alias, sets)
     if any(_converts(value) for _, value in sets):
         matched = f"um_row() AND {matched}"
-    return f"UPDATE {source.table.physical} AS {source.alias} SET {settings} WHERE {_tested_after(wanted, matched)}"
+    return f"UPDATE {emitter.table(source)} SET {settings} WHERE {_tested_after(wanted, matched)}"
 
 
 def _tested_after(condition: str, test: str) -> str:
@@ -57,7 +57,7 @@ def _tested_after(condition: str, test: str) -> str:
 
 def new_values(emitter: Emitter, statement: s.NewValues) -> str:
     source, values = statement.source, ", ".join([emitter.value(value) for value in statement.values])
-    text = f"SELECT {source.alias}._rowid_, {values} FROM {source.table.physical} AS {source.alias}"
+    text = f"SELECT {source.alias}._rowid_, {values} FROM {emitter.table(source)}"
     if statement.where is not None:
         text += f" WHERE {emitter.condition(statement.where)}"
     return f"{text} LIMIT {statement.rows_max}"
@@ -71,7 +71,7 @@ def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
         rowid = f"{source.alias}._rowid_"
         selected.append(f"CASE WHEN {_keeps_keys(emitter, statement)} THEN {rowid} END" if keys else rowid)
     condition = emitter.condition(statement.where) + if_long(source.table, source.alias)
-    return f"SELECT {', '.join(selected)} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
+    return f"SELECT {', '.join(selected)} FROM {emitter.table(source)} WHERE {condition}"
 
 
 def _keeps_keys(emitter: Emitter, statement: s.ChangedRow) -> str:
@@ -103,26 +103,28 @@ def delete(emitter: Emitter, statement: s.Delete) -> str:
     # WHERE 1 keeps SQLite from emptying the table without telling which rows went.
     wanted = f"({emitter.condition(statement.where)})" if statement.where is not None else "1"
     long = if_long(source.table, source.alias)
-    returning = _returning(statement.returning)
-    return f"DELETE FROM {source.table.physical} AS {source.alias} WHERE {wanted}{long}{returning}"
+    returning = _returning(emitter, statement.returning)
+    return f"DELETE FROM {emitter.table(source)} WHERE {wanted}{long}{returning}"
 
 
 def insert(statement: Insert) -> str:
-    return _inserted(statement) + _returning(statement.returning)
+    return _inserted(statement) + _returning(Emitter(), statement.returning)
 
 
 def upsert(emitter: Emitter, statement: s.Upsert) -> str:
     inserted, sets = statement.insert, statement.sets
     emitter.given = inserted.width
+    emitter.tables[inserted.table.physical] = None
     matched = _matched(emitter, inserted.table, "a0", sets)
     settings = assignments(inserted.table, {column.physical: emitter.value(value) for column, value in sets}, "a0.")
-    returning = _returning(inserted.returning)
+    returning = _returning(emitter, inserted.returning)
     return f"{_inserted(inserted)} ON CONFLICT DO UPDATE SET {settings} WHERE {matched}{returning}"
 
 
 def upsert_values(emitter: Emitter, statement: s.UpsertValues) -> str:
     inserted = statement.insert
     emitter.given = inserted.width + 1
+    emitter.tables[inserted.table.physical] = None
     values = ", ".join([emitter.value(value) for _, value in statement.sets])
     given = ", ".join([f"?{i + 1} AS {column.physical}" for i, column in enumerate(inserted.columns)])
     source = f"{inserted.table.physical} AS a0, (SELECT {given}) AS excluded"
@@ -144,17 +146,17 @@ def _inserted(statement: Insert) -> str:
     return f"INSERT INTO {table.physical} AS a0 ({', '.join(names)}) VALUES ({', '.join(values)})"
 
 
-def _returning(values: Sequence[Typed]) -> str:
-    return f" RETURNING {_returned(values)}" if values else ""
+def _returning(emitter: Emitter, values: Sequence[Typed]) -> str:
+    return f" RETURNING {_returned(emitter, values)}" if values else ""
 
 
 def read_returned(statement: ReadReturned) -> str:
-    return f"SELECT {_returned(statement.returning)} FROM {statement.table.physical} WHERE _rowid_ = ?1"
+    return f"SELECT {_returned(Emitter(), statement.returning)} FROM {statement.table.physical} WHERE _rowid_ = ?1"
 
 
-def _returned(values: Sequence[Typed]) -> str:
-    emitter = Emitter()
+def _returned(emitter: Emitter, values: Sequence[Typed]) -> str:
+    count = len(emitter.params)
     texts = [emitter.value(value) for value in values]
-    if emitter.params:  # the statement's parameters are the row's values
+    if len(emitter.params) > count:  # the statement's parameters are the row's values
         raise unsupported("a parameter, a variable or a session-dependent function in RETURNING")
     return ", ".join(texts)

@@ -6,11 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.errors import error
-from fauna.ir.expressions import BoundSelect, Op, OutputColumn, TableSource, Typed, has_query
+from fauna.ir.expressions import BoundSelect, JoinSource, Op, OutputColumn, TableSource, Typed, has_query
 from fauna.ir.operations import Free, LimitPlusOffset
 from fauna.ir.statements import Matching
 from fauna.plan.distribution import Distribution
 from fauna.plan.query import LockedRows
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.queries.locked_tables import (
     Names,
@@ -52,7 +53,11 @@ def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[t
     if any(is_spread(context.catalog, each.table) for each in (*tables, *[source for source, _ in mentions_of(select)])):
         wanted = row_numbers(select, tables)
         statement = context.compiler.statement(wanted)
-        return tuple([LockedRows(statement, each.table.physical) for each in tables]), distribute(context, wanted)
+        parts = (
+            [part for part in everything(select) if isinstance(part, (TableSource, JoinSource))] if _is_limited(select) else []
+        )
+        found = tuple([LockedRows(statement, each.table.physical, are_first_rows=len(parts) == 1) for each in tables])
+        return found, distribute(context, wanted)
     return tuple([
         LockedRows(context.compiler.statement(row_numbers(select, [each])), each.table.physical) for each in tables
     ]), None  # fmt: skip

@@ -39,7 +39,17 @@ from fauna.parser.trees import walk
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.placement import CrossShardKey
 from fauna.plan.query import accesses
-from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, SelectedRows, TargetUpdate, Upsert, UpsertByRow
+from fauna.plan.writing import (
+    InsertPlan,
+    KeyLookup,
+    Replacement,
+    RowProgram,
+    RowQuery,
+    SelectedRows,
+    TargetUpdate,
+    Upsert,
+    UpsertByRow,
+)
 from fauna.sql.bind.bound_trees import everything, reads_table, rewritten
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
@@ -591,9 +601,8 @@ class InsertBinder:
         by_row = by_row or any(_is_keyed(table, column) and not _is_inserted(column, value) for column, value in changing)
         # The engine's RETURNING leaves out a row that does not change.
         by_row = by_row or any_volatile([value for _, value in sets]) or bool(self.statement.returning)
-        return Upsert(
-            written.sql, written.params, keys, parents, order, self._finds(), self._by_row(insert, sets) if by_row else None
-        )
+        alternative = self._by_row(insert, sets) if by_row else None
+        return Upsert(written.sql, written.params, written.searches, keys, parents, order, self._finds(), alternative)
 
     def _needs_own_query(self, sets: list[tuple[Column, Typed]]) -> bool:
         """Tell whether the assignments have subqueries that must read other shards, or lock the written table."""
@@ -609,11 +618,14 @@ class InsertBinder:
             for index in _unique_keys(self.table)
         )
 
-    def _finds(self) -> tuple[tuple[tuple[str, ...], str], ...]:
-        table, compiler = self.table, self.context.compiler
+    def _finds(self) -> tuple[KeyLookup, ...]:
+        compiler, reads = self.context.compiler, [ReadKey(self.table, index) for index in _unique_keys(self.table)]
         return tuple([
-            (tuple([part.column.lower() for part in index.parts]), compiler.row_statement(ReadKey(table, index)))
-            for index in _unique_keys(table)
+            KeyLookup(
+                tuple([part.column.lower() for part in read.key.parts]), compiler.row_statement(read),
+                compiler.lookup_searches(read)[0],
+            )
+            for read in reads
         ])  # fmt: skip
 
     def _by_row(self, insert: Insert, sets: list[tuple[Column, Typed]]) -> UpsertByRow:
@@ -669,18 +681,17 @@ class InsertBinder:
         met = self.context.catalog.children_of(table) or meets_triggers(table, "DELETE")
         # Deleting the row of one key may cascade to that of another, which then does not count.
         if has_generated_key(table) or met and table.foreign_keys and len(keys) > 1:
-            return Replacement("", (), self._finds())
+            return Replacement("", (), (), self._finds())
         used = list(dict.fromkeys(positions[part.column.lower()] for key in keys for part in key.parts))
         compares = len(keys) == 1 and not met
         if compares:
             used += [i for i in range(len(written)) if i not in used]
         given, compiler = tuple([written[position] for position in used]), self.context.compiler
+        delete, identical = DeleteDuplicates(table, keys, given, compares), ""
+        searches = compiler.lookup_searches(delete)
         if compares and self.context.remote:
-            identical = compiler.row_statement(ReadIdentical(DeleteDuplicates(table, keys, given, compares)))
-            return Replacement(
-                compiler.row_statement(DeleteDuplicates(table, keys, given, False)), tuple(used), self._finds(), identical
-            )
-        return Replacement(compiler.row_statement(DeleteDuplicates(table, keys, given, compares)), tuple(used), self._finds())
+            delete, identical = replace(delete, compares=False), compiler.row_statement(ReadIdentical(delete))
+        return Replacement(compiler.row_statement(delete), tuple(used), searches, self._finds(), identical)
 
 
 def _is_materialized(select: ast.Select, item: Typed) -> bool:

@@ -37,7 +37,7 @@ def point_insert(
     value = values[written.index(key)]
     if not isinstance(value, (Slot, Const, SessionValue)):
         return None
-    find = context.compiler.statement(Named(table, value))
+    find = context.compiler.statement(Named(TableSource(table, "a0", table.name), value))
     given = _given(zip(written, values, strict=True))
     return PointWrite(table.physical, value_of(value), value, find, sql, _required(written), _shard_of(catalog, table), given)
 
