@@ -26,9 +26,10 @@ precision 32 but is computed narrow until it overflows.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import Any, Final, Protocol
+
+from fauna.nodes import immutable, replace
 
 Stored = int | float | str | bytes | None
 
@@ -116,7 +117,7 @@ BYTES_MAX: Final = {
 DEFAULT_COLLATION: Final = "utf8mb4_general_ci"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SqlType:
     """The type of a column or an expression.
 
@@ -223,7 +224,7 @@ OWN_FORMS: Final = frozenset({"long", "hashed", "hash"})
 """Column forms that are internal and not reported to clients; see `sql.bind.expressions.forms`."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ResultColumn:
     """Metadata of one result column, as the protocol's column definition carries it.
 

@@ -45,7 +45,7 @@ LAYERS = """
     parser
     parser.ast native
     result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings
-    bounded_cache background tls_client
+    bounded_cache nodes background tls_client
 """
 LAYER_OF = {name: number for number, line in enumerate(LAYERS.split("\n")) for name in line.split()}
 

@@ -7,19 +7,19 @@ compute, and the engine decides how to write it; its name and arguments are for 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final, Literal
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.ir.operations import AND, Arithmetic, CallbackFunction, Operation
+from fauna.nodes import immutable, replace
 from fauna.sqltypes import BOOL_TYPE, CHARS, Kind, SqlType, Stored
 
 Convert = Callable[[Stored], Stored]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Typed:
     """Any expression.  extra_scale: digits that a DECIMAL quotient carries beyond its declared scale, because MySQL
     computes with words of nine digits and rounds only what it shows."""
@@ -32,7 +32,7 @@ class IntegerOfDigits(partial[Stored]):
     """A conversion of text that turns the digits of an integer below 2^31 into that integer, without a warning."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Unchanged:
     """The values that the first `steps` conversions of an argument leave unchanged: integers from `low` to `high`, and ASCII
     texts up to a maximum length.
@@ -44,7 +44,7 @@ class Unchanged:
     characters: int = -1
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Slot(Typed):
     """A parameter: argument number `index` of the statement (a normalized literal or a marker), passed through `convert`.
 
@@ -62,7 +62,7 @@ class Slot(Typed):
     implicit: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Const(Typed):
     """A constant.  boolean: written as TRUE or FALSE, which are 1 and 0 of the same type."""
 
@@ -71,7 +71,7 @@ class Const(Typed):
     implicit: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RawText(Const):
     """A string literal with bytes that are invalid in its character set.  Its value is bytes, and equals no text."""
 
@@ -84,7 +84,7 @@ def of_definer(name: str, definer: str) -> str:
     return f"{OF_DEFINER}{name} {definer}" if definer else name
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SessionValue(Typed):
     """A value the session supplies when the statement starts: 'now', 'user', '@name' …"""
 
@@ -93,7 +93,7 @@ class SessionValue(Typed):
     implicit: bool = False
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@immutable
 class ValueList(Typed):
     """A list of constants that SQLite receives as one value and reads as a subquery, because it allows only 32,766
     parameters.
@@ -119,7 +119,7 @@ DIRECT_MAX: Final = 32_000
 """The maximum number of direct parameters; SQLite allows 32,766.  `pick(object, number)` reads the rest from one object."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ColumnRef(Typed):
     """A column reference.
 
@@ -152,7 +152,7 @@ class ColumnRef(Typed):
     origin: tuple[str, str, str] = ("", "", "")  # of a derived column that holds a hash: its database, table and column
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Op(Typed):
     """An operator or function call.  name: identifies it for rewrite rules; operation: what the engine computes."""
 
@@ -164,7 +164,7 @@ class Op(Typed):
     implicit: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AggregateOp(Typed):
     name: str
     args: tuple[Typed, ...]
@@ -174,7 +174,7 @@ class AggregateOp(Typed):
     extra_scale: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WindowOp(Typed):
     function: Typed  # an AggregateOp or an Op
     partition_by: tuple[Typed, ...]
@@ -183,7 +183,7 @@ class WindowOp(Typed):
     extra_scale: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class QueryOp(Typed):
     """A subquery as a value, an EXISTS test or an IN test."""
 
@@ -194,7 +194,7 @@ class QueryOp(Typed):
     correlated: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OrderKey:
     """A sort key: `expr`, or the 1-based position of an output column."""
 
@@ -207,7 +207,7 @@ class OrderKey:
 # ── row sources ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PastVersions:
     """The versions of a table's rows that one row-version table holds.
 
@@ -221,7 +221,7 @@ class PastVersions:
     rowid: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PastRows:
     """A source of row versions that replaces a table's current rows.
 
@@ -237,7 +237,7 @@ class PastRows:
     slots: SlotMap | None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableSource:
     """A base table in FROM.  past: its history, or None for its current rows.
 
@@ -250,7 +250,7 @@ class TableSource:
     partitions: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InfoSource:
     """A table of information_schema or of `fauna`.
 
@@ -265,13 +265,13 @@ class InfoSource:
     definer: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CteSource:
     cte: str  # SQL name
     alias: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DerivedSource:
     """A derived table or view in FROM.
 
@@ -295,7 +295,7 @@ UNPACKED_WIDTHS: Final = (16, 128, 999)
 """The numbers of columns for which there is a function that unpacks rows."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GatheredSource:
     """A table of the query node's scratch database, with rows that came from shards.
 
@@ -306,7 +306,7 @@ class GatheredSource:
     rowid: str = "_rowid_"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class JoinSource:
     left: Source
     right: Source
@@ -317,7 +317,7 @@ class JoinSource:
 Source = TableSource | InfoSource | CteSource | DerivedSource | GatheredSource | JoinSource
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OutputColumn:
     """An output column.  name: as the client sees it; alias: the SQL name within a derived table; form: see `bind.forms`,
     used where `expr` does not determine it.
@@ -333,14 +333,14 @@ class OutputColumn:
     explicit: bool = False  # likewise
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BoundCte:
     name: str  # SQL name
     columns: tuple[str, ...]
     query: BoundQuery
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BoundSelect:
     outputs: tuple[OutputColumn, ...]
     source: Source | None = None
@@ -361,7 +361,7 @@ ANY_DEPTH: Final = "any_depth"
 RECURSIVE: Final = "RECURSIVE"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BoundSetOperation:
     """A set operation.  op: UNION, EXCEPT or INTERSECT, optionally with ALL; `RECURSIVE UNION` and `RECURSIVE UNION ALL` are
     the body of a common table expression that reads itself on the right.
@@ -377,7 +377,7 @@ class BoundSetOperation:
     ctes: tuple[BoundCte, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BoundValues:
     rows: tuple[tuple[Typed, ...], ...]
     outputs: tuple[OutputColumn, ...]

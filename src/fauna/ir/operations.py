@@ -6,20 +6,20 @@ translates operations into its own SQL.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import ClassVar, Final, Literal
 
+from fauna.nodes import immutable
 from fauna.sqltypes import Stored
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Operation:
     """The base class of operations.  converts: it may raise a warning or error, which matters only if a row gets the value."""
 
     converts: ClassVar[bool] = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Same(Operation):
     """The identity operation: only the type changes."""
 
@@ -27,14 +27,14 @@ class Same(Operation):
 SAME: Final = Same()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Named(Operation):
     """A column of an enclosing query, by its name there; it has no operands."""
 
     column: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Native(Operation):
     """A MySQL function that the engine computes natively with identical results. `of_time` means that its argument is a TIME."""
 
@@ -42,7 +42,7 @@ class Native(Operation):
     of_time: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CallbackFunction(Operation):
     """A function that FaunaDB registers on every connection: see `sql/functions` and `sql/runtime/operator_callbacks`.
 
@@ -54,7 +54,7 @@ class CallbackFunction(Operation):
     first: tuple[str | int, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Case(Operation):
     """CASE.  Operands: the conditions, a value for each, and the ELSE value if there is one.
 
@@ -64,12 +64,12 @@ class Case(Operation):
     is_barrier: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Position(Operation):
     """INTERVAL(): the number of tests after the first operand that fail before one holds, or -1 if that operand is NULL."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GreatestOrLeast(Operation):
     """GREATEST and LEAST; the first of equal operands wins.  dates: they are DATEs, but constants may have a time."""
 
@@ -95,7 +95,7 @@ Numbers = Literal["FITTING", "INTEGER", "SIGNED", "UNSIGNED", "BITS", "NARROW", 
 """
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Arithmetic(Operation):
     """An arithmetic or bit operation.
 
@@ -118,7 +118,7 @@ class Arithmetic(Operation):
 _NEVER_REFUSED: Final = frozenset({"FITTING", "NARROW", "BITS"})
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Quotient(Operation):
     """An exact division.
 
@@ -131,7 +131,7 @@ class Quotient(Operation):
     wide: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WideProduct(Operation):
     """A product whose scale exceeds DECIMAL's maximum and is reduced to `scale`."""
 
@@ -139,7 +139,7 @@ class WideProduct(Operation):
     scale: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Rounded(Operation):
     """ROUND or TRUNCATE of a DECIMAL to `digits` decimals; if None, the second operand gives them."""
 
@@ -150,7 +150,7 @@ class Rounded(Operation):
     wide: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NumberAfter(Operation):
     """A BIGINT UNSIGNED moved up or down by the number of steps in the second operand."""
 
@@ -158,7 +158,7 @@ class NumberAfter(Operation):
     up: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LimitPlusOffset(Operation):
     """The sum of LIMIT and OFFSET; unlimited if it exceeds 64 bits."""
 
@@ -166,7 +166,7 @@ class LimitPlusOffset(Operation):
 # ── conversions ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Converted(Operation):
     """A conversion by MySQL's rules.  rule: see `sql.convert.specs`."""
 
@@ -174,14 +174,14 @@ class Converted(Operation):
     rule: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Cast(Operation):
     """A cast to another storage class, which the engine performs exactly as MySQL does."""
 
     to: Literal["REAL", "TEXT", "BLOB"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Rescaled(Operation):
     """A change of an exact number's scale from `at` to `scale`.  numbers: FITTING, NARROW or WIDE."""
 
@@ -190,7 +190,7 @@ class Rescaled(Operation):
     numbers: Numbers
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RescaledUnsigned(Operation):
     """A wide `Rescaled` of a BIGINT UNSIGNED.  rule: its conversion to DECIMAL."""
 
@@ -200,7 +200,7 @@ class RescaledUnsigned(Operation):
     rule: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Real(Operation):
     """The conversion of a narrow DECIMAL of this scale to binary64.  is_long: it may have more digits than a double holds."""
 
@@ -208,26 +208,26 @@ class Real(Operation):
     is_long: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Followed(Operation):
     """A text with a constant suffix appended."""
 
     text: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Joined(Operation):
     """String concatenation.  in_bytes: the operands are byte strings."""
 
     in_bytes: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Collated(Operation):
     collation: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NeverNull(Operation):
     """A NOT NULL check: NULL, or a missing operand, becomes `instead` with a warning, or raises error 1048."""
 
@@ -236,12 +236,12 @@ class NeverNull(Operation):
     instead: Stored
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TimeOf(Operation):
     """Microseconds since 1970 as the TIMESTAMP(6) that MariaDB shows, capped at the largest TIMESTAMP."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Generated(Operation):
     """The conversion of a generated column's expression.  rule: as in `Converted`; "" if none is needed."""
 
@@ -251,7 +251,7 @@ class Generated(Operation):
 # ── tests ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Comparison(Operation):
     """A comparison.
 
@@ -267,13 +267,13 @@ PLAIN: Final = {operator: Comparison(operator) for operator in ("=", "<=>", "<>"
 EQUAL: Final = PLAIN["="]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Between(Operation):
     collation: str = ""
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Among(Operation):
     """IN with a list.  collations: one for each leading operand, which is looked up among the others."""
 
@@ -284,7 +284,7 @@ class Among(Operation):
 AMONG: Final = Among()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Like(Operation):
     """LIKE; an optional third operand is the escape character.  escaped: if false, not even the backslash escapes."""
 
@@ -293,7 +293,7 @@ class Like(Operation):
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Logic(Operation):
     """AND and OR of any number of operands, XOR, NOT."""
 
@@ -305,14 +305,14 @@ OR: Final = Logic("OR")
 NOT: Final = Logic("NOT")
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ShortCircuit(Operation):
     """AND or OR with short-circuit evaluation from the left."""
 
     operator: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Is(Operation):
     """An IS test.  what: NULL, TRUE or FALSE."""
 
@@ -320,19 +320,19 @@ class Is(Operation):
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NotZero(Operation):
     """The truth value of a number.  wide: the operand is a 28-byte DECIMAL."""
 
     wide: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WithTiesTest(Operation):
     """WITH TIES: whether a row stays.  Operands: LIMIT, OFFSET, the row's rank and its number."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Free(Operation):
     """The SKIP LOCKED test, which is true if the row of `table` with this rowid can be locked."""
 
@@ -342,24 +342,24 @@ class Free(Operation):
 # ── subqueries ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OneValue(Operation):
     """The value of a subquery that cannot return a second row."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OnlyValue(Operation):
     """The value of a subquery, or error 1242 if it returns a second row.  column: its name in the subquery."""
 
     column: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Exists(Operation):
     """EXISTS (subquery)."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InSubquery(Operation):
     """IN (subquery).
 
@@ -371,7 +371,7 @@ class InSubquery(Operation):
     alias: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AnyRow(Operation):
     """A quantified comparison such as = ANY: true if the operand holds for some row of the subquery named `alias`."""
 
@@ -381,7 +381,7 @@ class AnyRow(Operation):
 # ── window functions ─────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Window(Operation):
     """A function that exists only with OVER, by MySQL's name."""
 
@@ -391,7 +391,7 @@ class Window(Operation):
 # ── aggregates ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Count(Operation):
     """COUNT of all rows, of one operand, or of distinct operand tuples. `collations` are those of the text operands."""
 
@@ -399,18 +399,18 @@ class Count(Operation):
     collations: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SumOfCounts(Operation):
     """The sum of partial COUNTs, which is 0 if there are none."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Sum(Operation):
     numbers: Numbers
     distinct: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Average(Operation):
     """AVG.  numbers: the representation of the sum.  quotient: the division by the count; None for REAL.  of_parts: the
     operands are partial sums and counts; otherwise the first operand is summed and the last one counted.
@@ -422,7 +422,7 @@ class Average(Operation):
     of_parts: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Extreme(Operation):
     """MIN and MAX."""
 
@@ -430,7 +430,7 @@ class Extreme(Operation):
     collation: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LibraryAggregate(Operation):
     """A FaunaDB aggregate function, by name, with constant arguments after its operands."""
 
@@ -439,7 +439,7 @@ class LibraryAggregate(Operation):
     distinct: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GroupConcat(Operation):
     """GROUP_CONCAT of the operands one after another.
 
@@ -455,14 +455,14 @@ class GroupConcat(Operation):
     instants: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Near(Operation):
     """A spatial index test: whether the bounding boxes of a geometry and a row intersect.  Operands: the geometry, the rowid."""
 
     index: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FullTextRelevance(Operation):
     """A row's full-text relevance.  Operands: the search string, the rowid, and the row's texts.
 

@@ -5,15 +5,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fauna.catalog.schema import Column, Index, Table
 from fauna.ir.expressions import SessionValue, Typed
+from fauna.nodes import immutable
 
 Referring = tuple[tuple[Table, Column], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Insert:
     """An INSERT of values for `columns`, followed by the hidden row id if `numbered`.  returning: the RETURNING expressions."""
 
@@ -28,7 +27,7 @@ class Insert:
         return len(self.columns) + self.numbered
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeleteDuplicates:
     """A DELETE of the rows that conflict on one of the unique `keys`.
 
@@ -42,14 +41,14 @@ class DeleteDuplicates:
     compares: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadIdentical:
     """A SELECT of what `delete` would return, for tables without RETURNING."""
 
     delete: DeleteDuplicates
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UpdateRow:
     """An UPDATE by rowid.  Parameters: the rowid, then the values computed by `sets`.  The row is counted if it changes."""
 
@@ -57,7 +56,7 @@ class UpdateRow:
     sets: tuple[tuple[Column, Typed], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetValues:
     """An UPDATE by rowid that is known to change the row.  Parameters: the values of `columns`, then the rowid."""
 
@@ -65,7 +64,7 @@ class SetValues:
     columns: tuple[Column, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetReferences:
     """An UPDATE of foreign key `columns`, skipped if they already have the values.  Parameters: the rowid, then the values.
     sources: the referenced columns and their table.
@@ -76,21 +75,21 @@ class SetReferences:
     sources: Referring
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeleteRow:
     """A DELETE by rowid."""
 
     table: Table
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeleteRows:
     """A DELETE of the rowids in a JSON array."""
 
     table: Table
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AddRow:
     """An INSERT of a row that `ReadRow` or a similar statement read on another shard."""
 
@@ -98,7 +97,7 @@ class AddRow:
     columns: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadRow:
     """A SELECT by rowid."""
 
@@ -106,7 +105,7 @@ class ReadRow:
     columns: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadReturned:
     """A SELECT of the RETURNING expressions, by rowid."""
 
@@ -114,7 +113,7 @@ class ReadReturned:
     returning: tuple[Typed, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadRows:
     """A SELECT of the rowids in a JSON array."""
 
@@ -122,7 +121,7 @@ class ReadRows:
     columns: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadTable:
     """A SELECT of all rows."""
 
@@ -130,7 +129,7 @@ class ReadTable:
     columns: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadKey:
     """A SELECT of the rowids that have the given value in an index."""
 
@@ -138,7 +137,7 @@ class ReadKey:
     key: Index
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadEqual:
     """A SELECT of the rowids whose foreign key `columns` have the given values.  sources: the columns that the values come
     from, and their table.
@@ -149,7 +148,7 @@ class ReadEqual:
     sources: Referring
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReadOther:
     """A test of whether a row other than the rowid in the first parameter has these values of `columns`."""
 

@@ -5,24 +5,23 @@ Their parameters come from a run's arguments; see `row_statements` for those tha
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fauna.catalog.schema import Column
 from fauna.ir.expressions import BoundQuery, ParamSource, TableSource, Typed
 from fauna.ir.row_statements import Insert
+from fauna.nodes import immutable
 
 Sets = tuple[tuple[Column, Typed], ...]
 """The assignments of SET, in order.  Columns set by ON UPDATE do not make a row count as changed."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Computed:
     """A SELECT of one value, without a table."""
 
     value: Typed
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Matching:
     """A SELECT of the rowids that a statement matches.  deletes: the statement deletes them, and is told if one is slow to
     delete.
@@ -33,7 +32,7 @@ class Matching:
     deletes: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Named:
     """A test of whether a rowid exists."""
 
@@ -41,7 +40,7 @@ class Named:
     rowid: ParamSource
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NewValues:
     """A SELECT of the rowid and new values of the first `rows_max` rows that an UPDATE matches."""
 
@@ -51,7 +50,7 @@ class NewValues:
     rows_max: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ChangedRow:
     """A SELECT of whether an UPDATE changes its single row, followed by the new values.  Their warnings are issued twice.
 
@@ -66,7 +65,7 @@ class ChangedRow:
     keys: tuple[Column, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Update:
     """An UPDATE that counts matched and changed rows; an unchanged row is still locked."""
 
@@ -75,7 +74,7 @@ class Update:
     where: Typed | None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Delete:
     """A DELETE.  returning: the RETURNING expressions."""
 
@@ -84,7 +83,7 @@ class Delete:
     returning: tuple[Typed, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Upsert:
     """An INSERT that updates a conflicting row.  Its parameters follow the values of the new row.  The assignments see the
     new row as `excluded` and the existing one as `a0`.
@@ -94,7 +93,7 @@ class Upsert:
     sets: Sets
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UpsertValues:
     """A SELECT of the values that an upsert would assign.  Its parameters follow the new row's values and the existing rowid."""
 

@@ -25,12 +25,12 @@ Known limits
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from enum import IntFlag
 from functools import partial
 from typing import Final
 
 from fauna.errors import error
+from fauna.nodes import immutable
 from fauna.parser import lexer, routine_bodies
 from fauna.parser.ast import Expr, RowType, Statement, TypeName
 from fauna.parser.core import OR, Stream
@@ -70,7 +70,7 @@ def parse_flags_of(sql_mode: str) -> int:
     return flags
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Parsed:
     """A parsed statement, with the facts that the plan cache needs.
 
@@ -81,6 +81,7 @@ class Parsed:
     naming        the indexes of the literals that are part of a column's name, as in SELECT a + 1; a plan with named result
                   columns may be shared only between texts that also agree on those
     naming_spans  the sorted offsets of the select items that are named by their text
+    computes_columns  a select list has more than names, or there is a VALUES query
     """
 
     statement: Statement
@@ -88,7 +89,8 @@ class Parsed:
     markers: int
     structural: tuple[int, ...]
     naming: tuple[int, ...]
-    naming_spans: tuple[tuple[int, int], ...] = ()
+    naming_spans: tuple[tuple[int, int], ...]
+    computes_columns: bool
 
 
 def parse(text: str, mode: int = 0, *, markers: bool = True) -> Statement:
@@ -105,9 +107,10 @@ def parse_full(text: str, mode: int = 0, *, markers: bool = True) -> Parsed:
         pass
     if p.token.kind != lexer.END:
         p.fail()
-    literals = sum(1 for token in p.tokens if token.literal_index is not None)
-    structural = tuple(index for index in range(literals) if index not in p.used_literals)
-    return Parsed(found, literals, p.markers, structural, tuple(sorted(p.naming_literals)), tuple(sorted(p.naming_spans)))
+    literals = len([token for token in p.tokens if token.literal_index is not None])
+    structural = tuple([index for index in range(literals) if index not in p.used_literals])
+    naming = tuple(sorted(p.naming_literals)), tuple(sorted(p.naming_spans))
+    return Parsed(found, literals, p.markers, structural, *naming, p.computes_columns)
 
 
 def _read[T](p: Stream, rule: Callable[[Stream], T]) -> T:

@@ -41,11 +41,12 @@ class Stream:
 
     token is the next token, not yet read.  `query` parses a whole query expression, `statement` a statement; they are handed
     in by the package, so that a grammar does not import the one that it is a part of.  in_body: what is read belongs to a
-    routine, whose variables may stand where else only numbers do.
+    routine, whose variables may stand where else only numbers do.  computes_columns: see `Parsed`.
     """
 
     __slots__ = (
         "closing",
+        "computes_columns",
         "text",
         "flags",
         "tokens",
@@ -78,6 +79,7 @@ class Stream:
         self.token = self.tokens[0]
         self.depth = 0
         self.in_body = False
+        self.computes_columns = False
         self.markers = 0
         self.markers_allowed = True
         self.closing: dict[int, int] | None = None
@@ -127,6 +129,8 @@ class Stream:
 
     def at_words(self, *words: str) -> bool:
         """Return whether the next tokens are these words."""
+        if self.token.key != words[0]:
+            return False
         tokens, position = self.tokens, self.position
         return position + len(words) <= len(tokens) and all(
             tokens[position + offset].key == word for offset, word in enumerate(words)
@@ -142,7 +146,7 @@ class Stream:
 
     def accept_words(self, *words: str) -> bool:
         """Read these words if all of them come next."""
-        if self.at_words(*words):
+        if self.token.key == words[0] and self.at_words(*words):
             self.position += len(words)
             self.token = self.tokens[self.position]
             return True

@@ -22,15 +22,30 @@ _MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_V
 _BEFORE_SAVEPOINT: Final = "((?:RELEASE )?SAVEPOINT|ROLLBACK(?: WORK)? TO(?: SAVEPOINT)?)"
 _SAVEPOINT: Final = re.compile(rf"^{_BEFORE_SAVEPOINT} .+", re.I | re.S)
 _PLAIN_SAVEPOINT: Final = re.compile(rf"{_BEFORE_SAVEPOINT} (?:\w+|`\w+`)", re.I | re.A)
+# Text for which the lexer's rules are not needed: plain names, numbers and strings, and no comments.
+_PLAIN_LITERAL: Final = r"'[^'\\]*+'(?!')|[0-9](?<![\w.][0-9])[0-9]*+(?:\.[0-9]++)?+(?![\w.'])"
+_PLAIN_TEXT: Final = re.compile(rf"(?:[ \t\r\n.,()=<>*+?]++|`[A-Za-z_]\w*+`|[A-Za-z_]\w*+(?!')|{_PLAIN_LITERAL})*+", re.A)
+_PLAIN_LITERALS: Final = re.compile(_PLAIN_LITERAL, re.A)
 
 
 def digest_text(text: str, flags: int) -> str:
     """Return the statement with `?` for each literal, and `(...)` for the values of IN and VALUES, however many there are."""
     text = text[:READ_MAX]
+    shown = " ".join(_PLAIN_LITERALS.sub("?", text).split()) if _PLAIN_TEXT.fullmatch(text) else without_literals(text, flags)
+    upper = shown.upper()
+    if "IN (" in upper or "IN(" in upper or "VALUE" in upper:
+        shown = _MORE_ROWS.sub("", _LIST.sub(r"\1 (...)", shown))
+    if found := _SAVEPOINT.match(shown):
+        shown = f"{found[1]} ?"
+    return shown[:CHARACTERS_MAX].encode("utf-8", "replace").decode() or UNREADABLE
+
+
+def without_literals(text: str, flags: int) -> str:
+    """Return the text's tokens, with `?` for each literal and one space for each gap; "" if it cannot be read."""
     try:
         tokens = tokenize(text, flags)
     except SqlError, ValueError:
-        return UNREADABLE
+        return ""
     parts: list[str] = []
     end = 0
     for token in tokens:
@@ -38,9 +53,7 @@ def digest_text(text: str, flags: int) -> str:
             break
         parts += [" " if token.start > end else "", "?" if token.kind in LITERALS else text[token.start : token.end]]
         end = token.end
-    shown = _MORE_ROWS.sub("", _LIST.sub(r"\1 (...)", "".join(parts).strip(" ;")))
-    shown = _SAVEPOINT.sub(r"\1 ?", shown)
-    return shown[:CHARACTERS_MAX].encode("utf-8", "replace").decode() or UNREADABLE
+    return "".join(parts).strip(" ;")
 
 
 def savepoint_digest_text(text: str) -> str | None:

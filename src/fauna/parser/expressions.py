@@ -102,7 +102,7 @@ def operation(p: Stream, floor: int) -> Expr:
     """Parse an expression of operators that bind at least as tight as `floor`."""
     # `a IS NULL + 1` is an error: the result of IS or NOT cannot be an operand of a tighter operator.
     ceiling = NOT if p.token.key == "NOT" and not p.flags & HIGH_NOT_PRECEDENCE else TOP
-    left = prefix(p, floor)
+    left = prefix(p, floor) if p.token.key else primary(p)
     chain = 0
     while True:
         key = p.token.key
@@ -460,6 +460,20 @@ def column(p: Stream) -> Expr:
     if p.token.key == "(" and len(parts) == 2:
         return Call(call_name(parts[1]), arguments(p), parts[0], parts[1])
     return Name(tuple(parts))
+
+
+def qualified_column(p: Stream) -> Name | None:
+    """Parse `t.a` if it is a whole select item, as nearly all of an ORM's are; otherwise read nothing."""
+    found = p.tokens[p.position : p.position + 4]
+    if len(found) < 4:
+        return None
+    table, dot, name, following = found
+    if dot.key != "." or following.key not in (",", "AS", "FROM") or name.kind not in (WORD, QUOTED) or name.key in RESERVED:
+        return None
+    if table.kind != QUOTED and (table.kind != WORD or table.key in RESERVED or table.key in _KEYWORDS):
+        return None
+    p.position, p.token = p.position + 3, following
+    return Name((str(table.value), str(name.value)))
 
 
 def _after_dot_name(p: Stream) -> Expr:

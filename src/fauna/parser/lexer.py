@@ -151,7 +151,8 @@ def _token_pattern(flags: int) -> re.Pattern[str]:
     # `a.5` is a column named 5, not a number; `x '41'` is not a hex literal; 1e5 is a number and 1e a name.
     return re.compile(
         rf"""[ \t\r\n\v\f]*(?:
-        (?P<word>(?![xXbBnN]'){first}{name}*|(?<={name}\.){name}+|(?<=`\.){name}+)
+        (?P<column>`(?P<table>[^`]++)`\.`(?P<name>[^`]++)`(?!`))
+        |(?P<word>(?![xXbBnN]'){first}{name}*|(?<={name}\.){name}+|(?<=`\.){name}+)
         |(?P<op>[(),=;?\[\]{{}}+%^~]|\*(?!/)|->>|->|-(?!-(?:[\x00-\x20]|\Z))|<=>|<<|>>|<=|>=|<>|!=|:=|&&|\|\||[<>!&|:]|\\N
             |\.(?![0-9])|(?<={name})\.|(?<=`)\.|/(?!\*)|@@)
         |(?P<hex>0x[0-9A-Fa-f]+(?!{name})|[xX]'(?:[0-9A-Fa-f]{{2}})*+')
@@ -278,6 +279,11 @@ def tokenize(text: str, flags: int = 0) -> list[Token]:
         elif kind == OP:
             source = text[start:position]
             add(Token(OP, source, source, start, position))
+        elif kind == "column":  # three tokens at once: most of an ORM's statement has this form
+            dot = found.end("table") + 1
+            add(Token(QUOTED, "", found["table"], start, dot))
+            add(Token(OP, ".", ".", dot, dot + 1))
+            add(Token(QUOTED, "", found["name"], dot + 1, position))
         elif kind in LITERALS:
             add(Token(kind, "", _decode(kind, text[start:position], flags), start, position, literals))
             literals += 1

@@ -37,7 +37,7 @@ from fauna.parser.ast import (
 from fauna.parser.ast.routines import LocalName
 from fauna.parser.clauses import limit_clause, order_by, order_items
 from fauna.parser.core import BIT_OR, CHAIN_MAX, OR, QUERIES_MAX, Stream
-from fauna.parser.expressions import operation
+from fauna.parser.expressions import operation, qualified_column
 from fauna.parser.functions import window_spec
 from fauna.parser.json_table import json_table_arguments
 from fauna.parser.keywords import NOT_BARE_ALIAS, NOT_TABLE_ALIAS
@@ -169,7 +169,7 @@ def _operand(p: Stream, alone: bool) -> Query:
 
 def _values(p: Stream) -> ValuesQuery:
     p.advance()
-    row_keyword = p.at("ROW")
+    row_keyword, p.computes_columns = p.at("ROW"), True
     return ValuesQuery(p.list_of(lambda: _values_row(p)), row_keyword=row_keyword)
 
 
@@ -310,13 +310,18 @@ def _select_item(p: Stream) -> SelectItem:
     if token.key == "*":
         p.advance()
         return SelectItem(Star(), None, "*")
-    star = _qualified_star(p)
-    if star is not None:
+    expr: Expr | None = qualified_column(p)
+    if isinstance(expr, Name):
+        text = expr.parts[1]
+    elif (star := _qualified_star(p)) is not None:
         return SelectItem(star, None, p.source(start))
-    expr = operation(p, OR)
-    text = item_name(p, expr, start)
+    else:
+        expr = operation(p, OR)
+        text = item_name(p, expr, start)
+        p.computes_columns |= not isinstance(expr, Name)
     alias: str | None = None
-    if p.accept("AS"):
+    if p.token.key == "AS":
+        p.advance()
         alias = identifier_or_string(p)
     else:
         token = p.token

@@ -62,7 +62,7 @@ def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None)
     lists = frozenset([i for i, value in enumerate(literals) if type(value) is tuple])
     if not lists.isdisjoint(parsed.naming):
         raise ListOutOfPlace
-    exposed = bound(session, exposed_literals, parsed.statement)
+    exposed = bound(session, exposed_literals, parsed.statement) if parsed.computes_columns and literals else frozenset()
     context = bind_context(session, SlotTypes(normalized=True, lists=lists, exposed=exposed), literals)
     statement = parsed.statement
     free: set[int] = set()

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from itertools import chain, islice
 from operator import call, length_hint
 from struct import Struct
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError
@@ -290,6 +290,14 @@ def _is_binary(column: ResultColumn) -> bool:
 # --- result sets -----------------------------------------------------------------------------------------------------
 
 
+class ColumnFormat(NamedTuple):
+    """The encoding of one result column.  sent: its type, and the character set of its values."""
+
+    definition: bytes
+    sent: tuple[SqlType, Charset]
+    encoder: CellEncoder
+
+
 class ResultFormat:
     """The encoding of result sets with one tuple of columns: the definitions and an encoder per column."""
 
@@ -301,17 +309,17 @@ class ResultFormat:
     def __init__(self, columns: tuple[ResultColumn, ...], binary: bool, charset: Charset | None, extended: bool) -> None:
         self.columns = columns
         self.binary = binary
-        make = binary_encoder if binary else text_encoder
-        self._sent = [(each.sql_type, _sent_in(each.sql_type, charset)) for each in columns]
+        encoded = list(map(formats(binary, charset, extended).column, columns))
+        self._sent = [each.sent for each in encoded]
         self._native: Format | None = None
-        self.encoders: tuple[CellEncoder, ...] = tuple([make(sql_type, sent) for sql_type, sent in self._sent])
+        self.encoders: tuple[CellEncoder, ...] = tuple([each.encoder for each in encoded])
         self.no_nulls = bytes(1 + (len(columns) + 9) // 8)
         self.start = self.no_nulls if binary else b""
         # Rows of one text are written without a call for each cell.
         self.of_one_text = self.encoders == (utf8_cell,)
         self._pack_short_text = Struct(f"<I{len(self.start)}sB").pack if self.of_one_text else None
         self._long_columns = [i for i, column in enumerate(columns) if column.sql_type.kind in _LONG_KINDS]
-        self._definitions = [column_definition(column, charset, extended=extended) for column in columns]
+        self._definitions = [each.definition for each in encoded]
         self._prefix = self._head(1)
 
     def _head(self, sequence: int) -> bytes:
@@ -423,13 +431,24 @@ class Formats:
     Each entry keeps its tuple alive, so an id is never another tuple's.
     """
 
-    __slots__ = ("_binary", "_charset", "_extended", "_known")
+    __slots__ = ("_binary", "_charset", "_columns", "_extended", "_known")
 
     def __init__(self, binary: bool, charset: Charset | None, extended: bool) -> None:
         self._binary = binary
         self._charset = charset
         self._extended = extended
         self._known: BoundedCache[int, ResultFormat] = BoundedCache(FORMATS_MAX)
+        self._columns: BoundedCache[ResultColumn, ColumnFormat] = BoundedCache(FORMATS_MAX)
+
+    def column(self, column: ResultColumn) -> ColumnFormat:
+        """Return the format of a column, which the statements on one table mostly share."""
+        known = self._columns.get(column)
+        if known is None:
+            sent = _sent_in(column.sql_type, self._charset)
+            encoder = (binary_encoder if self._binary else text_encoder)(column.sql_type, sent)
+            definition = column_definition(column, self._charset, extended=self._extended)
+            known = self._columns.put(column, ColumnFormat(definition, (column.sql_type, sent), encoder))
+        return known
 
     def of(self, columns: tuple[ResultColumn, ...]) -> ResultFormat:
         known = self._known.get(id(columns))

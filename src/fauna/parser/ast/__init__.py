@@ -4,16 +4,17 @@ Every literal carries `index`, its position among the statement's extractable li
 literals, counted by the lexer from 0), or None if it has no slot of its own.  `parser/normalize.py` extracts them in the same
 order, so that a plan made for one text serves every text with the same digest.
 
-All node classes are frozen dataclasses; the parser never returns anything else.
+All node classes are immutable dataclasses; the parser never returns anything else.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from typing import Literal as OneOf
 from typing import NamedTuple
 
+from fauna.nodes import immutable
 from fauna.sqltypes import SqlType, Stored
 
 # ── expressions ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -34,13 +35,15 @@ class LiteralKind(Enum):
     TIME = "time"
     TIMESTAMP = "timestamp"
 
+    __hash__ = object.__hash__  # that of Enum is a Python function
 
-@dataclass(frozen=True, slots=True)
+
+@immutable
 class Expr:
     pass
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Literal(Expr):
     kind: LiteralKind
     value: int | float | str | bytes | None = None
@@ -49,14 +52,14 @@ class Literal(Expr):
     as_sent: bool = False  # the introducer is about the bytes that the client sent, not about characters
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Marker(Expr):
     """`?` of a prepared statement; index counts markers from 0."""
 
     index: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Variable(Marker):
     """A routine's variable, which is bound like a parameter. `target` is its slot, or a user variable's `@name`.
 
@@ -66,7 +69,7 @@ class Variable(Marker):
     target: int | str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Known(Expr):
     """A typed value that replaces a variable.  Unlike a literal, its form carries no meaning."""
 
@@ -74,21 +77,21 @@ class Known(Expr):
     value: Stored
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Name(Expr):
     """A column reference: (column,), (table, column) or (database, table, column)."""
 
     parts: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Star(Expr):
     """`*`, `t.*` or `db.t.*`: parts names the table, empty for a bare star."""
 
     parts: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Unary(Expr):
     """A prefix operation.  op: '-', '+', '~', '!', 'NOT' or 'BINARY'; '!' and NOT mean the same."""
 
@@ -96,7 +99,7 @@ class Unary(Expr):
     operand: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Binary(Expr):
     """An infix operation.
 
@@ -109,14 +112,14 @@ class Binary(Expr):
     right: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IsTest(Expr):
     operand: Expr
     what: OneOf["NULL", "TRUE", "FALSE", "UNKNOWN"]
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Between(Expr):
     operand: Expr
     low: Expr
@@ -124,21 +127,21 @@ class Between(Expr):
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InList(Expr):
     operand: Expr
     items: tuple[Expr, ...]
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InQuery(Expr):
     operand: Expr
     query: Query
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Like(Expr):
     operand: Expr
     pattern: Expr
@@ -146,14 +149,14 @@ class Like(Expr):
     negated: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Case(Expr):
     operand: Expr | None
     whens: tuple[tuple[Expr, Expr], ...]
     default: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Call(Expr):
     """A function call, name upper case, arguments in order.
 
@@ -180,14 +183,14 @@ def call_name(written: str) -> str:
     return written.upper() if written.isascii() else written.lower()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UnitArg(Expr):
     """A bare keyword as an argument: an interval unit (upper case), a character set, DATE/TIME/DATETIME."""
 
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AggregateCall(Expr):
     """COUNT SUM AVG MIN MAX GROUP_CONCAT BIT_AND BIT_OR BIT_XOR STD STDDEV STDDEV_POP STDDEV_SAMP VARIANCE VAR_POP
     VAR_SAMP JSON_ARRAYAGG JSON_OBJECTAGG.  COUNT(*) has star=True and no args.  With OVER it is inside a WindowCall."""
@@ -201,7 +204,7 @@ class AggregateCall(Expr):
     limit: Limit | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WindowCall(Expr):
     """function OVER (…) or OVER name; function is an AggregateCall or a Call (ROW_NUMBER, RANK, LAG, …)."""
 
@@ -209,7 +212,7 @@ class WindowCall(Expr):
     window: WindowSpec
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WindowSpec:
     name: str | None = None  # OVER w, or (w ORDER BY …)
     partition_by: tuple[Expr, ...] = ()
@@ -217,21 +220,21 @@ class WindowSpec:
     frame: Frame | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Frame:
     unit: OneOf["ROWS", "RANGE"]
     start: FrameBound
     end: FrameBound | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FrameBound:
     kind: OneOf["UNBOUNDED PRECEDING", "PRECEDING", "CURRENT ROW", "FOLLOWING", "UNBOUNDED FOLLOWING"]
     offset: Expr | None = None
     unit: str = ""  # of `INTERVAL offset unit`
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Cast(Expr):
     """CAST(x AS type) and CONVERT(x, type); `to` uses CAST's type words (SIGNED gives BIGINT; CHAR(n) gives CHAR)."""
 
@@ -239,29 +242,29 @@ class Cast(Expr):
     to: TypeName
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ConvertUsing(Expr):
     operand: Expr
     charset: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Collate(Expr):
     operand: Expr
     collation: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Exists(Expr):
     query: Query
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Subquery(Expr):
     query: Query
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Quantified(Expr):
     """left op ANY|ALL (query).  SOME gives ANY."""
 
@@ -271,17 +274,17 @@ class Quantified(Expr):
     query: Query
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowExpr(Expr):
     items: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UserVariable(Expr):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AssignVariable(Expr):
     """@a := expr"""
 
@@ -289,20 +292,20 @@ class AssignVariable(Expr):
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SystemVariable(Expr):
     name: str
     scope: OneOf["GLOBAL", "SESSION"] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DefaultValue(Expr):
     """DEFAULT in VALUES/SET (column None), or DEFAULT(column)."""
 
     column: Name | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class InsertedValue(Expr):
     """VALUES(col) / VALUE(col) in ON DUPLICATE KEY UPDATE.
 
@@ -312,7 +315,7 @@ class InsertedValue(Expr):
     is_plural: bool = field(default=False, compare=False)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NextValue(Expr):
     """NEXT VALUE FOR s / NEXTVAL(s); previous: PREVIOUS VALUE FOR s / LASTVAL(s)."""
 
@@ -320,7 +323,7 @@ class NextValue(Expr):
     previous: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetValue(Expr):
     """SETVAL(s, value [, used])."""
 
@@ -329,7 +332,7 @@ class SetValue(Expr):
     used: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Match(Expr):
     columns: tuple[Name, ...]
     against: Expr
@@ -339,13 +342,13 @@ class Match(Expr):
 # ── queries ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OrderItem:
     expr: Expr
     descending: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Limit:
     """A LIMIT clause.  `ties` is FETCH … WITH TIES, which adds the rows that sort equal to the last one."""
 
@@ -354,25 +357,25 @@ class Limit:
     ties: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SelectItem:
     expr: Expr
     alias: str | None
     text: str  # the expression as written: the column's name when there is no alias
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableName:
     name: str
     schema: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableRef:
     """The base class of the items of FROM."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SystemTime:
     """A FOR SYSTEM_TIME clause. For AS OF, `start` is the point in time."""
 
@@ -381,7 +384,7 @@ class SystemTime:
     end: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NamedTable(TableRef):
     table: TableName
     alias: str | None = None
@@ -394,7 +397,7 @@ PARENTHESIZED = "__inner"
 """The alias of the derived table that stands for a query in parentheses, if further clauses follow that query."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DerivedTable(TableRef):
     query: Query
     alias: str | None
@@ -403,7 +406,7 @@ class DerivedTable(TableRef):
     system_time: SystemTime | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class JsonResponse:
     """The ON EMPTY or ON ERROR clause of a JSON_TABLE column.  value: the text of DEFAULT."""
 
@@ -411,7 +414,7 @@ class JsonResponse:
     value: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class JsonColumn:
     """An entry of JSON_TABLE's COLUMNS.  NESTED has only a path and columns, ORDINALITY only a name."""
 
@@ -424,7 +427,7 @@ class JsonColumn:
     columns: tuple[JsonColumn, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class JsonTable(TableRef):
     """JSON_TABLE(document, path COLUMNS (…)) alias"""
 
@@ -434,7 +437,7 @@ class JsonTable(TableRef):
     alias: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Join(TableRef):
     """A join.  `kind` is INNER (also CROSS and comma), LEFT or RIGHT.  At most one of natural, using and on is set."""
 
@@ -447,7 +450,7 @@ class Join(TableRef):
     straight: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Cte:
     name: str
     columns: tuple[str, ...]
@@ -455,13 +458,13 @@ class Cte:
     cycle: tuple[str, ...] = ()  # CYCLE columns RESTRICT
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class With:
     ctes: tuple[Cte, ...]
     recursive: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Locking:
     """FOR UPDATE / FOR SHARE / LOCK IN SHARE MODE.  wait: "", "NOWAIT", "SKIP LOCKED", or how many seconds."""
 
@@ -470,12 +473,12 @@ class Locking:
     wait: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Query:
     """Select, SetOperation or ValuesQuery."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Select(Query):
     items: tuple[SelectItem, ...]
     source: TableRef | None = None  # comma lists are left-deep INNER joins; FROM DUAL is None
@@ -495,7 +498,7 @@ class Select(Query):
     no_cache: bool = False  # SQL_NO_CACHE, which marks the queries of dump programs
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetOperation(Query):
     op: OneOf["UNION", "EXCEPT", "INTERSECT"]
     all: bool
@@ -506,7 +509,7 @@ class SetOperation(Query):
     with_: With | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ValuesQuery(Query):
     """VALUES (1,2),(3,4) as a query; ROW(…) accepted."""
 
@@ -520,12 +523,12 @@ class ValuesQuery(Query):
 # ── statements ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Statement:
     pass
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class QueryStatement(Statement):
     """A query as a statement.
 
@@ -542,13 +545,13 @@ class QueryStatement(Statement):
     in_utc: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Assignment:
     column: Name
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Insert(Statement):
     """INSERT and REPLACE.  Exactly one of rows and query is given.  SET a=1 gives columns and one row.
     VALUES () gives an empty row tuple."""
@@ -567,7 +570,7 @@ class Insert(Statement):
     qualified: tuple[tuple[str, ...], ...] = ()  # those of `columns` that are written t.a or db.t.a, in full
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Update(Statement):
     source: TableRef
     assignments: tuple[Assignment, ...]
@@ -578,7 +581,7 @@ class Update(Statement):
     with_: With | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Delete(Statement):
     """DELETE.  `targets` is empty for the single-table form, and otherwise names the tables or aliases to delete from."""
 
@@ -592,7 +595,7 @@ class Delete(Statement):
     with_: With | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LoadData(Statement):
     filename: str
     local: bool
@@ -613,7 +616,7 @@ class LoadData(Statement):
 # ── data definition ──────────────────────────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TypeName:
     """A type as written: name upper case with synonyms folded (INTEGER -> INT, NUMERIC/DEC/FIXED -> DECIMAL,
     BOOL/BOOLEAN -> TINYINT(1), REAL/DOUBLE PRECISION -> DOUBLE, NVARCHAR -> VARCHAR charset utf8, CHARACTER VARYING
@@ -630,7 +633,7 @@ class TypeName:
     members: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReferenceClause:
     table: TableName
     columns: tuple[str, ...]
@@ -639,7 +642,7 @@ class ReferenceClause:
     match: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CheckClause:
     name: str | None
     expr: Expr
@@ -647,7 +650,7 @@ class CheckClause:
     enforced: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ColumnDef:
     name: str
     type: TypeName
@@ -669,7 +672,7 @@ class ColumnDef:
     decrypts: bool = False  # NOT ENCRYPTED
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class KeyPart:
     """A key part.  A functional one has `expr` instead of a column."""
 
@@ -679,7 +682,7 @@ class KeyPart:
     expr: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class KeyDef:
     kind: OneOf["PRIMARY", "UNIQUE", "INDEX", "FULLTEXT", "SPATIAL"]
     name: str | None
@@ -692,7 +695,7 @@ class KeyDef:
     ignored: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ForeignKeyDef:
     name: str | None
     columns: tuple[str, ...]
@@ -715,7 +718,7 @@ class PartitionAction:
     __slots__ = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableOptions:
     """The table options that follow the column list.
 
@@ -740,7 +743,7 @@ class TableOptions:
     other: tuple[tuple[str, str], ...] = ()  # accepted without effect, e.g. STATS_PERSISTENT, KEY_BLOCK_SIZE, AVG_ROW_LENGTH …
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateTable(Statement):
     table: TableName
     elements: tuple[TableElement, ...] = ()
@@ -753,7 +756,7 @@ class CreateTable(Statement):
     query_duplicates: OneOf["", "IGNORE", "REPLACE"] = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AddColumn:
     column: ColumnDef
     first: bool = False
@@ -761,7 +764,7 @@ class AddColumn:
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ChangeColumn:
     """CHANGE old new…, MODIFY (old == column.name)."""
 
@@ -772,14 +775,14 @@ class ChangeColumn:
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RenameColumn:
     old_name: str
     new_name: str
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AlterColumnDefault:
     """ALTER COLUMN c SET DEFAULT x (default given) or DROP DEFAULT (None)."""
 
@@ -789,30 +792,30 @@ class AlterColumnDefault:
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropColumn:
     column: str
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AddKey:
     key: KeyDef
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AddForeignKey:
     foreign_key: ForeignKeyDef
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AddCheck:
     check: CheckClause
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class EnforceCheck:
     """ALTER CHECK name [NOT] ENFORCED."""
 
@@ -820,7 +823,7 @@ class EnforceCheck:
     enforced: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropKey:
     """DROP INDEX/KEY name; DROP PRIMARY KEY has name 'PRIMARY'."""
 
@@ -828,13 +831,13 @@ class DropKey:
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropForeignKey:
     name: str
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropConstraint:
     """DROP CONSTRAINT / DROP CHECK: a check, a foreign key or a unique key."""
 
@@ -842,14 +845,14 @@ class DropConstraint:
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RenameKey:
     old_name: str
     new_name: str
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IgnoreKey:
     """ALTER INDEX name [NOT] IGNORED."""
 
@@ -858,33 +861,33 @@ class IgnoreKey:
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RenameTableTo:
     table: TableName
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ConvertCharset:
     charset: str
     collation: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetTableOptions:
     options: TableOptions
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OrderTable:
     order_by: tuple[OrderItem, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RebuildTable:
     """FORCE: copy the table, so that its generated columns, indexes and foreign keys are rebuilt."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class EnableKeys:
     """ENABLE KEYS / DISABLE KEYS: no effect in InnoDB and none here."""
 
@@ -916,7 +919,7 @@ AlterAction = (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AlterTable(Statement):
     """ALTER TABLE.  Only a cluster follows `algorithm` and `lock`.
 
@@ -935,7 +938,7 @@ class AlterTable(Statement):
     wait_s: int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropTable(Statement):
     tables: tuple[TableName, ...]
     if_exists: bool = False
@@ -943,20 +946,20 @@ class DropTable(Statement):
     wait_s: int | None = None  # WAIT n, or 0 for NOWAIT
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TruncateTable(Statement):
     table: TableName
     wait_s: int | None = None  # WAIT n, or 0 for NOWAIT
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RenameTable(Statement):
     renames: tuple[tuple[TableName, TableName], ...]
     if_exists: bool = False
     wait_s: int | None = None  # WAIT n, or 0 for NOWAIT
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateView(Statement):
     view: TableName
     columns: tuple[str, ...]
@@ -973,13 +976,13 @@ class CreateView(Statement):
     keeps_security: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropView(Statement):
     views: tuple[TableName, ...]
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateDatabase(Statement):
     name: str
     if_not_exists: bool = False
@@ -989,7 +992,7 @@ class CreateDatabase(Statement):
     comment: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AlterDatabase(Statement):
     name: str | None
     charset: str | None = None
@@ -997,13 +1000,13 @@ class AlterDatabase(Statement):
     comment: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropDatabase(Statement):
     name: str
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateSequence(Statement):
     sequence: TableName
     if_not_exists: bool = False
@@ -1019,14 +1022,14 @@ class CreateSequence(Statement):
     alter: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropSequence(Statement):
     sequences: tuple[TableName, ...]
     if_exists: bool = False
     temporary: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowType:
     """A row type: ROW (a INT, b TEXT) sets `fields`, and ROW TYPE OF a table or cursor sets `like`."""
 
@@ -1034,7 +1037,7 @@ class RowType:
     like: TableName | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ProcedureParameter:
     """A routine parameter.  `text` is its type as written; `type` may instead be the parts of the name after TYPE OF."""
 
@@ -1044,7 +1047,7 @@ class ProcedureParameter:
     mode: OneOf["IN", "OUT", "INOUT"] = "IN"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Characteristics:
     """The characteristics of a routine.  Only SQL SECURITY has an effect."""
 
@@ -1054,7 +1057,7 @@ class Characteristics:
     data_access: str = "CONTAINS SQL"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateProcedure(Statement):
     """CREATE PROCEDURE, or CREATE FUNCTION if it has the return type `returns`.
 
@@ -1077,7 +1080,7 @@ class CreateProcedure(Statement):
         return "PROCEDURE" if self.returns is None else "FUNCTION"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropProcedure(Statement):
     procedure: TableName
     if_exists: bool = False
@@ -1087,7 +1090,7 @@ class DropProcedure(Statement):
 # ── transactions, session, administration ────────────────────────────────────────────────────────────────────────
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class StartTransaction(Statement):
     """BEGIN and START TRANSACTION."""
 
@@ -1095,7 +1098,7 @@ class StartTransaction(Statement):
     consistent_snapshot: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Commit(Statement):
     """COMMIT.  If `chain` or `release` is None, completion_type decides."""
 
@@ -1103,24 +1106,24 @@ class Commit(Statement):
     release: bool | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Rollback(Statement):
     chain: bool | None = None
     release: bool | None = None
     savepoint: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Savepoint(Statement):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReleaseSavepoint(Statement):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Xid:
     """An XA transaction id: `gtrid` names the global transaction, and `bqual` the local branch."""
 
@@ -1134,7 +1137,7 @@ class Xid:
         return self.gtrid, self.bqual
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class XaStart(Statement):
     """XA START.  `option` is JOIN, RESUME or ''."""
 
@@ -1142,36 +1145,36 @@ class XaStart(Statement):
     option: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class XaEnd(Statement):
     xid: Xid
     suspend: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class XaPrepare(Statement):
     xid: Xid
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class XaCommit(Statement):
     xid: Xid
     one_phase: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class XaRollback(Statement):
     xid: Xid
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class XaRecover(Statement):
     """XA RECOVER.  `format` is RAW or SQL as written, or HEX for CONVERT XID."""
 
     format: str = "RAW"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetTransaction(Statement):
     """SET TRANSACTION.  A `scope` of None means the next transaction only."""
 
@@ -1180,13 +1183,13 @@ class SetTransaction(Statement):
     read_only: bool | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetUserVariable:
     name: str
     value: Expr
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetSystemVariable:
     """An assignment to a system variable.  A `value` of None is DEFAULT.
 
@@ -1200,7 +1203,7 @@ class SetSystemVariable:
     for_next_transaction: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetNames:
     """SET NAMES, or SET CHARACTER SET if `character_set_only`.  A `charset` of None is DEFAULT."""
 
@@ -1209,12 +1212,12 @@ class SetNames:
     character_set_only: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetStatement(Statement):
     items: tuple[SetUserVariable | SetSystemVariable | SetNames, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetForStatement(Statement):
     """SET STATEMENT a = 1, b = 2 FOR statement: the settings hold while the statement runs.
 
@@ -1225,7 +1228,7 @@ class SetForStatement(Statement):
     literals: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetPassword(Statement):
     """SET PASSWORD or ALTER USER … IDENTIFIED. Without a user, it applies to the session's account.
 
@@ -1244,12 +1247,12 @@ class SetPassword(Statement):
     retains: bool = False  # RETAIN CURRENT PASSWORD
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Use(Statement):
     database: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Show(Statement):
     """what, upper case words: DATABASES TABLES 'TABLE STATUS' COLUMNS INDEX 'CREATE TABLE' 'CREATE VIEW' 'CREATE DATABASE'
     'CREATE SEQUENCE' VARIABLES STATUS WARNINGS ERRORS 'COUNT WARNINGS' 'COUNT ERRORS' PROCESSLIST ENGINES 'CHARACTER SET'
@@ -1270,7 +1273,7 @@ class Show(Statement):
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Describe(Statement):
     """DESCRIBE t [column|'pattern']; EXPLAIN t."""
 
@@ -1278,7 +1281,7 @@ class Describe(Statement):
     pattern: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Explain(Statement):
     statement: Statement
     analyze: bool = False
@@ -1287,58 +1290,58 @@ class Explain(Statement):
     partitions: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Kill(Statement):
     connection: Expr
     query_only: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PrepareStatement(Statement):
     name: str
     source: Expr  # Literal string or UserVariable
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ExecuteStatement(Statement):
     name: str
     using: tuple[Expr, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ExecuteImmediate(Statement):
     source: Expr
     using: tuple[Expr, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeallocateStatement(Statement):
     name: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Do(Statement):
     exprs: tuple[Expr, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CallProcedure(Statement):
     name: tuple[str, ...]  # ('fauna', 'verify')
     args: tuple[Expr, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LockTables(Statement):
     tables: tuple[tuple[NamedTable, str], ...]  # (table, 'READ' | 'WRITE' …)
     wait_s: float | None = None  # WAIT n, or 0 for NOWAIT
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UnlockTables(Statement):
     pass
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AdminTables(Statement):
     """ANALYZE, CHECK, OPTIMIZE, REPAIR, CHECKSUM TABLE: action is the verb.
 
@@ -1358,7 +1361,7 @@ class FlashbackMode(NamedTuple):
     digest: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FlashbackTable(Statement):
     """FLASHBACK TABLE … TO TIMESTAMP moment"""
 
@@ -1367,7 +1370,7 @@ class FlashbackTable(Statement):
     mode: FlashbackMode = FlashbackMode()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FlashbackTransaction(Statement):
     """FLASHBACK TRANSACTION name"""
 
@@ -1375,14 +1378,14 @@ class FlashbackTransaction(Statement):
     mode: FlashbackMode = FlashbackMode()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Flush(Statement):
     what: tuple[str, ...]
     tables: tuple[TableName, ...] = ()
     read_lock: bool = False  # WITH READ LOCK or FOR EXPORT
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Unsupported(Statement):
     """A statement that is recognized by its first words but not supported.  It fails with error 1235 naming `what`."""
 

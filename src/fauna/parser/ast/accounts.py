@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final
 
+from fauna.nodes import immutable
 from fauna.parser.ast import Statement
 
 AccountName = tuple[str, str]
@@ -17,7 +18,7 @@ UNSAID: Final = "?"
 OptionValue = str | int | float | bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Authentication:
     """An IDENTIFIED clause.
 
@@ -35,7 +36,7 @@ class Authentication:
     retains: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AccountSpec:
     """An account with its authentication.  `discards` is DISCARD OLD PASSWORD."""
 
@@ -44,7 +45,7 @@ class AccountSpec:
     discards: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateUser(Statement):
     """CREATE USER.  `options` uses the names in MariaDB's mysql.global_priv (REQUIRE SSL is ssl_type)."""
 
@@ -54,25 +55,25 @@ class CreateUser(Statement):
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AlterUser(Statement):
     users: tuple[AccountSpec, ...]
     options: Mapping[str, OptionValue] = field(default_factory=dict)
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropUser(Statement):
     users: tuple[AccountName, ...]
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RenameUser(Statement):
     pairs: tuple[tuple[AccountName, AccountName], ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateRole(Statement):
     """CREATE ROLE.  `admin` is the account that may grant the roles, by default the session's."""
 
@@ -82,13 +83,13 @@ class CreateRole(Statement):
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropRole(Statement):
     roles: tuple[str, ...]
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Privilege:
     """A privilege as written, in upper case.  `columns` is () if it applies to the whole object."""
 
@@ -96,7 +97,7 @@ class Privilege:
     columns: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PrivilegeLevel:
     """The ON clause of GRANT and REVOKE.
 
@@ -110,7 +111,7 @@ class PrivilegeLevel:
     kind: str = "TABLE"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Grant(Statement):
     """GRANT.  `privileges` lists ALL PRIVILEGES and USAGE by those names."""
 
@@ -121,7 +122,7 @@ class Grant(Statement):
     grant_option: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GrantProxy(Statement):
     """GRANT PROXY.  `on` is the account that the grantees may act as."""
 
@@ -130,34 +131,34 @@ class GrantProxy(Statement):
     grant_option: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RevokeProxy(Statement):
     on: AccountName
     of: tuple[AccountName, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Revoke(Statement):
     privileges: tuple[Privilege, ...]
     level: PrivilegeLevel
     of: tuple[AccountName, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RevokeAll(Statement):
     """REVOKE ALL PRIVILEGES, GRANT OPTION FROM …"""
 
     of: tuple[AccountName, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GrantRole(Statement):
     roles: tuple[str, ...]
     to: tuple[AccountName, ...]
     admin_option: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RevokeRole(Statement):
     """REVOKE of roles.  `admin_only` is REVOKE ADMIN OPTION FOR."""
 
@@ -166,14 +167,14 @@ class RevokeRole(Statement):
     admin_only: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetRole(Statement):
     """SET ROLE.  A `role` of None is NONE."""
 
     role: str | None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetDefaultRole(Statement):
     role: str | None
     user: AccountName = CURRENT_USER

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Literal
 
+from fauna.nodes import immutable
 from fauna.parser.ast import Expr, Statement, TableName
 from fauna.parser.ast.accounts import AccountName
 
 Status = Literal["ENABLED", "DISABLED", "SLAVESIDE_DISABLED"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Schedule:
     """AT at, or EVERY interval unit."""
 
@@ -22,7 +22,7 @@ class Schedule:
     ends: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Times:
     """The evaluated times of a schedule, in the form of `catalog.events`."""
 
@@ -34,7 +34,7 @@ class Times:
     time_zone: str = "SYSTEM"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateEvent(Statement):
     """CREATE EVENT.  `text` is the body's text, and `times` the schedule once it is evaluated."""
 
@@ -51,7 +51,7 @@ class CreateEvent(Statement):
     times: Times | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AlterEvent(Statement):
     """ALTER EVENT.  A field that is None stays unchanged."""
 
@@ -67,7 +67,7 @@ class AlterEvent(Statement):
     times: Times | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropEvent(Statement):
     event: TableName
     if_exists: bool = False

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Literal
 
+from fauna.nodes import immutable
 from fauna.parser.ast import Expr, PartitionAction, Partitioned, TableName
 
 Method = Literal["RANGE", "LIST", "HASH", "KEY"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PartitionDef:
     """A partition definition.
 
@@ -27,7 +27,7 @@ class PartitionDef:
     subs: tuple[tuple[str, str], ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SubpartitionBy:
     """SUBPARTITION BY HASH (`expression`), or BY KEY (`columns`) if that is None.  `count` is SUBPARTITIONS n."""
 
@@ -37,7 +37,7 @@ class SubpartitionBy:
     count: int | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PartitionBy(Partitioned):
     """A PARTITION BY clause.
 
@@ -55,45 +55,45 @@ class PartitionBy(Partitioned):
     sub: SubpartitionBy | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AddPartitions(PartitionAction):
     definitions: tuple[PartitionDef, ...] = ()
     count: int | None = None
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropPartitions(PartitionAction):
     names: tuple[str, ...]
     if_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TruncatePartitions(PartitionAction):
     """TRUNCATE PARTITION.  Empty `names` means ALL."""
 
     names: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ReorganizePartitions(PartitionAction):
     names: tuple[str, ...]
     definitions: tuple[PartitionDef, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CoalescePartitions(PartitionAction):
     count: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ExchangePartition(PartitionAction):
     name: str
     table: TableName
     validation: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PartitionToTable(PartitionAction):
     """CONVERT PARTITION … TO TABLE"""
 
@@ -101,7 +101,7 @@ class PartitionToTable(PartitionAction):
     table: TableName
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableToPartition(PartitionAction):
     """CONVERT TABLE … TO PARTITION"""
 
@@ -110,13 +110,13 @@ class TableToPartition(PartitionAction):
     validation: bool = True
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RebuildPartitions(PartitionAction):
     """REBUILD PARTITION.  Empty `names` means ALL."""
 
     names: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RemovePartitioning(PartitionAction):
     pass

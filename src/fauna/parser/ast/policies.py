@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Literal
 
+from fauna.nodes import immutable
 from fauna.parser.ast import Expr, Statement, TableName
 from fauna.parser.ast.accounts import AccountName
 
 Command = Literal["ALL", "SELECT", "INSERT", "UPDATE", "DELETE"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreatePolicy(Statement):
     """CREATE POLICY, or a POLICY option of CREATE TABLE.
 
@@ -30,7 +30,7 @@ class CreatePolicy(Statement):
     if_not_exists: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AlterPolicy(Statement):
     """ALTER POLICY.  A field that is None stays unchanged."""
 
@@ -46,14 +46,14 @@ Grantees = Mapping[tuple[str, str, str], tuple[tuple[str, str], ...]]
 """The grantees of each policy, by database, table and policy name."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetGrantees(Statement):
     """An internal statement, without SQL syntax, that updates policies when an account is renamed."""
 
     grantees: Grantees
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropPolicy(Statement):
     name: str
     table: TableName

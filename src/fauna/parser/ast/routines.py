@@ -5,9 +5,9 @@ A body is one statement.  Names are as written; `sql.routines` resolves them.  A
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Literal as OneOf
 
+from fauna.nodes import immutable
 from fauna.parser.ast import Expr, Query, RowType, Statement, TableName, TypeName
 
 
@@ -20,7 +20,7 @@ class LocalName(str):
 # ── declarations ──
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TypeOf:
     """TYPE OF t.c, TYPE OF variable"""
 
@@ -30,14 +30,14 @@ class TypeOf:
 VariableType = TypeName | TypeOf | RowType
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeclareVariables:
     names: tuple[str, ...]
     type: VariableType
     default: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Condition:
     """A condition value in a handler or a condition declaration.
 
@@ -49,20 +49,20 @@ class Condition:
     value: int | str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeclareCondition:
     name: str
     condition: Condition
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeclareCursor:
     name: str
     query: Query
     parameters: tuple[tuple[str, TypeName], ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeclareHandler:
     continues: bool  # CONTINUE, else EXIT
     conditions: tuple[Condition, ...]
@@ -75,20 +75,20 @@ Declaration = DeclareVariables | DeclareCondition | DeclareCursor | DeclareHandl
 # ── control ──
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Block(Statement):
     declarations: tuple[Declaration, ...] = ()
     statements: tuple[Statement, ...] = ()
     label: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class If(Statement):
     branches: tuple[tuple[Expr, tuple[Statement, ...]], ...]
     otherwise: tuple[Statement, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CaseStatement(Statement):
     """A CASE statement.  `otherwise` is None without ELSE; it is then error 1339 if no branch applies."""
 
@@ -97,7 +97,7 @@ class CaseStatement(Statement):
     otherwise: tuple[Statement, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Loop(Statement):
     """A loop.  `while_` is tested before each iteration, and `until` after it."""
 
@@ -107,7 +107,7 @@ class Loop(Statement):
     until: Expr | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ForRange(Statement):
     """FOR i IN [REVERSE] low .. high DO … END FOR"""
 
@@ -119,7 +119,7 @@ class ForRange(Statement):
     label: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ForRows(Statement):
     """FOR row IN cursor [(arguments)] DO …, FOR row IN (SELECT …) DO …"""
 
@@ -131,17 +131,17 @@ class ForRows(Statement):
     label: str = ""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Leave(Statement):
     label: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Iterate(Statement):
     label: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Return(Statement):
     value: Expr
 
@@ -149,24 +149,24 @@ class Return(Statement):
 # ── cursors ──
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OpenCursor(Statement):
     name: str
     arguments: tuple[Expr, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FetchCursor(Statement):
     name: str
     into: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FetchGroup(Statement):
     """FETCH GROUP NEXT ROW, of an aggregate function."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CloseCursor(Statement):
     name: str
 
@@ -174,7 +174,7 @@ class CloseCursor(Statement):
 # ── conditions ──
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SignalCondition(Statement):
     """SIGNAL, and RESIGNAL, whose condition may be None; items: MESSAGE_TEXT and the like, with their values."""
 
@@ -183,7 +183,7 @@ class SignalCondition(Statement):
     again: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GetDiagnostics(Statement):
     """GET DIAGNOSTICS.  `number` is the condition number, or None for the statement; `items` are (target, item name)."""
 
@@ -194,14 +194,14 @@ class GetDiagnostics(Statement):
 # ── making and changing ──
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Compound(Statement):
     """A compound statement outside a routine, such as BEGIN NOT ATOMIC … END, IF … END IF or SIGNAL."""
 
     body: Statement
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AlterRoutine(Statement):
     """ALTER PROCEDURE or ALTER FUNCTION. A characteristic that is None stays unchanged."""
 
@@ -212,7 +212,7 @@ class AlterRoutine(Statement):
     data_access: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NoArgument(Expr):
     """DEFAULT or IGNORE in EXECUTE … USING."""
 

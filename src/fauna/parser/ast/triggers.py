@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Literal
 
+from fauna.nodes import immutable
 from fauna.parser.ast import Statement, TableName
 from fauna.parser.ast.accounts import AccountName
 
@@ -12,7 +12,7 @@ Time = Literal["BEFORE", "AFTER"]
 RowEvent = Literal["INSERT", "UPDATE", "DELETE"]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CreateTrigger(Statement):
     """CREATE TRIGGER.
 
@@ -35,7 +35,7 @@ class CreateTrigger(Statement):
     definer: AccountName | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DropTrigger(Statement):
     trigger: TableName
     if_exists: bool = False

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator, Sequence
-from dataclasses import fields, is_dataclass, replace
+from dataclasses import fields, is_dataclass
 from typing import Any, Final
 
 from fauna.catalog.schema import Table
@@ -25,25 +25,25 @@ from fauna.ir.expressions import (
     Typed,
     WindowOp,
 )
+from fauna.nodes import replace
 from fauna.sqltypes import SqlType
 
-NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")
-"""The fields of a bound query that contain neither expressions nor queries."""
+_NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")
+_PLAIN_TYPES: Final = (
+    "bool", "int", "str", "Stored", "SqlType | None", "Unchanged | None", "tuple[str, ...]", "tuple[str, str, str]",
+)  # fmt: skip
 
 
-_PLAIN_FIELD_TYPES: Final = ("bool", "int", "str")
+class _Parts(dict[type, tuple[str, ...]]):
+    """The fields of each class that may contain expressions or queries."""
 
-
-_PARTS: Final[dict[type, tuple[str, ...]]] = {}
-
-
-def _parts_of(kind: type) -> tuple[str, ...]:
-    """Return the fields of a class that may contain expressions or queries."""
-    found = _PARTS.get(kind)
-    if found is None:
+    def __missing__(self, kind: type) -> tuple[str, ...]:
         named = fields(kind) if is_dataclass(kind) and not issubclass(kind, (Table, SqlType)) else ()
-        found = _PARTS[kind] = tuple([f.name for f in named if f.name not in NOT_PARTS and f.type not in _PLAIN_FIELD_TYPES])
-    return found
+        found = self[kind] = tuple([f.name for f in named if f.name not in _NOT_PARTS and f.type not in _PLAIN_TYPES])
+        return found
+
+
+_PARTS: Final = _Parts()
 
 
 def everything(tree: Any) -> Iterator[Any]:
@@ -52,12 +52,17 @@ def everything(tree: Any) -> Iterator[Any]:
     while stack:
         part = stack.pop()
         yield part
-        if isinstance(part, tuple):
-            stack += reversed(part)
-        else:
-            for name in reversed(_parts_of(type(part))):
-                if (inner := getattr(part, name)) is not None:
+        if names := _PARTS[type(part)]:
+            for name in reversed(names):
+                if inner := getattr(part, name):
                     stack.append(inner)
+        elif isinstance(part, tuple):
+            stack += reversed(part)
+
+
+def computed_outputs(query: BoundQuery) -> list[Typed]:
+    """Return the expressions of the select list, without the bare columns that most of it usually is."""
+    return [output.expr for output in query.outputs if type(output.expr) is not ColumnRef]
 
 
 def nodes_of(node: Any) -> Iterator[Typed]:
@@ -79,14 +84,14 @@ def nodes_of(node: Any) -> Iterator[Typed]:
         yield from nodes_of(child)
 
 
-def expressions_of(query: BoundQuery) -> Iterator[Typed]:
-    """Yield the expressions of a query's own clauses, apart from FROM."""
+def expressions_of(query: BoundQuery) -> list[Typed]:
+    """Return the expressions of a query's own clauses, apart from FROM."""
     nodes: list[Typed | None] = [query.limit, query.offset]
     if isinstance(query, BoundSelect):
         nodes = [*[each.expr for each in query.outputs], query.where, query.having, *nodes, *[key.expr for key in query.group_by]]
     elif isinstance(query, BoundValues):
         nodes += [node for row in query.rows for node in row]
-    return (node for node in (*nodes, *[key.expr for key in query.order_by]) if node is not None)
+    return [node for node in (*nodes, *[key.expr for key in query.order_by]) if node is not None]
 
 
 def rewritten(tree: Any, change: Callable[[Any], Any]) -> Any:
@@ -100,7 +105,7 @@ def with_parts(tree: Any, change: Callable[[Any], Any]) -> Any:
     if isinstance(tree, tuple):
         items = tuple([change(item) for item in tree])
         return items if any(new is not old for new, old in zip(items, tree, strict=True)) else tree
-    changes = {name: new for name in _parts_of(type(tree)) if (new := change(old := getattr(tree, name))) is not old}
+    changes = {name: new for name in _PARTS[type(tree)] if (new := change(old := getattr(tree, name))) is not old}
     return replace(tree, **changes) if changes else tree
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from fauna.access.subjects import Subject
 from fauna.catalog.schema import Catalog, Table
 from fauna.ir.expressions import BoundQuery
+from fauna.nodes import immutable
 from fauna.parser import ast
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
@@ -20,7 +21,7 @@ from fauna.sql.functions.settings import DEFAULT_SETTINGS, FunctionSettings
 from fauna.sqltypes import DEFAULT_COLLATION, ResultColumn, SqlType, Stored
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SessionScope:
     """The part of a session's state that decides what a statement means; a plan is valid for one such scope.
 
@@ -76,7 +77,7 @@ class SlotTypes:
         self.used: set[int] = set()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RowPolicies:
     """The row policy state of binding.
 
@@ -92,7 +93,7 @@ class RowPolicies:
     latest: Period | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DeferredCheck:
     """A policy check that has to wait for BEFORE triggers: see `policy_checks`.
 
@@ -107,7 +108,7 @@ class DeferredCheck:
     replaces: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RebindOptions:
     """Options for binding again, which a run of the first plan has shown to be necessary.
 

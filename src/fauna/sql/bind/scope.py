@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
 from typing import Final, Literal, NamedTuple
 
 from fauna.errors import error
 from fauna.ir.expressions import ColumnRef, OutputColumn, Typed, has_aggregate
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.sql.bind.bound_trees import with_outer
 from fauna.sql.bind.queries.stages import Stage
@@ -24,12 +26,15 @@ class ScopeSource:
     alias: str
     columns: list[tuple[str, Typed]]
     hidden: set[str] = field(default_factory=set)  # lower-case names shown by a USING/NATURAL partner instead
-    invisible: set[str] = field(default_factory=set)
+    invisible: Collection[str] = ()
+    places: Mapping[str, int] | None = None  # the index in `columns` of each lower-case name, if the names never change
     # The columns of the outermost USING or NATURAL join that it takes part in, in the order of `*`; shared by all its sources.
     joined: list[Place] | None = field(default=None, compare=False, repr=False)
 
     def find(self, column: str) -> Typed | None:
         wanted = column.lower()
+        if self.places is not None:
+            return self.columns[self.places[wanted]][1] if wanted in self.places else None
         for name, node in self.columns:
             if name.lower() == wanted:
                 return node
@@ -119,7 +124,7 @@ class Scope:
     commands: tuple[Literal["SELECT", "INSERT", "UPDATE", "DELETE"], ...] = ("SELECT",)
     allowed: list[Allowed] = field(default_factory=list)
     outer: list[Typed] = field(default_factory=list)
-    inserted: Callable[[str], Typed] | None = field(default=None, kw_only=True)
+    inserted: Callable[[str], Typed] | None = None
     pending: tuple[Allowed, ...] = ()
     select: SelectState | None = None
     selected: Callable[[str, str], Typed | None] | None = None
@@ -143,24 +148,21 @@ class Scope:
     def lookup_local(self, parts: tuple[str, ...]) -> Typed | None:
         """Return the column named by `parts` in this scope alone; raise error 1052 if several match."""
         if self.narrowed is not None:
-            return self.narrowed(parts, lambda: self._among_sources(parts))
+            return self.narrowed(parts, partial(self._among_sources, parts))
         return self._among_sources(parts)
 
     def _among_sources(self, parts: tuple[str, ...]) -> Typed | None:
-        found: list[Typed] = []
+        found, count = None, len(parts)
         for source in self.sources:
-            if len(parts) >= 2 and source.name != parts[-2]:
+            if count == 1 and source.hidden and parts[0].lower() in source.hidden:
                 continue
-            if len(parts) == 3 and source.schema != parts[0]:
-                continue
-            if len(parts) == 1 and parts[0].lower() in source.hidden:
+            if count >= 2 and source.name != parts[-2] or count == 3 and source.schema != parts[0]:
                 continue
             node = source.find(parts[-1])
-            if node is not None:
-                found.append(node)
-        if len(found) > 1:
-            raise error("NON_UNIQ", ".".join(parts), clause_name(self.clause))
-        return found[0] if found else None
+            if node is not None and found is not None:
+                raise error("NON_UNIQ", ".".join(parts), clause_name(self.clause))
+            found = found or node
+        return found
 
     def _for_subquery(self, parts: tuple[str, ...], clause: str) -> Typed | None:
         """Look up a name from a subquery's `clause`.  In a query without groups, a column hides an alias except in HAVING."""

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from fauna.catalog.schema import is_reserved
 from fauna.errors import error, unsupported
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.ast.routines import LocalName
 from fauna.parser.core import DEPTH_MAX

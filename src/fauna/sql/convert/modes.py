@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from threading import get_ident
 from typing import Final
 
 from fauna.errors import error
+from fauna.nodes import immutable
 from fauna.plan.context import current
 
 SHOWN_MAX: Final = 128  # of a value in a message
@@ -32,8 +32,10 @@ class Mode(Enum):
     CAST = "c"
     STORE = "s"
 
+    __hash__ = object.__hash__  # that of Enum is a Python function
 
-@dataclass(frozen=True, slots=True)
+
+@immutable
 class StoreLabel:
     """The column that is assigned to, for messages."""
 

@@ -9,9 +9,8 @@ The text is stable: it also stands in the schema of database files (generated co
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Callable
+from contextvars import ContextVar, Token
 from functools import lru_cache
 from typing import Any, Final
 from urllib.parse import quote, unquote
@@ -34,14 +33,9 @@ _PLAN_ROUNDS_FRACTIONS: Final[ContextVar[bool]] = ContextVar("plan_rounds_fracti
 _FLAGS: Final = (("u", "unsigned"), ("z", "zerofill"), ("w", "wide"))
 
 
-@contextmanager
-def rounding_fractions(rounds: bool) -> Iterator[None]:
-    """Choose the conversions of the block with or without TIME_ROUND_FRACTIONAL, whatever the thread's statement has."""
-    before = _PLAN_ROUNDS_FRACTIONS.set(rounds)
-    try:
-        yield
-    finally:
-        _PLAN_ROUNDS_FRACTIONS.reset(before)
+def rounding_fractions(rounds: bool) -> Token[bool]:
+    """Choose the conversions of a `with` block with or without TIME_ROUND_FRACTIONAL, whatever the thread's statement has."""
+    return _PLAN_ROUNDS_FRACTIONS.set(rounds)
 
 
 def _same(value: Any) -> Any:
@@ -91,10 +85,12 @@ def store_conversion(source: SqlType, target: SqlType, label: StoreLabel) -> Cal
 # ── the text form ──────────────────────────────────────────────────────────────────────────────────────────────
 
 
+@lru_cache(maxsize=SPECS_MAX)
 def _quoted(name: str) -> str:
     return quote(name, safe="").replace(".", "%2E").replace("~", "%7E")
 
 
+@lru_cache(maxsize=SPECS_MAX)
 def _type_spec(sql_type: SqlType) -> str:
     flags = "".join(letter for letter, name in _FLAGS if getattr(sql_type, name))
     members = "/".join(_quoted(member) or "~" for member in sql_type.members)
@@ -112,7 +108,7 @@ def spec(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel | None 
     text = f"{'r' if _rounds(source, target, mode) else ''}{mode.value};{_type_spec(source)};{_type_spec(target)}"
     if label is None:
         return text
-    return text + ";" + ".".join(_quoted(name) for name in (label.schema, label.table, label.column))
+    return text + ";" + ".".join(map(_quoted, (label.schema, label.table, label.column)))
 
 
 _by_spec: BoundedCache[str, Converter] = BoundedCache(SPECS_MAX)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Final
 
 from fauna.catalog.literals import sqlite_literal
 from fauna.ir.expressions import ColumnRef, Op, SessionValue, Slot, Typed
 from fauna.ir.operations import Among, Between, Comparison, Free, InSubquery, Is, Like, Logic, NotZero, Operation, WithTiesTest
+from fauna.nodes import replace
 from fauna.shard.sqlite.compile.text import chained, collated
 from fauna.sqltypes import CHARS, to_wide
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from fauna.ir.expressions import (
     AggregateOp,
@@ -27,6 +26,7 @@ from fauna.ir.expressions import (
     is_flag,
 )
 from fauna.ir.operations import Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
+from fauna.nodes import replace
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
 _CONSTANTS = (Const, Slot, SessionValue, ValueList)

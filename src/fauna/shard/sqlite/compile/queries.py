@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Final
 
 from fauna import native
@@ -72,6 +71,7 @@ from fauna.ir.operations import (
     Operation,
     ShortCircuit,
 )
+from fauna.nodes import replace
 from fauna.shard.sqlite.compile.conditions import logic, planned_once, with_column_collation
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
 from fauna.shard.sqlite.compile.effects import has_no_effect
@@ -117,10 +117,11 @@ def _equates_other_type(term: Typed) -> bool:
     """Return whether a term may compare a number column with a constant that is stored as another SQLite type."""
     if not isinstance(term, Op) or not isinstance(term.operation, Comparison):
         return False
+    if term.name != "=" or len([arg for arg in term.args if isinstance(arg, ColumnRef)]) != 1:
+        return False
     kinds = {arg.type.kind for arg in term.args}
-    columns = sum(isinstance(arg, ColumnRef) for arg in term.args)
     is_mixed = Kind.DECIMAL in kinds or Kind.DOUBLE in kinds and len(kinds) > 1
-    return term.name == "=" and columns == 1 and (is_mixed or kinds <= _WHOLE and any(map(_may_be_fraction, term.args)))
+    return is_mixed or kinds <= _WHOLE and any(map(_may_be_fraction, term.args))
 
 
 def _may_be_fraction(node: Typed) -> bool:
@@ -165,10 +166,10 @@ class Emitter:
 
     def place(self, source: ParamSource) -> str:
         """Return the `?N` under which `source` will be bound."""
-        number = self._numbers.get(source)
-        if number is None:
+        known = len(self._numbers)
+        number = self._numbers.setdefault(source, self.given + len(self.params) + 1)
+        if len(self._numbers) > known:
             self.params.append(source)
-            number = self._numbers[source] = self.given + len(self.params)
         return f"?{number}" if number <= DIRECT_MAX else f"pick(?{DIRECT_MAX + 1}, {number - DIRECT_MAX - 1})"
 
     def table(self, source: TableSource) -> str:
@@ -185,9 +186,12 @@ class Emitter:
 
         To look a value up in an index's histogram, the planner would call the function with arguments that it has converted
         to the type of the indexed column."""
+        if isinstance(node, ColumnRef):
+            self._opaque += 1
+            return self._column(node)
         opaque = self._opaque
         text = self._expr(node, over)
-        if isinstance(node, (ColumnRef, ValueList, AggregateOp, WindowOp, QueryOp)) or over:
+        if isinstance(node, (ValueList, AggregateOp, WindowOp, QueryOp)) or over:
             self._opaque += 1
         elif self._searches and self._opaque == opaque and not isinstance(node, Const) and _CALL.search(text):
             self._opaque += 1
@@ -239,24 +243,26 @@ class Emitter:
             names = ["_rowid_"]
         return [f"{source.alias}.{name}" for name in names]
 
+    def _column(self, node: ColumnRef) -> str:
+        source = f"{node.source}." if node.source else ""
+        if node.table is not None and node.column is not None and node.column.secret and node.column.is_encrypted:
+            self.has_barrier = True  # a value decrypts only with its own row's key, for which no constant may stand
+            if node.authority:
+                return granted(node.table, node.column, source, node.authority)
+            return (known if node.unmasked else revealed)(node.table, node.column, source)
+        return source + (self._rowid_columns.get(node.source, "_rowid_") if node.physical == "_rowid_" else node.physical)
+
     def _expr(self, node: Typed, over: str) -> str:
-        if isinstance(node, ColumnRef):
-            source = f"{node.source}." if node.source else ""
-            if node.table is not None and node.column is not None and node.column.is_encrypted:
-                self.has_barrier = True  # a value decrypts only with its own row's key, for which no constant may stand
-                if node.authority:
-                    return granted(node.table, node.column, source, node.authority)
-                return (known if node.unmasked else revealed)(node.table, node.column, source)
-            return source + (self._rowid_columns.get(node.source, "_rowid_") if node.physical == "_rowid_" else node.physical)
         if isinstance(node, Op):
             operation = node.operation
             if isinstance(operation, Case) and operation.is_barrier:
                 self.has_barrier = True
-            pair = referring(operation, node.args)
-            if pair is not None:
-                self._opaque += 1
-                return pair
-            column = searched(operation, node.args)
+            column = None
+            if [arg for arg in node.args if isinstance(arg, ColumnRef) and arg.column is not None and arg.column.secret]:
+                if (pair := referring(operation, node.args)) is not None:
+                    self._opaque += 1
+                    return pair
+                column = searched(operation, node.args)
             before = self._volatile
             operands = node.args
             if len(operands) > UNCOUNTED_MAX and self._searches and isinstance(operation, (CallbackFunction, GreatestOrLeast)):
@@ -299,7 +305,7 @@ class Emitter:
 
     def _with_tallies(self, items: tuple[Typed, ...]) -> tuple[Typed, ...]:
         """Return a list's items, with memory accounting where `wide_lists` requires it."""
-        places = counted_places(items)
+        places = counted_places(items) if len(items) > UNCOUNTED_MAX else ()
         if not places:
             return items
         self._counted_lists += 1
@@ -610,7 +616,7 @@ class Emitter:
         return text
 
     def _outputs(self, outputs: tuple[OutputColumn, ...], distinct: bool) -> list[str]:
-        values = self._with_tallies(tuple([as_value(output.expr) for output in outputs]))
+        values = self._with_tallies(tuple([o.expr if type(o.expr) is ColumnRef else as_value(o.expr) for o in outputs]))
         texts = [self._collated(value) if distinct else self.expr(value) for value in values]
         return [f"{text} AS {output.alias}" for text, output in zip(texts, outputs, strict=True)]
 

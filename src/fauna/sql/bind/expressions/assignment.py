@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -11,6 +10,7 @@ from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
 from fauna.ir.operations import SAME, CallbackFunction, Converted, Native, NeverNull
+from fauna.nodes import replace
 from fauna.plan.context import current
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.coerce import (
@@ -85,7 +85,7 @@ def _as_read_for(context: BindContext, node: Typed, target: SqlType) -> Typed:
     """Return the form of the value that a column of this type takes: its number, its text or its bytes."""
     if is_hex(node) and holds_numbers(target):
         node = hex_to_store(node)
-    if target.kind in NUMERIC | TEMPORAL:
+    if target.kind in NUMERIC or target.kind in TEMPORAL:
         node = scalar_to_store(node)
     if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
         node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)

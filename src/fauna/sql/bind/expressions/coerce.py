@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -47,6 +46,7 @@ from fauna.ir.operations import (
     RescaledUnsigned,
     Sum,
 )
+from fauna.nodes import replace
 from fauna.parser.raw_text import raw
 from fauna.plan.context import DateModes, SessionCalls, StatementContext, current, using
 from fauna.sql.bind.expressions.extracted import has_json_number, is_json_typed, read_as_number, unquoted

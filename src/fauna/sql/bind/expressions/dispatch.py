@@ -37,6 +37,8 @@ from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.security.hashed import check_call, check_uses, hidden, must_not_have
 from fauna.sqltypes import Kind, Stored
 
+_NO_ALIASES: Final = SelectNames()
+
 
 class ExpressionBinder:
     """The binder for expressions within one scope.
@@ -61,7 +63,7 @@ class ExpressionBinder:
         self.context = context
         self.scope = scope
         self.bind_query = bind_query
-        self.aliases = aliases or SelectNames()
+        self.aliases = aliases or _NO_ALIASES
         self.aggregates = aggregates
         self.windows = windows or {}
         self.inserted: Callable[[str], Typed] | None = None
@@ -73,12 +75,14 @@ class ExpressionBinder:
         bind: Callable[[Any, Any], Typed] | None = SYNTAX.get(type(node))
         if bind is None:
             raise unsupported(type(node).__name__)
+        if bind is name or bind is literal:
+            return bind(self, node)
         is_argument, self._in_call = self._in_call, isinstance(node, ast.Call)
         try:
             bound = bind(self, node)
         finally:
             self._in_call = is_argument
-        if self.context.needed.hashes.named and not isinstance(node, ast.Name):
+        if self.context.needed.hashes.named:
             check_uses(bound)
         return indexed_expression(self, node, bound) if self.scope.clause in SEARCHING_CLAUSES and not is_argument else bound
 

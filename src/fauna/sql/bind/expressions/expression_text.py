@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError
 from fauna.ir.expressions import ColumnRef, Op, Typed
 from fauna.ir.operations import Arithmetic
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.deparse import deparse, quote_string
 from fauna.parser.trees import replaced

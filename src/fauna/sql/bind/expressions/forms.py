@@ -7,7 +7,7 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
-from fauna.ir.expressions import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
+from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, Slot, Typed, WindowOp
 from fauna.ir.operations import SAME
 from fauna.sql.bind.expressions.selectors import value_places
 from fauna.sql.functions.results import JSON_RESULTS
@@ -47,7 +47,13 @@ does.  Otherwise it counts as 'json'."""
 
 def form_of(node: Typed) -> str:
     """Return 'json', the name of a declared type ('uuid', 'point' …, see `sql.runtime.declared`), or '' for neither."""
-    return plain_form(exact_form(node))
+    form = exact_form(node)
+    return "json" if form == JSON_TYPED else form
+
+
+def are_formless(nodes: Iterable[Typed]) -> bool:
+    """Tell whether all are columns or constants without a form, to which no rule for hashes, JSON or declared types applies."""
+    return not [node for node in nodes if not isinstance(node, (ColumnRef, Slot, Const)) or exact_form(node)]
 
 
 def declared_word(node: Typed) -> str:
@@ -65,8 +71,14 @@ def plain_form(form: str) -> str:
 
 def exact_form(node: Typed) -> str:
     """Return `form_of`, or JSON_TYPED: the form that a column which holds the expression has."""
+    if isinstance(node, ColumnRef):
+        if node.form or node.column is None:
+            return "json" if node.form == EXTRACTED else node.form
+        return column_form(node.table, node.column)
+    if isinstance(node, (Slot, Const)):
+        return ""
     form = _form_of(node)
-    return HASH if form == HASHED and not isinstance(node, ColumnRef) and not _is_shown(node) else form
+    return HASH if form == HASHED and not _is_shown(node) else form
 
 
 def in_form(node: Typed, form: str) -> Typed:
@@ -106,10 +118,6 @@ def _is_shown(node: Typed) -> bool:
 
 
 def _form_of(node: Typed) -> str:
-    if isinstance(node, ColumnRef):
-        if node.form == EXTRACTED:
-            return "json"
-        return node.form or (column_form(node.table, node.column) if node.column is not None else "")
     if isinstance(node, QueryOp):
         return output_form(node.query.outputs[0]) if node.name == "SUBQUERY" else ""
     if isinstance(node, WindowOp):
@@ -151,8 +159,10 @@ _OF_COLUMNS: Final = frozenset({"MAX", "MIN"})
 
 
 def output_form(output: OutputColumn) -> str:
-    form = output.form or exact_form(output.expr) or (LONG if _is_long(output.expr) else "")
-    return HASH if form == HASHED and not isinstance(output.expr, ColumnRef) else form  # it may be the mask
+    form = output.form or exact_form(output.expr)
+    if isinstance(output.expr, ColumnRef):
+        return form
+    return HASH if form == HASHED else form or (LONG if _is_long(output.expr) else "")  # a HASHED one may be the mask
 
 
 def _is_long(node: Typed) -> bool:
@@ -174,9 +184,11 @@ def common_form(outputs: Iterable[OutputColumn]) -> str:
 
 def column_form(table: Table | None, column: Column) -> str:
     """Return a column's form.  A text with a JSON check counts as JSON, because dumps write JSON columns that way."""
-    if column.is_hashed:
+    if column.secret and column.is_hashed:
         return HASHED
-    if column.declared or column.declared_json or table is None or column.sql_type.kind not in CHARS:
-        return column.declared or ("json" if column.declared_json else "")
-    valid = f"json_valid({quote_name(column.name)})"
-    return "json" if any(each.text == valid and each.column == column.name for each in table.checks) else ""
+    if column.declared or column.declared_json:
+        return column.declared or "json"
+    for check in table.checks if table is not None and column.sql_type.kind in CHARS else ():
+        if check.column == column.name and check.text == f"json_valid({quote_name(column.name)})":
+            return "json"
+    return ""

@@ -9,7 +9,6 @@ The variables, parameters and results of routines and triggers hold UTC too.
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
-from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -31,6 +30,7 @@ from fauna.ir.expressions import (
     has_window,
 )
 from fauna.ir.operations import CallbackFunction
+from fauna.nodes import replace
 from fauna.sql.bind.bound_trees import rewritten, with_outer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.forms import output_form

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fauna.ir.expressions import Const, Op, Typed
+from fauna.nodes import immutable
 from fauna.sqltypes import DOUBLE_TYPE
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LongDecimal(Const):
     """A literal with too many decimals.  real: the double nearest to the written value."""
 

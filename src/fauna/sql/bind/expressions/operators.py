@@ -60,7 +60,7 @@ from fauna.sql.bind.expressions.declared import compared_word, in_declared_form,
 from fauna.sql.bind.expressions.enum_members import has_equal_members, is_member_text, member_positions
 from fauna.sql.bind.expressions.exact_constants import constants_against
 from fauna.sql.bind.expressions.fixed_floats import as_displayed, real_type
-from fauna.sql.bind.expressions.forms import form_of
+from fauna.sql.bind.expressions.forms import are_formless, form_of
 from fauna.sql.bind.expressions.instants import all_instants, instant_of
 from fauna.sql.bind.expressions.json_comparison import as_json_values
 from fauna.sql.bind.expressions.merge import aggregate_collation, operand_length, operand_precision, precision_of
@@ -328,20 +328,23 @@ def complement(node: Typed) -> Typed:
 
 def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[list[Typed], str]:
     """Convert `operands` so that SQLite's comparison gives MySQL's result; also return the collation ('' for none)."""
-    must_not_have(operation, operands)
-    must_not_meet_numbers(operands, operation)
-    operands = as_json_values(operands, operation)
-    operands = compared_by(with_years(in_declared_form(operands), operation), compared_word(operands), operation)
-    if operation not in ("greatest", "least"):  # they return an operand, as a local time
-        operands = all_instants(b, operands) or operands
+    if are_formless(operands):
+        operands = with_years(operands, operation)
+    else:
+        must_not_have(operation, operands)
+        must_not_meet_numbers(operands, operation)
+        operands = as_json_values(operands, operation)
+        operands = compared_by(with_years(in_declared_form(operands), operation), compared_word(operands), operation)
     kinds = [n.type.kind for n in operands if n.type.kind is not Kind.NULL]
-    if not kinds:
+    if not kinds or INTEGERS.issuperset(kinds):
         return operands, ""
-    if any(k in TEMPORAL for k in kinds):
+    if Kind.TIMESTAMP in kinds and operation not in ("greatest", "least"):  # they return an operand, as a local time
+        operands = all_instants(b, operands) or operands
+    if not TEMPORAL.isdisjoint(kinds):
         temporal = _temporal_operands(operands, kinds)
         if temporal is not None:
             return temporal, ""
-    if all(k in STRINGS for k in kinds):
+    if STRINGS.issuperset(kinds):
         return _string_operands(b, operands, operation)
     return _number_operands([hex_number(n) if is_hex(n) else n for n in operands], operation), ""
 
@@ -512,14 +515,16 @@ def collation_beside(node: Typed, collation: str) -> str:
 
 def compare(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     """Bind = <=> <> < <= > >= over scalars."""
-    asked = compared(b, op, left, right)
-    if asked is not None:
+    has_forms = not are_formless((left, right))
+    if has_forms and (asked := compared(b, op, left, right)) is not None:
         return asked
-    if op == "=" and (among := _among_equal_members(left, [right], False) or _among_equal_members(right, [left], False)):
-        return among
-    left, right = as_json_values([left, right], op)
-    left, right = as_displayed(*extracted.beside(left, right, both_json=form_of(left) == form_of(right) == "json"))
-    (left, right), collation = comparable(b, [left, right], op)
+    if op == "=" and (left.type.members or right.type.members):
+        if among := _among_equal_members(left, [right], False) or _among_equal_members(right, [left], False):
+            return among
+    if has_forms:
+        left, right = as_json_values([left, right], op)
+        left, right = extracted.beside(left, right, both_json=form_of(left) == form_of(right) == "json")
+    (left, right), collation = comparable(b, list(as_displayed(left, right)), op)
     nullable = op != "<=>" and (left.nullable or right.nullable)
     said = collation_beside(left, collation) if collation else ""
     return Op(BOOL_TYPE, nullable, op, (left, right), Comparison(op, said) if said else PLAIN[op])

@@ -12,8 +12,10 @@ from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
+    Const,
     DerivedSource,
     Op,
+    Slot,
     Typed,
     extra_scale,
     is_random_call,
@@ -85,6 +87,8 @@ class AssignedValues:
         return read_as_column(self._recalled(value), table, column)
 
     def _recalled(self, value: Typed) -> Typed:
+        if isinstance(value, (Slot, Const)):
+            return value
         if not contains(value, _may_change) and next(islice(everything(value), _COPIED_PARTS_MAX, None), None) is None:
             return value
         if id(value) not in self._variables:

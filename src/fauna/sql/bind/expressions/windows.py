@@ -7,7 +7,17 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.errors import error, unsupported
-from fauna.ir.expressions import AggregateOp, Op, OrderKey, Typed, WindowOp, has_window_call, is_random_call, is_volatile_call
+from fauna.ir.expressions import (
+    AggregateOp,
+    ColumnRef,
+    Op,
+    OrderKey,
+    Typed,
+    WindowOp,
+    has_window_call,
+    is_random_call,
+    is_volatile_call,
+)
 from fauna.ir.operations import CallbackFunction, Case, LibraryAggregate
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -123,7 +133,7 @@ def select_item(binder: Binder, node: ast.Expr) -> Typed:
     """Bind an item of the select list.  A random item is bound once, so that `stages` finds all its mentions."""
     known = binder.scope.select.random_items if binder.scope.select is not None else {}
     value = known.get(id(node)) or binder.scalar(node)
-    if contains(value, is_random_call):
+    if type(value) is not ColumnRef and contains(value, is_random_call):
         known[id(node)] = value
     return value
 

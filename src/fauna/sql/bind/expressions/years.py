@@ -14,7 +14,7 @@ def with_years(operands: list[Typed], operation: str) -> list[Typed]:
     """Convert the constants of a comparison whose other operands are all YEAR, one of them a column."""
     if operation == "BETWEEN" and operands[0].type.kind is not Kind.YEAR:
         return operands
-    if not any(n.type.kind is Kind.YEAR and (is_column(n) or _is_computed_column(n)) for n in operands):
+    if not [n for n in operands if n.type.kind is Kind.YEAR and (is_column(n) or _is_computed_column(n))]:
         return operands
     if not all(n.type.kind is Kind.YEAR or is_fixed(n) for n in operands):
         return operands

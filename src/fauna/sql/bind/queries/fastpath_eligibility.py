@@ -7,6 +7,7 @@ policy or secret column.  New nodes in `ir.expressions` stay in Python until the
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 from fauna.ir.expressions import (
     AggregateOp,
@@ -28,6 +29,9 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import FullTextRelevance, Near
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.table_columns import table_columns
+
+_LEAVES: Final = (ColumnRef, Slot, Const, SessionValue)
 
 
 def may_run_in_c(context: BindContext, query: BoundQuery) -> bool:
@@ -38,18 +42,13 @@ def may_run_in_c(context: BindContext, query: BoundQuery) -> bool:
 
 
 def _is_known(query: BoundQuery) -> bool:
-    if query.ctes or not _are_known(_of_keys(query.order_by)) or not _are_known([query.limit, query.offset]):
+    if query.ctes or not _are_known([*_of_keys(query.order_by), query.limit, query.offset]):
         return False
     if isinstance(query, BoundSetOperation):
         return _is_known(query.left) and _is_known(query.right)
-    if not isinstance(query, BoundSelect):
+    if not isinstance(query, BoundSelect) or query.source is not None and not _is_known_source(query.source):
         return False
-    nodes = [output.expr for output in query.outputs]
-    return (
-        (query.source is None or _is_known_source(query.source))
-        and _are_known([*nodes, query.where, query.having])
-        and _are_known(_of_keys(query.group_by))
-    )
+    return _are_known([*[output.expr for output in query.outputs], query.where, query.having, *_of_keys(query.group_by)])
 
 
 def _of_keys(keys: Iterable[OrderKey]) -> list[Typed | None]:
@@ -58,19 +57,17 @@ def _of_keys(keys: Iterable[OrderKey]) -> list[Typed | None]:
 
 def _is_known_source(source: Source) -> bool:
     if isinstance(source, TableSource):
-        return source.past is None and not any(column.secret for column in source.table.columns)
+        return source.past is None and not table_columns(source.table).secrets
     if isinstance(source, JoinSource):
         return _is_known_source(source.left) and _is_known_source(source.right) and _are_known([source.on])
     return isinstance(source, DerivedSource) and not source.materialized and _is_known(source.query)
 
 
 def _are_known(nodes: Iterable[Typed | None]) -> bool:
-    return all(node is None or _is_known_node(node) for node in nodes)
+    return all(map(_is_known_node, [node for node in nodes if node is not None and not isinstance(node, _LEAVES)]))
 
 
 def _is_known_node(node: Typed) -> bool:
-    if isinstance(node, (Const, Slot, SessionValue, ColumnRef)):
-        return True
     if isinstance(node, Op):
         return node.deterministic and not isinstance(node.operation, (Near, FullTextRelevance)) and _are_known(node.args)
     if isinstance(node, AggregateOp):

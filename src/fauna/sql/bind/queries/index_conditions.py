@@ -8,7 +8,7 @@ beside it.  The result is true for exactly the same rows; it may differ between 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
@@ -48,6 +48,7 @@ from fauna.ir.operations import (
     Rescaled,
     RescaledUnsigned,
 )
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.plan.parameters import ConstantRefused
 from fauna.sql.bind.bound_trees import sources_read, with_parts

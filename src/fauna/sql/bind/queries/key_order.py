@@ -7,7 +7,6 @@ ORDER BY, which the index of its key delivers without a sort.  A search of anoth
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.schema import Index, Table
@@ -31,6 +30,7 @@ from fauna.ir.expressions import (
     is_flag,
 )
 from fauna.ir.operations import Among, Between, Comparison, FullTextRelevance, InSubquery, Is, Native
+from fauna.nodes import replace
 from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten, sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.ordering import sorted_by, unsorted

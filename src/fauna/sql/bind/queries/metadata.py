@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import ColumnRef, Op, OutputColumn, Typed
 from fauna.sql.bind.expressions.forms import output_form, plain_form
+from fauna.sql.bind.table_columns import table_columns
 from fauna.sqltypes import ResultColumn
 
 NAME_LENGTH_MAX: Final = 255
 """The maximum length of a column name; an expression without an alias is named by its text."""
+_NO_KEY: Final = (False, False, False)
 _NOT_SHOWN: Final = "".join(map(chr, range(33)))
 
 
 def result_columns(outputs: tuple[OutputColumn, ...]) -> tuple[ResultColumn, ...]:
-    return tuple(result_column(o) for o in outputs)
+    return tuple(map(result_column, outputs))
 
 
 def result_column(output: OutputColumn) -> ResultColumn:
@@ -31,7 +32,7 @@ def result_column(output: OutputColumn) -> ResultColumn:
     table, base = column.table, column.column
     if table is None or base is None:
         return ResultColumn(name, expr.type, expr.nullable, table=column.source_name, org_name=column.name, form=form)
-    primary, unique, multiple = key_flags(table, base)
+    primary, unique, multiple = table_columns(table).key_flags.get(base.name.lower(), _NO_KEY)
     return ResultColumn(
         name,
         expr.type,
@@ -62,20 +63,3 @@ def _origin(node: Typed) -> ColumnRef | None:
     if isinstance(node, Op) and node.name in ("TIMESTAMP", "HASHED") and isinstance(node.args[0], ColumnRef):
         return node.args[0]
     return None
-
-
-def key_flags(table: Table, column: Column) -> tuple[bool, bool, bool]:
-    """Return the PRI_KEY, UNIQUE_KEY and MULTIPLE_KEY flags of a column."""
-    primary = unique = multiple = False
-    name = column.name.lower()
-    for index in table.indexes:
-        names = [p.column.lower() for p in index.parts]
-        if name not in names:
-            continue
-        if index.kind == "PRIMARY":
-            primary = True
-        elif index.kind == "UNIQUE" and len(names) == 1:
-            unique = True
-        elif names[0] == name:
-            multiple = True
-    return primary, unique, multiple

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
@@ -31,6 +31,7 @@ from fauna.ir.expressions import (
     Typed,
     WindowOp,
     all_of,
+    extra_scale,
     has_aggregate,
     has_lateral,
     has_window_call,
@@ -38,6 +39,7 @@ from fauna.ir.expressions import (
     same_value,
 )
 from fauna.ir.operations import Named
+from fauna.nodes import replace
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.bound_trees import everything, is_correlated, sources_read
@@ -112,6 +114,7 @@ from fauna.sql.bind.security.hashed import kept, must_not_have, origin_of
 from fauna.sql.bind.security.past_policies import visible_version
 from fauna.sql.bind.security.required_privileges import INFORMATION_SCHEMA
 from fauna.sql.bind.security.row_policies import CHANGES, LOCKING_READ, allowed, has_hidden_rows, reject_if_policies_apply
+from fauna.sql.bind.table_columns import TableColumns, table_columns
 from fauna.sql.functions.letters import is_merged_boolean
 from fauna.sql.information_schema.performance_schema import no_rows
 from fauna.sql.runtime.declared import DECLARED, TEXTUAL
@@ -235,8 +238,8 @@ class QueryBinder:
         items = ExpressionBinder(self.context, scope, self.subquery, aggregates=aggregates, windows=windows)
         outputs = self._outputs(select.items, scope, items)
         needed.columns.update(where_requirements)
-        columns = SelectNames(outputs)
-        group_by = tuple(self._group_key(item, scope, outputs, columns) for item in select.group_by)
+        columns = SelectNames(outputs if select.group_by or select.having or select.order_by or windows else ())
+        group_by = tuple([self._group_key(item, scope, outputs, columns) for item in select.group_by])
         having = None
         if select.having is not None:
             scope.clause = "HAVING"
@@ -253,7 +256,7 @@ class QueryBinder:
                 having = after_grouping(binder, having) if group_by else having
         scope.clause = "ORDER"
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
-        order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
+        order_by = tuple([self._order_key(item, order, outputs, columns) for item in select.order_by])
         if windows:
             unused = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=[], windows=windows)
             check_unused_windows(unused, select)
@@ -352,6 +355,8 @@ class QueryBinder:
         return outputs
 
     def _item(self, items: tuple[ast.SelectItem, ...], value: Typed) -> Typed:
+        if not extra_scale(value):
+            return value
         return as_stored_item(value) if self._is_stored(items, value) else shown(value)
 
     def _is_stored(self, items: tuple[ast.SelectItem, ...], item: Typed) -> bool:
@@ -647,16 +652,15 @@ class QueryBinder:
 
     def _table(self, table: Table, name: str, scope: Scope, period: Period | None, partitions: tuple[str, ...]) -> Source:
         alias = self.context.new_alias()
-        self.context.needed.secrets.update([(table.schema, table.name, c.name) for c in table.columns if c.secret])
+        known = table_columns(table)
+        self.context.needed.secrets.update(known.secrets)
         past, fate, schema = None, None, table.schema
         if period is not None:
             fate = past_of_table(self.context, table, alias, period)
             table, past = past_table(self.context, table, period, fate)
-        columns: list[tuple[str, Typed]] = [
-            (c.name, ColumnRef(c.sql_type, c.nullable, alias, c.physical, c.name, name, table, c)) for c in table.columns
-        ]
-        invisible = {c.name.lower() for c in table.columns if c.invisible}
-        scope.add(ScopeSource(name, schema, alias, [each for each in columns if each[0]], invisible=invisible))
+            known = TableColumns(table)
+        columns = list(known.references(alias, name))
+        scope.add(ScopeSource(name, schema, alias, [each for each in columns if each[0]], set(), known.invisible, known.places))
         self.context.tables[alias] = table, name
         if partitions:
             scope.allowed.append(Allowed(alias, in_partitions(self.context, table, name, columns, partitions)))
@@ -866,6 +870,9 @@ def _order_of_groups(group_by: tuple[OrderKey, ...], outputs: list[OutputColumn]
 
 def _position(expr: Typed | None, outputs: list[OutputColumn]) -> int:
     """Return the 1-based position of `expr` among the outputs, or 0."""
+    if isinstance(expr, ColumnRef):  # comparing all fields of each would be slow
+        named = [(i, o) for i, o in enumerate(outputs, 1) if isinstance(o.expr, ColumnRef) and o.expr.physical == expr.physical]
+        return next((i for i, output in named if output.expr == expr), 0)
     return next((i for i, output in enumerate(outputs, 1) if output.expr == expr), 0)
 
 

@@ -17,6 +17,7 @@ from fauna.ir.expressions import (
     OutputColumn,
     SessionValue,
     Slot,
+    TableSource,
     Typed,
 )
 from fauna.ir.operations import Count
@@ -24,7 +25,7 @@ from fauna.parser import ast
 from fauna.parser.query import counts_found_rows
 from fauna.plan.parameters import value_of
 from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesses
-from fauna.sql.bind.bound_trees import everything
+from fauna.sql.bind.bound_trees import computed_outputs, everything
 from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.instants import INSTANT, with_instants
@@ -60,7 +61,7 @@ def _displayed(query: BoundQuery) -> BoundQuery:
     """Drop the zero fractions that a client is not shown.  MariaDB keeps them in groups and distinct rows."""
     if not isinstance(query, BoundSelect) or query.distinct or query.group_by:
         return query
-    if not any(has_varying_fraction(output.expr) for output in query.outputs):
+    if not any(map(has_varying_fraction, computed_outputs(query))):
         return query
     outputs = [
         replace(each, expr=without_zero_fraction(each.expr, each.expr.type)) if has_varying_fraction(each.expr) else each
@@ -149,11 +150,19 @@ def _searching(query: BoundSelect | BoundSetOperation) -> BoundQuery:
 
 def may_overflow(tree: BoundQuery | Typed) -> bool:
     """Tell whether a DECIMAL that is computed in 64 bits may not fit."""
-    return any(map(_may_overflow, everything(tree)))
+    return any(_may_overflow(node) for node in everything(_computing(tree)) if isinstance(node, (Op, AggregateOp)))
 
 
-def _may_overflow(node: object) -> bool:
-    if not isinstance(node, (Op, AggregateOp)) or node.type.kind is not Kind.DECIMAL or node.type.wide:
+def _computing(tree: BoundQuery | Typed) -> object:
+    """Return the parts of a tree that may compute something."""
+    if not isinstance(tree, BoundSelect):
+        return tree
+    source = None if isinstance(tree.source, TableSource) else tree.source
+    return (*computed_outputs(tree), source, tree.where, tree.having, *tree.group_by, *tree.order_by, *tree.ctes)
+
+
+def _may_overflow(node: Op | AggregateOp) -> bool:
+    if node.type.kind is not Kind.DECIMAL or node.type.wide:
         return False
     if isinstance(node, AggregateOp):
         return node.name in ("SUM", "AVG") and precision_of(node.args[0].type) + node.extra_scale > _SUMMED_DIGITS_MAX

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Sequence
 from dataclasses import replace
+from types import NoneType
 from typing import Any
 
 from fauna.ir.expressions import (
@@ -31,7 +32,16 @@ from fauna.ir.expressions import (
     same_value,
 )
 from fauna.ir.operations import SAME, FullTextRelevance, Near
-from fauna.sql.bind.bound_trees import contains, everything, is_correlated, nodes_of, rewritten, with_outer, with_parts
+from fauna.sql.bind.bound_trees import (
+    computed_outputs,
+    contains,
+    everything,
+    is_correlated,
+    nodes_of,
+    rewritten,
+    with_outer,
+    with_parts,
+)
 from fauna.sql.bind.expressions.forms import exact_form, output_form
 from fauna.sql.bind.expressions.instants import converted_instant
 from fauna.sql.bind.queries.sorted_first import compares_ciphertext
@@ -147,7 +157,7 @@ def split_after_groups(stage: Stage, select: BoundSelect, own: Container[str]) -
 
 def reused_random_columns(select: BoundSelect) -> list[Typed]:
     """Return the random expressions of the select list that another clause names, or that the compiled query would repeat."""
-    random = [output.expr for output in select.outputs if contains(output.expr, is_random_call)]
+    random = [node for node in computed_outputs(select) if contains(node, is_random_call)]
     random = [node for node in random if not has_aggregate(node) and not contains(node, lambda part: isinstance(part, WindowOp))]
     if not random or select.aggregate and not select.group_by:
         return []
@@ -168,8 +178,10 @@ def reused_random_columns(select: BoundSelect) -> list[Typed]:
 
 def repeated_arguments(select: BoundSelect) -> list[Typed]:
     """Return the varying arguments of aggregates, and parts of a ROLLUP, that the compiled query would repeat."""
-    clauses = (*[output.expr for output in select.outputs], select.having, *select.order_by)
-    nodes = [node for clause in clauses for node in nodes_of(clause)]
+    clauses = (*computed_outputs(select), select.having, *[key.expr for key in select.order_by])
+    nodes = [node for clause in clauses if not isinstance(clause, (ColumnRef, NoneType)) for node in nodes_of(clause)]
+    if not nodes and not select.rollup:
+        return []
     windowed = [node.function for node in nodes if isinstance(node, WindowOp)]
     calls = [node for node in nodes if isinstance(node, AggregateOp) and (node.distinct or node.order_by or select.rollup)]
     calls += [node for node in windowed if isinstance(node, AggregateOp) and not select.aggregate]

@@ -22,7 +22,7 @@ from fauna.ir.expressions import AggregateOp, BoundQuery, BoundSelect, ColumnRef
 from fauna.ir.operations import NOT, CallbackFunction
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.coerce import shown, to_text
-from fauna.sql.bind.expressions.forms import HASH, HASHED, IN_FORM, form_of
+from fauna.sql.bind.expressions.forms import HASH, HASHED, IN_FORM, exact_form, form_of
 from fauna.sql.runtime.hashed import hashed
 from fauna.sqltypes import BOOL_TYPE, CHARS, Kind, Stored
 
@@ -86,12 +86,12 @@ def kept(query: BoundQuery) -> BoundQuery:
 
 def refused(node: Typed) -> bool:
     """Return whether the value is a hash, which operators and functions may not inspect."""
-    return form_of(node) in (HASHED, HASH)
+    return exact_form(node) in (HASHED, HASH)
 
 
 def must_not_have(what: str, nodes: Sequence[Typed]) -> None:
     """Raise error 1235 if one of the operands is a hash."""
-    if any(refused(node) for node in nodes):
+    if any(map(refused, nodes)):
         raise error_of(what)
 
 

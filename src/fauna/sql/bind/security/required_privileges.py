@@ -101,8 +101,12 @@ class PrivilegeCollector:
 
     def read(self, node: Typed) -> None:
         """Require SELECT on the column that a name has resolved to."""
-        if isinstance(node, ColumnRef):
+        if not isinstance(node, ColumnRef):
+            return
+        if node.table is None or self.past:
             self.read_all((node,))
+        else:
+            self.column("SELECT", node.table, node.name)
 
     def read_all(self, nodes: Iterable[Typed]) -> None:
         """Require SELECT on the columns that `*` has expanded to."""
