@@ -17,11 +17,12 @@ _SALT_BYTES: Final = 20
 _ROUNDS: Final = 5000
 PASSWORD_BYTES_MAX: Final = 256  # caching_sha2_password's own limit (MAX_PLAINTEXT_LENGTH)
 HASHED_BYTES_MAX: Final = 4096  # the time and memory of SHA256-crypt grow with the square of the length
+_AS_NONCE: Final = bytes(byte & 0x7F if byte & 0x7F not in (0, 0x24) else 0x41 for byte in range(256))
 
 
 def new_nonce(size: int = NONCE_BYTES) -> bytes:
     """Return random bytes that are neither NUL nor '$'."""
-    return bytes(byte & 0x7F if byte & 0x7F not in (0, 0x24) else 0x41 for byte in secrets.token_bytes(size))
+    return secrets.token_bytes(size).translate(_AS_NONCE)
 
 
 def stored_password(plugin: str, password: str) -> str:

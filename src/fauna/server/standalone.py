@@ -111,7 +111,7 @@ class Backend:
         """Open a session for an authenticated client; raise an error if the account may not connect now."""
         try:
             account = self._proved(client)
-            self._instance.sessions.admission.admit(account, client, self._instance.sessions.count_of(account.name))
+            self._instance.sessions.admission.admit(account, client, self._instance.sessions.count_of)
             session = Session(self._instance, replace(client, account=account.name))
         except SqlError as problem:
             self.refused(client.user, client.host, problem)

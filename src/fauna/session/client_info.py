@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import NamedTuple
 
 from fauna.access.acl import Name
+from fauna.nodes import immutable
 
 
 class Certificate(NamedTuple):
@@ -16,7 +17,7 @@ class Certificate(NamedTuple):
     issuer: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ClientInfo:
     """The identity and capabilities of a client.
 

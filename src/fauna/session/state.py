@@ -14,27 +14,24 @@ from typing import TYPE_CHECKING, Any, Protocol
 from fauna import native
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import Hashes
-from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog
 from fauna.errors import error
 from fauna.execute.executor import Executor
-from fauna.parser import ast, parse_flags_of
-from fauna.parser.lexer import AS_SENT
-from fauna.plan.context import DateModes, SessionCalls, SizeLimits, StatementContext, this_thread
+from fauna.parser import ast
+from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, this_thread
 from fauna.plan.hidden_values import HIDING
 from fauna.plan.plan import Plan
 from fauna.result import LocalInfile, Result
 from fauna.rowstore.store import RowStore
-from fauna.session.as_of import DEFAULT
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl.transaction_pause import RowWaits
 from fauna.session.diagnostics import Diagnostics, known
 from fauna.session.instance.table_locks import TableLocks
 from fauna.session.named_locks import SessionLocks
-from fauna.session.plan_scope import PlanScope
-from fauna.session.prepared_statement import Home, PreparedStatement
+from fauna.session.plan_scope import PlanScope, meaning_of, variables_of_plans
+from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.privileges.security_context import SecurityContext
 from fauna.session.privileges.visibility import must_see
 from fauna.session.remote.stamped_commits import StampedCommits
@@ -51,10 +48,8 @@ from fauna.session.variables import SessionVariables
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Statements
-from fauna.sql.bind.context import SessionScope
 from fauna.sql.convert.timestamp import is_utc, zone
 from fauna.sql.functions.information import leave_the_event_loop
-from fauna.sql.functions.settings import FunctionSettings
 from fauna.sql.functions.user_locks import LOCKS
 from fauna.sqltypes import MustMove, SqlType, Stored
 
@@ -64,9 +59,6 @@ if TYPE_CHECKING:
 STATUS_IN_TRANSACTION = 0x0001
 STATUS_AUTOCOMMIT = 0x0002
 STATUS_NO_BACKSLASH_ESCAPES = 0x0200
-SELECT_LIMIT_NONE = (1 << 63) - 1
-
-"""The result type of an attempt."""
 
 
 def status_of(values: Mapping[str, Any]) -> int:
@@ -216,24 +208,11 @@ class State:
             return self.scope
         self.scope_is_old = False  # later changes are seen by the next call
         values = self.variables.values
-        home = Home(self.database, self.variables.literal_collation or values["collation_connection"])
-        modes = frozenset(values["sql_mode"].split(",")) - {""}
-        settings = SessionScope(
-            self.database,
-            modes,
-            current_revision(home.literal_collation),
-            self.zone(),
-            values["div_precision_increment"],
-            self.client.found_rows,
-            select_limit=None if values["sql_select_limit"] >= SELECT_LIMIT_NONE else values["sql_select_limit"],
-            safe_updates=values["sql_safe_updates"],
-            max_join_size=None if values["sql_big_selects"] else values["max_join_size"],
-            as_of=values["system_versioning_asof"] != DEFAULT,
-            client=values["character_set_client"],
-            subject=self.security.subject() if catalog.is_secured else None,
-            functions=FunctionSettings(values["lc_time_names"], values["default_regex_flags"], values["default_week_format"]),
-            max_allowed_packet=values["max_allowed_packet"],
+        settings, flags, home, strict, division_by_zero, dates = meaning_of(
+            variables_of_plans(values), self.database, self.variables.literal_collation, self.zone(), self.client.found_rows
         )
+        if catalog.is_secured:
+            settings = replace(settings, subject=self.security.subject())
         self.watch.counts_stats = settings.subject is None or settings.subject.holds_everything
         transaction = self.transactions.current
         if transaction is not None and not transaction.spans_shards and self.storage.gate is not None:
@@ -245,7 +224,6 @@ class State:
         slots = slots if slots is not None else catalog.slots
         own = self.temporaries.version if self.temporaries.by_name else 0
         self.diagnostics.reusable = None
-        flags = parse_flags_of(str(values["sql_mode"])) | AS_SENT
         self.used_flags.add(flags)
         pinned = self.bodies.pinned
         programs = catalog if pinned is None or self.bodies.merged(pinned, catalog) is catalog else pinned
@@ -259,14 +237,9 @@ class State:
             flags,
             status_of(values if self.outer_sql_mode is None else {**values, "sql_mode": self.outer_sql_mode}),
             home,
-            bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & modes),
-            "ERROR_FOR_DIVISION_BY_ZERO" in modes,
-            DateModes(
-                "NO_ZERO_DATE" in modes,
-                "NO_ZERO_IN_DATE" in modes,
-                "ALLOW_INVALID_DATES" in modes,
-                "TIME_ROUND_FRACTIONAL" in modes,
-            ),  # fmt: skip
+            strict,
+            division_by_zero,
+            dates,
         )
         return self.scope
 

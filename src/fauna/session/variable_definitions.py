@@ -474,17 +474,18 @@ SYNONYMS: Final = {
     "identity": "last_insert_id",
     "storage_engine": "default_storage_engine",
 }
+_BY_NAME: Final = {name: VARIABLES[SYNONYMS.get(name, name)] for name in VARIABLES}
 
 
 def must_variable(name: str) -> Variable:
     """Return the variable of that name; raise error 1193 if it is unknown."""
-    found = VARIABLES.get(name.lower())
+    found = _BY_NAME.get(name) or _BY_NAME.get(name.lower())
     if found is None:
         _, dot, rest = name.rpartition(".")
         if dot and rest.lower() in VARIABLES:
             raise error("VARIABLE_IS_NOT_STRUCT", rest)
         raise error("UNKNOWN_SYSTEM_VARIABLE", name)
-    return VARIABLES[SYNONYMS.get(found.name, found.name)]
+    return found
 
 
 def shown(value: Value) -> str:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import lru_cache
+from typing import Final
 
 from fauna.catalog.charsets import COLLATIONS_BY_ID, MYSQL_COLLATIONS, must_charset, must_collation
 from fauna.errors import error
@@ -71,6 +73,22 @@ def _assign(values: dict[str, Value], variable: Variable, value: Value, given_na
         values[f"collation_{level}"] = must_charset(value).default_collation
 
 
+_SET_BY_NAMES: Final = dict.fromkeys(("character_set_client", "character_set_connection", "character_set_results"))
+
+
+@lru_cache(maxsize=256)
+def _changes_of_names(charset: str, collation: str | None) -> Mapping[str, Value]:
+    """Validate SET NAMES, and return the values that it assigns."""
+    known = must_charset(charset)
+    chosen = must_collation(collation).name if collation else known.default_collation
+    if collation and must_collation(collation).charset != known.name:
+        raise error("COLLATION_CHARSET_MISMATCH", collation, known.name)
+    changes: dict[str, Value] = {}
+    for name in _SET_BY_NAMES:
+        _assign(changes, VARIABLES[name], known.name, name)
+    return changes | {"collation_connection": chosen}
+
+
 UserDefined = dict[str, tuple[SqlType, Stored]]
 Saved = tuple[UndoPosition, tuple[UserDefined, dict[tuple[int, str, str], int], dict[str, int]] | None]
 
@@ -99,7 +117,7 @@ class SessionVariables:
         self.undo_log = UndoLog()
         self.names_set: dict[str, None] = {}
         self.schema_chosen = False
-        self.values: dict[str, Value] = dict(globals_.values)
+        self.values: dict[str, Value] = globals_.values.copy()
         self.results_collation = ""
         self.literal_collation: str | None = None
         self.user_defined: UserDefined = {}
@@ -165,13 +183,10 @@ class SessionVariables:
 
     def names(self, charset: str, collation: str | None) -> None:
         """Apply SET NAMES."""
-        known = must_charset(charset)
-        chosen = must_collation(collation).name if collation else known.default_collation
-        if collation and must_collation(collation).charset != known.name:
-            raise error("COLLATION_CHARSET_MISMATCH", collation, known.name)
-        for name in ("character_set_client", "character_set_connection", "character_set_results"):
-            self.set(name, known.name)
-        self.values["collation_connection"] = self.results_collation = chosen
+        changes = _changes_of_names(charset, collation)
+        self.values.update(changes)
+        self.names_set.update(_SET_BY_NAMES)
+        self.results_collation = changes["collation_connection"]
 
     def apply_handshake(self, collation_id: int) -> None:
         """Apply the character set and collation from the handshake; an unknown number leaves the server's.

@@ -17,6 +17,7 @@ import hashlib
 import hmac
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
+from operator import xor
 from typing import Any, Final
 
 from cryptography.hazmat.primitives import hashes, serialization
@@ -46,7 +47,7 @@ _AUTH_MORE_DATA: Final = b"\x01"
 
 
 def _xor(a: bytes, b: bytes) -> bytes:
-    return bytes(x ^ y for x, y in zip(a, b, strict=False))
+    return bytes(map(xor, a, b, strict=False))
 
 
 def native_matches(twice: bytes, response: bytes, nonce: bytes) -> bool:

@@ -2,9 +2,20 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from fauna.session.charset import UTF8MB4, Charset, charset_named
 from fauna.wire.backend import Session
 from fauna.wire.replies import formats
+
+
+@lru_cache(maxsize=256)
+def _charsets_of(client: object, collation: object, results: object, results_collation: str) -> tuple[Charset, Charset | None]:
+    """Return the character sets of statements and of results, given the values of the session's variables."""
+    sent = None if results is None else charset_named(str(results)) or UTF8MB4
+    if sent is not None and results_collation:
+        sent = sent.collated(results_collation)
+    return (charset_named(str(client)) or UTF8MB4).collated(str(collation)), sent
 
 
 class ClientCharsets:
@@ -32,13 +43,11 @@ class ClientCharsets:
     def read(self) -> None:
         session = self._session
         self._set_count = session.set_count
-        client = charset_named(str(session.variable("character_set_client"))) or UTF8MB4
-        client = client.collated(str(session.variable("collation_connection")))
-        name = session.variable("character_set_results")
-        results = None if name is None else charset_named(str(name)) or UTF8MB4
-        if results is not None and session.results_collation:
-            results = results.collated(session.results_collation)
-        if client != self.client:
+        client, results = _charsets_of(
+            session.variable("character_set_client"), session.variable("collation_connection"),
+            session.variable("character_set_results"), session.results_collation,
+        )  # fmt: skip
+        if client is not self.client and client != self.client:
             self.client = client
             self.client_utf8 = client.codec == "utf-8"
         self.results: Charset | None = results

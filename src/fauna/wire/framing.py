@@ -84,6 +84,10 @@ class Reader:
         return self.integer(size)
 
     def lenenc(self) -> bytes:
+        data, start = self.data, self.position + 1
+        if start <= len(data) and (size := data[start - 1]) < 251 and start + size <= len(data):
+            self.position = start + size
+            return data[start : start + size]
         return self.take(self.lenenc_int())
 
     def until_nul(self) -> bytes:

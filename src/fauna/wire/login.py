@@ -16,6 +16,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.wire import auth, replies
 from fauna.wire.backend import number
 from fauna.wire.connection import Connection
+from fauna.wire.framing import frame
 from fauna.wire.handshake import HandshakeResponse, handshake_v10, parse_change_user, parse_handshake_response
 from fauna.wire.protocol import (
     CLIENT_COMPRESS,
@@ -38,6 +39,7 @@ class Login:
         self._connection = connection
         self._server = connection.server
         self._nonce = connection.nonce
+        self._held = b""  # a packet that needs no answer, and so is written together with the next
         self._exchange: auth.Exchange
         self._attempt: auth.Attempt
         self._response: HandshakeResponse
@@ -106,6 +108,17 @@ class Login:
 
     def _advance(self, answer: bytes | bool | None) -> None:
         """Advance the exchange until it waits for the client or a thread, or ends."""
+        try:
+            self._take_steps(answer)
+        finally:
+            self._write(b"")
+
+    def _write(self, packet: bytes) -> None:
+        packets, self._held = self._held + packet, b""
+        if packets:
+            self._connection.write(packets)
+
+    def _take_steps(self, answer: bytes | bool | None) -> None:
         incoming = self._connection.incoming
         try:
             while True:
@@ -123,19 +136,21 @@ class Login:
                     incoming.busy = True
                     self._server.verify(step.check, self._resume)
                     return
-                self._send(step.payload)
+                self._held += frame(step.payload, incoming.reader.sequence)
                 incoming.reader.sequence = (incoming.reader.sequence + 1) & 0xFF
+                incoming.reader.expect(incoming.reader.sequence)
                 answer = None
         except StopIteration as end:
             accepted = bool(end.value)
         if accepted:
             self._open_session()
         else:
+            self._write(b"")
             self._refuse()
 
     def _send(self, payload: bytes) -> None:
         reader = self._connection.incoming.reader
-        self._connection.send(payload)
+        self._write(frame(payload, reader.sequence))
         reader.expect(reader.sequence + 1)
 
     def _answer(self, payload: bytes) -> None:
@@ -203,7 +218,7 @@ class Login:
         session = self._server.backend.open_session(info)
         phase = self._server.commands_of(connection, session, capabilities)
         sequence = connection.incoming.reader.sequence
-        connection.write(replies.ok(sequence, 0, 0, session.status, 0, "", phase.reply.session_state()))
+        self._write(replies.ok(sequence, 0, 0, session.status, 0, "", phase.reply.session_state()))
         connection.start_commands(phase, number(session, "max_allowed_packet", self._server.settings.max_allowed_packet))
         if capabilities & CLIENT_COMPRESS:
             connection.start_compression()

@@ -9,7 +9,7 @@ import sys
 import time
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, Final
 
 from fauna.access.server_keys import Keys, load_keys
@@ -84,7 +84,7 @@ class WireServer:
         self.counters.traffic = self._traffic
         self._gone = 0, 0  # bytes received from clients that have left, and sent to them
 
-    @property
+    @cached_property
     def require_secure_transport(self) -> bool:
         return self.settings.require_secure_transport or not self.settings.loopback
 

@@ -7,7 +7,8 @@ import random
 import pytest
 
 from fauna.metrics.latency import BUCKETS, Latencies, bucket_of, start_of
-from fauna.parser.digest_text import digest_text, savepoint_digest_text
+from fauna.parser.digest_text import UNREADABLE, digest_text, savepoint_digest_text, without_literals
+from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.session.status.digests import DIGESTS_MAX, Digests
 
 
@@ -27,6 +28,14 @@ from fauna.session.status.digests import DIGESTS_MAX, Digests
 )  # fmt: skip
 def test_digest_text(text: str, shown: str) -> None:
     assert digest_text(text, 0) == shown
+
+
+def test_plain_text_has_the_digest_that_the_lexer_gives_it() -> None:
+    dice = random.Random(1)
+    pieces = [*"'`\\\"._-*<=(), \n\t0159aexbnN$@", "`a1`", "'s 1'", "''", "12", "1.5", "t1", " ", " ", "0x", "--", "/*", "*/"]
+    for _ in range(20_000):
+        text, flags = "".join(dice.choices(pieces, k=dice.randrange(1, 7))), dice.choice([0, ANSI_QUOTES, NO_BACKSLASH_ESCAPES])
+        assert digest_text(text, flags) == (without_literals(text, flags) or UNREADABLE), text
 
 
 @pytest.mark.parametrize("words", ["SAVEPOINT", "release savepoint", "ROLLBACK TO", "ROLLBACK WORK TO SAVEPOINT"])

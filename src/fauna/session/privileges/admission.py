@@ -6,7 +6,7 @@ https://mariadb.com/kb/en/create-user/#resource-limit-options
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
@@ -34,14 +34,14 @@ class Admission:
     def __init__(self) -> None:
         self._usages: dict[Name, Usage] = {}
 
-    def admit(self, account: StoredAccount, client: ClientInfo, connections: int) -> None:
-        """Raise error 1045, 4151 or 1226 if the client may not connect.  `connections` is the account's current count."""
+    def admit(self, account: StoredAccount, client: ClientInfo, count: Callable[[Name], int]) -> None:
+        """Raise error 1045, 4151 or 1226 if the client may not connect.  count: gives an account's connections."""
         refused = refusal(account, client)
         if refused is not None:
             raise refused
         options = account.document.options
         most = int(options.get("max_user_connections", 0))
-        if most and connections >= most:
+        if most and (connections := count(account.name)) >= most:
             raise _used_up(account.name, "max_user_connections", connections if most > 0 else most)
         if options.get("max_connections", 0):
             usage = self.usage(account.name)

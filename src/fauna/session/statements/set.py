@@ -30,6 +30,7 @@ from fauna.sqltypes import Kind, MustMove
 AUDIT: Final = "server_audit_"
 # Variables that neither plans nor functions depend on; a dump sets them for each table.
 _OF_NO_PLAN = frozenset({"character_set_results", "sql_quote_show_create"})
+_READING: Final = frozenset(stop_words.TABLE_VARIABLES)  # checking their values reads a table
 _Saved = tuple[dict[str, Any], dict[str, Any]]
 _Item = ast.SetNames | ast.SetUserVariable | ast.SetSystemVariable
 
@@ -38,8 +39,11 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     """Run SET atomically: all values are computed before the first is assigned, and a failure undoes every assignment.
 
     As in MariaDB, an error keeps what `:=` and stored functions have assigned while the values were computed."""
-    audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
-    is_global = any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items)
+    items = statement.items
+    system = [item for item in items if isinstance(item, ast.SetSystemVariable)]
+    names = [item.name.lower() for item in system]
+    audits = bool([name for name in names if name.startswith(AUDIT)])
+    is_global = "GLOBAL" in [item.scope for item in system]
     if (audits or is_global and session.instance.node is not None) and session.statement.inline:
         raise MustMove
     session.set_count += 1
@@ -48,7 +52,12 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     new_globals: dict[str, Any] = {}  # assigned last, because undoing them could overwrite another session's change
     ticket = None
     try:
-        if atomically(session, lambda: _assign_all(session, statement.items, new_globals, computed)):
+        if _READING.isdisjoint(names) and all(map(_is_constant, items)):  # no query runs, and nothing changes meanwhile
+            computed.append(before)
+            commits = _assign(session, [(item, _value_of(session, item)) for item in items], new_globals)
+        else:
+            commits = atomically(session, partial(_assign_all, session, items, new_globals, computed))
+        if commits:
             table_access.check_commit(session)
             ticket = session.transactions.commit()
         old_globals = {name: session.instance.variables.values[name] for name in new_globals}
@@ -60,7 +69,7 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
             session.variables.values, session.variables.user_defined = computed[-1]
         session.variables.names_set = {}
         raise
-    if not all(isinstance(item, ast.SetSystemVariable) and item.name.lower() in _OF_NO_PLAN for item in statement.items):
+    if len(system) < len(items) or not _OF_NO_PLAN.issuperset(names):
         session.scope_changed()
     if audits:
         try:
@@ -86,17 +95,22 @@ def assign_globals(session: State, changes: Mapping[str, Any]) -> None:
 
 
 def _saved(session: State) -> _Saved:
-    return dict(session.variables.values), dict(session.variables.user_defined)
+    return session.variables.values.copy(), session.variables.user_defined.copy()
 
 
 def _assign_all(session: State, items: Sequence[_Item], new_globals: dict[str, Any], saved: list[_Saved]) -> bool:
-    """Compute all values, then assign the session's and collect the global ones.
-
-    Return whether autocommit was turned on, which commits the transaction."""
-    variables, commits = session.variables, False
+    """Compute all values, then `_assign` them."""
     with one_snapshot(session, len(items) > 1):
         computed = [(item, _value_of(session, item)) for item in items]
     saved.append(_saved(session))
+    return _assign(session, computed, new_globals)
+
+
+def _assign(session: State, computed: Sequence[tuple[_Item, Any]], new_globals: dict[str, Any]) -> bool:
+    """Assign the session's values and collect the global ones.
+
+    Return whether autocommit was turned on, which commits the transaction."""
+    variables, commits = session.variables, False
     for item, value in computed:
         was_auto = variables.values["autocommit"]
         if isinstance(item, ast.SetNames):
@@ -170,13 +184,22 @@ def _set_variable(session: State, item: ast.SetSystemVariable, value: Any, new_g
         session.diagnostics.last_insert_id = int(variables.values[name])
 
 
-def _variable_value(session: State, expr: ast.Expr) -> Any:
+def _is_constant(item: _Item) -> bool:
+    return isinstance(item, ast.SetNames) or isinstance(item, ast.SetSystemVariable) and _as_written(item.value) is not None
+
+
+def _as_written(expr: ast.Expr | None) -> object:
+    """Return the value of a word, a string or an integer; None for an expression that must be computed."""
     if isinstance(expr, ast.Name) and len(expr.parts) == 1:
         return expr.parts[0]
     if isinstance(expr, ast.Literal) and expr.kind is ast.LiteralKind.STRING and expr.charset is None:
         return expr.value
-    if isinstance(expr, ast.Literal) and isinstance(expr.value, int) and abs(expr.value) < 1 << 63:
-        return expr.value
+    return expr.value if isinstance(expr, ast.Literal) and isinstance(expr.value, int) and abs(expr.value) < 1 << 63 else None
+
+
+def _variable_value(session: State, expr: ast.Expr) -> Any:
+    if (written := _as_written(expr)) is not None:
+        return written
     sql_type, value = argument_value(session, expr)
     if value is None:
         return None
