@@ -436,7 +436,7 @@ def conjuncts(node: Typed | None) -> list[Typed]:
 
 def all_of(terms: Sequence[Typed]) -> Typed:
     """Return the conjunction of one or more conditions."""
-    return terms[0] if len(terms) == 1 else Op(BOOL_TYPE, any(term.nullable for term in terms), "AND", tuple(terms), AND)
+    return terms[0] if len(terms) == 1 else Op(BOOL_TYPE, True in [term.nullable for term in terms], "AND", tuple(terms), AND)
 
 
 def condition_of(terms: Sequence[Typed]) -> Typed | None:
@@ -531,15 +531,16 @@ def has_window_call(node: Typed | None) -> bool:
 
 def has_window(select: BoundSelect) -> bool:
     """Return whether the outputs or ORDER BY contain a window function."""
-    return any(has_window_call(o.expr) for o in select.outputs) or any(has_window_call(key.expr) for key in select.order_by)
+    nodes = [*[output.expr for output in select.outputs], *[key.expr for key in select.order_by]]
+    return any(map(has_window_call, [node for node in nodes if type(node) is not ColumnRef]))
 
 
 def indexed(node: Typed) -> bool:
     """Return whether an index might give the rows in the order of this column."""
     if not isinstance(node, ColumnRef) or node.table is None:
         return node.type.kind not in CHARS or not isinstance(node, (ColumnRef, Op, Const, Slot, SessionValue))
-    sorted_ones = [index for index in node.table.indexes if index.kind not in ("FULLTEXT", "SPATIAL")]
-    return any(index.parts[0].column.lower() == node.name.lower() for index in sorted_ones)
+    leading = [index.parts[0].column.lower() for index in node.table.indexes if index.kind not in ("FULLTEXT", "SPATIAL")]
+    return node.name.lower() in leading
 
 
 def is_flag(sql_type: SqlType) -> bool:

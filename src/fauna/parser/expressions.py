@@ -406,9 +406,9 @@ def primary(p: Stream) -> Expr:
             p.fail()
         if key[0] == "_" and key[1:].lower() in CHARSETS and following.kind in (STRING, HEX, BIT):
             return _introduced(p)
-        return column(p)
+        return qualified_column(p) or column(p)
     if kind == QUOTED:
-        return column(p)
+        return qualified_column(p) or column(p)
     if kind in LITERAL_KINDS:
         return literal(p)
     if kind == VARIABLE:
@@ -463,12 +463,12 @@ def column(p: Stream) -> Expr:
 
 
 def qualified_column(p: Stream) -> Name | None:
-    """Parse `t.a` if it is a whole select item, as nearly all of an ORM's are; otherwise read nothing."""
+    """Parse `t.a`, the form of nearly all of an ORM's columns, in one step; read nothing if anything else is next."""
     found = p.tokens[p.position : p.position + 4]
     if len(found) < 4:
         return None
     table, dot, name, following = found
-    if dot.key != "." or following.key not in (",", "AS", "FROM") or name.kind not in (WORD, QUOTED) or name.key in RESERVED:
+    if dot.key != "." or following.key in ("(", ".") or name.kind not in (WORD, QUOTED) or name.key in RESERVED:
         return None
     if table.kind != QUOTED and (table.kind != WORD or table.key in RESERVED or table.key in _KEYWORDS):
         return None

@@ -310,7 +310,8 @@ def _select_item(p: Stream) -> SelectItem:
     if token.key == "*":
         p.advance()
         return SelectItem(Star(), None, "*")
-    expr: Expr | None = qualified_column(p)
+    is_alone = first + 3 < len(p.tokens) and p.tokens[first + 3].key in (",", "AS", "FROM")
+    expr: Expr | None = qualified_column(p) if is_alone else None
     if isinstance(expr, Name):
         text = expr.parts[1]
     elif (star := _qualified_star(p)) is not None:

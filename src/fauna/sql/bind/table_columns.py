@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.schema import Table
-from fauna.ir.expressions import ColumnRef, Typed
+from fauna.catalog.schema import Column, Table
+from fauna.ir.expressions import ColumnRef, Slot, Typed
+from fauna.sqltypes import ResultColumn
 
 _TABLES_MAX: Final = 256
 _ALIASES_MAX: Final = 8  # of one table
@@ -18,10 +20,12 @@ class TableColumns:
     places     the index of each named column in `references`, by its lower-case name
     invisible  the lower-case names of those that `*` leaves out
     secrets    the HASHED and ENCRYPTED ones, as database, table and name
+    results    the result columns that show one, by its number, its name and its table's there, and whether it may be NULL
+    stores     the converted literals for a column, with that column, which keeps the id in the key valid
     key_flags  PRI_KEY, UNIQUE_KEY and MULTIPLE_KEY, by the lower-case name of a column that has one
     """
 
-    __slots__ = ("_references", "invisible", "key_flags", "places", "secrets", "table")
+    __slots__ = ("_references", "invisible", "key_flags", "places", "results", "secrets", "stores", "table")
 
     def __init__(self, table: Table) -> None:
         self.table = table
@@ -29,6 +33,8 @@ class TableColumns:
         self.invisible = frozenset([c.name.lower() for c in table.columns if c.invisible])
         self.secrets = [(table.schema, table.name, c.name) for c in table.columns if c.secret]
         self.key_flags = _key_flags(table)
+        self.results: BoundedCache[tuple[int, str, str, bool], ResultColumn] = BoundedCache(4 * len(table.columns))
+        self.stores: BoundedCache[Hashable, tuple[Column, Slot]] = BoundedCache(4 * len(table.columns))
         self._references: BoundedCache[tuple[str, str], tuple[tuple[str, Typed], ...]] = BoundedCache(_ALIASES_MAX)
 
     def references(self, alias: str, name: str) -> tuple[tuple[str, Typed], ...]:

@@ -30,6 +30,7 @@ from fauna.sql.bind.expressions.forms import form_of, in_form, is_column
 from fauna.sql.bind.expressions.instants import instant_or_datetime, instant_to_store
 from fauna.sql.bind.expressions.long_decimals import with_all_decimals
 from fauna.sql.bind.security.hashed import stored_hash
+from fauna.sql.bind.table_columns import table_columns
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, store_timestamp
 from fauna.sql.runtime.declared import TEXTUAL, checked
@@ -56,6 +57,19 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     """Convert `node` for assignment to `column`, with that assignment's errors and warnings."""
     if column.is_hashed:
         return _hashed(context, node, table, column, insert=insert)
+    if type(node) is not Slot or not node.literal or node.convert or node.conditional or node.implicit or node.nullable:
+        return _converted(context, node, table, column, insert=insert)
+    # The conversions of a literal depend on its type, not on its place.
+    scope, known = context.scope, table_columns(table).stores
+    key = id(column), node.type, insert, scope.time_zone, scope.sql_mode
+    _, found = known.get(key) or (column, None)
+    if found is None:
+        value = _converted(context, node, table, column, insert=insert)
+        return known.put(key, (column, value))[1] if type(value) is Slot else value
+    return Slot(found.type, found.nullable, node.index, found.convert, unchanged=found.unchanged, implicit=found.implicit)
+
+
+def _converted(context: BindContext, node: Typed, table: Table, column: Column, *, insert: bool) -> Typed:
     given = node = unrounded(with_all_decimals(node) if column.sql_type.kind in FLOATS else node)
     target = column.sql_type
     label = StoreLabel(table.schema, table.name, column.name)
@@ -170,13 +184,12 @@ def assigned(context: BindContext, node: Typed, table: Table, column: Column) ->
     is_instant = column.sql_type.kind is Kind.TIMESTAMP and instant_to_store(context, node) is not None
     if column.is_hashed or is_instant or not isinstance(node, (Slot, Const, SessionValue)):
         return stored(context, node, table, column)
-    by_row = Op(node.type, node.nullable, "VALUE", (node,), SAME)
-    if context.again.constants_by_row:
-        return stored(context, by_row, table, column)
-    try:
-        return stored(context, node, table, column)
-    except SqlError:
-        return stored(context, by_row, table, column)
+    if not context.again.constants_by_row:
+        try:
+            return stored(context, node, table, column)
+        except SqlError:
+            pass
+    return stored(context, Op(node.type, node.nullable, "VALUE", (node,), SAME), table, column)
 
 
 def cut_to(column: Column, time: Stored) -> str:

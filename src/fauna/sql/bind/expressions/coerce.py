@@ -554,10 +554,12 @@ def to_time(node: Typed, scale: int | None = None) -> Typed:
 
 def to_boolean(node: Typed) -> Typed:
     """Convert to a truth value that SQLite's WHERE, AND, OR and NOT treat as MySQL would."""
-    if is_hex(node):
-        node = hex_number(node)
     if isinstance(node, Op) and isinstance(node.operation, FullTextRelevance):
         return replace(node, type=BOOL_TYPE, operation=replace(node.operation, tests=True))
+    if node.type is BOOL_TYPE:
+        return node
+    if is_hex(node):
+        node = hex_number(node)
     if _is_full_set(node.type):
         node = exact_number(node)
     kind = node.type.kind

@@ -75,7 +75,7 @@ class ExpressionBinder:
         bind: Callable[[Any, Any], Typed] | None = SYNTAX.get(type(node))
         if bind is None:
             raise unsupported(type(node).__name__)
-        if bind is name or bind is literal:
+        if isinstance(node, (ast.Name, ast.Literal)):
             return bind(self, node)
         is_argument, self._in_call = self._in_call, isinstance(node, ast.Call)
         try:

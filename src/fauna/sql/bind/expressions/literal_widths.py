@@ -15,6 +15,7 @@ from fauna.sqltypes import Kind, SqlType, decimal_type
 
 _STRING_LENGTH_MAX: Final = 1 << 30  # the largest max_allowed_packet
 _INT32_MAX: Final = (1 << 31) - 1
+_WIDEST_INT: Final = SqlType(Kind.INT, 10)
 _LEAVES: Final = (str, int, type(None), ast.Name, ast.TableName)  # most of a tree; they contain no literal
 # Their types do not depend on their operands' types; the select list of a subquery is visited on its own.
 _OPAQUE: Final = (*_LEAVES, ast.Query, ast.InList, ast.InQuery, ast.Like, ast.Between, ast.IsTest, ast.Match)
@@ -43,13 +44,22 @@ def _value_literals(tree: object) -> set[int]:
     return {index for index in literals - compared if index is not None}
 
 
+def usual_type(node: ast.Literal, collation: str) -> SqlType | None:
+    """Return `widest_type` of a small integer or an ordinary string, whose value needs no conversion; otherwise None."""
+    if node.kind is ast.LiteralKind.INTEGER:
+        return _WIDEST_INT if isinstance(node.value, int) and node.value <= _INT32_MAX else None
+    if node.kind is ast.LiteralKind.STRING and not node.charset and collation != "binary":
+        return SqlType(Kind.VARCHAR, _STRING_LENGTH_MAX, collation=collation)
+    return None
+
+
 def widest_type(node: ast.Literal, exact: SqlType) -> SqlType:
     """Return the type that holds every literal of this literal's class (see `parser.normalize`)."""
     if node.kind is ast.LiteralKind.INTEGER:
         if exact.kind is Kind.DECIMAL or exact.unsigned:
             return exact
         assert isinstance(node.value, int)
-        return SqlType(Kind.INT, 10) if node.value <= _INT32_MAX else SqlType(Kind.BIGINT, 19)
+        return _WIDEST_INT if node.value <= _INT32_MAX else SqlType(Kind.BIGINT, 19)
     if node.kind is ast.LiteralKind.DECIMAL:
         return decimal_type(len(str(node.value)) - 1, exact.scale)
     return exact if node.kind is ast.LiteralKind.FLOAT else exact.with_(length=_STRING_LENGTH_MAX)

@@ -18,7 +18,7 @@ from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import ListOutOfPlace, SessionScope
 from fauna.sql.bind.expressions.forms import column_value
 from fauna.sql.bind.expressions.instants import in_session_zone
-from fauna.sql.bind.expressions.literal_widths import widest_type
+from fauna.sql.bind.expressions.literal_widths import usual_type, widest_type
 from fauna.sql.bind.expressions.long_decimals import LongDecimal
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.convert.operand import read_text
@@ -61,6 +61,10 @@ def literal(binder: Binder, node: ast.Literal) -> Typed:
     if kind in (k.DATE, k.TIME, k.TIMESTAMP):
         return _temporal_literal(binder, node)
     scope, slots = binder.context.scope, binder.context.slots
+    if slots.literals and node.index is not None and node.index not in slots.exposed and node.index not in slots.lists:
+        if not binder.context.conditionals and (usual := usual_type(node, scope.collation)) is not None:
+            slots.used.add(node.index)
+            return Slot(usual, False, node.index)
     sql_type, value = literal_value(node, scope)
     if has_too_many_digits(node):
         if node.index in slots.lists:

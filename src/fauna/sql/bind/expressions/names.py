@@ -9,7 +9,6 @@ from fauna.ir.expressions import ColumnRef, Const, Typed
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.expressions.forms import exact_form
 from fauna.sql.bind.expressions.instants import column_in_session_zone, instant_of
 from fauna.sql.bind.expressions.quotients import read_column
 from fauna.sql.bind.security.hashed import exposed, refused
@@ -30,8 +29,8 @@ def name(binder: Binder, node: ast.Name) -> Typed:
 
 def loaded(context: BindContext, node: Typed) -> Typed:
     """Return a column as expressions read it: a TIMESTAMP in the session's time zone, a HASHED column masked as needed."""
-    if isinstance(node, ColumnRef) and node.shown_as is None and node.type.kind is not Kind.TIMESTAMP and not exact_form(node):
-        return node
+    if isinstance(node, ColumnRef) and not (node.form or node.shown_as or node.column is not None and node.column.secret):
+        return column_in_session_zone(context, node) if node.type.kind is Kind.TIMESTAMP else node
     node = read_column(exposed(column_in_session_zone(context, node)))
     if refused(node):
         context.needed.hashes.named = True

@@ -350,6 +350,8 @@ def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[l
 
 
 def _string_operands(b: BindContext, operands: list[Typed], operation: str) -> tuple[list[Typed], str]:
+    if operation in _EQUALITIES and CHARS.issuperset([n.type.kind for n in operands]):
+        return operands, aggregate_collation(operands, operation, b.scope.collation)
     members = _member_operands(operands) if operation in _EQUALITIES else None
     if members is not None:
         return members, ""
@@ -524,7 +526,10 @@ def compare(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     if has_forms:
         left, right = as_json_values([left, right], op)
         left, right = extracted.beside(left, right, both_json=form_of(left) == form_of(right) == "json")
-    (left, right), collation = comparable(b, list(as_displayed(left, right)), op)
+    if has_forms or left.type.kind not in INTEGERS or right.type.kind not in INTEGERS:
+        (left, right), collation = comparable(b, list(as_displayed(left, right)), op)
+    else:
+        collation = ""
     nullable = op != "<=>" and (left.nullable or right.nullable)
     said = collation_beside(left, collation) if collation else ""
     return Op(BOOL_TYPE, nullable, op, (left, right), Comparison(op, said) if said else PLAIN[op])

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
+from operator import is_not
 from typing import Final
 
 from fauna.catalog.charsets import find_collation
@@ -84,7 +85,7 @@ def with_index_conditions(context: BindContext, condition: Typed, *, of_outer_jo
     operation = condition.operation
     if condition.name in ("AND", "OR"):
         args = [with_index_conditions(context, arg, of_outer_join=of_outer_join) for arg in condition.args]
-        if any(new is not old for new, old in zip(args, condition.args, strict=True)):
+        if any(map(is_not, args, condition.args, strict=True)):
             condition = replace(condition, args=tuple(args))
         return all_of([*_conditions_by_table(condition), _with_paging_bound(condition)]) if condition.name == "OR" else condition
     if isinstance(operation, (Comparison, Between, Among)) and has_call_with_effects(context, condition):
@@ -242,6 +243,8 @@ def _comparison(context: BindContext, test: Op, operation: Comparison) -> Typed:
     implied: list[Typed] = []
     rest: Typed = test
     for side, facing, value in ((left, operator, right), (right, MIRRORED.get(operator, operator), left)):
+        if isinstance(side, (Slot, Const)):
+            continue
         inverse = _inverse(context, side, is_join_key=operator == "=" and _reads_columns(value))
         if inverse is None:
             implied += _implied_by_unconverted(side, facing, value, operation.collation)
@@ -253,6 +256,8 @@ def _comparison(context: BindContext, test: Op, operation: Comparison) -> Typed:
                 # Rows strictly beyond the other bound pass without being converted.
                 surely = _compared(inverse.column, facing[0], inverse.bound(value, HIGH if facing in _LOWER_BOUNDS else LOW))
                 rest = any_of([surely, test]) if inverse.function == "instant_bound" else test
+    if not implied:
+        return rest
     # If no index serves a join, its test rejects a pair of rows at less cost than the bounds do.
     return all_of([rest, *implied] if _reads_columns(left) and _reads_columns(right) else [*implied, rest])
 

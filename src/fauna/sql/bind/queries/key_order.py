@@ -31,7 +31,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import Among, Between, Comparison, FullTextRelevance, InSubquery, Is, Native
 from fauna.nodes import replace
-from fauna.sql.bind.bound_trees import everything, nodes_of, rewritten, sources_read
+from fauna.sql.bind.bound_trees import computed_outputs, everything, nodes_of, rewritten, sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.ordering import sorted_by, unsorted
 from fauna.sql.bind.queries.sorted_first import has_effect
@@ -66,9 +66,9 @@ def scan_order(source: Source | None, where: Typed | None = None, searched: Coll
         return ()
     table, terms = scanned.table, conjuncts(where)
     equated = {name for term in terms if isinstance(term, Op) and term.name == "=" for name in _searched(term, scanned.alias)}
-    if equated.issuperset(_names(key)) or any(_has_special_index(term, table) for term in terms):
+    if equated.issuperset(_names(key)) or _is_served(table, key, terms, scanned.alias, set(searched)):
         return ()
-    if _is_served(table, key, terms, scanned.alias, set(searched)) or not (order := key_order(scanned)):
+    if _has_special_index(where, table) or not (order := key_order(scanned)):
         return ()
     first = table.by_name[_names(key)[0]]
     is_scanned = not any(first.name.lower() in _searched(term, scanned.alias) for term in terms)
@@ -91,11 +91,12 @@ def with_ordered_values(context: BindContext, select: BoundSelect, aggregates: C
     if select.aggregate:
         lists = any(isinstance(node, AggregateOp) and node.name in _LISTING for node in aggregates)
         return _with_ordered_calls(select) if lists else select
-    if select.distinct or (source := _only_table(select.source)) is None or source.table.rowid_column is not None:
+    if select.distinct or _only_table(select.source) is None:
         return select
-    if has_window(select):
+    computed = computed_outputs(select)
+    if computed and has_window(select):
         return _with_ordered_calls(select)
-    if select.order_by or select.limit is None and not any(has_effect(context, output.expr) for output in select.outputs):
+    if select.order_by or select.limit is None and not any(has_effect(context, node) for node in computed):
         return select
     order = _order_of(select, ())
     return replace(select, order_by=order) if order and sources_read(select.outputs) else select
@@ -126,8 +127,7 @@ def with_ordered_rows(query: BoundQuery, searched: Collection[str] = ()) -> Boun
 def _order_of(select: BoundSelect, searched: Collection[str]) -> tuple[OrderKey, ...]:
     """Return `scan_order`, unless another index has all columns that are read: InnoDB then scans that one too."""
     order = scan_order(select.source, select.where, searched)
-    source = _only_table(select.source)
-    if not order or source is None or len(source.table.indexes) == 1:
+    if not order or (source := _only_table(select.source)) is None or len(source.table.indexes) == 1:
         return order
     table = source.table
     read = {part.name.lower() for part in everything(select) if isinstance(part, ColumnRef) and part.source == source.alias}
@@ -200,13 +200,13 @@ def _searched(term: Typed, alias: str) -> list[str]:
     return [node.name.lower() for node in map(unsorted, term.args) if isinstance(node, ColumnRef) and node.source == alias]
 
 
-def _has_special_index(term: Typed, table: Table) -> bool:
-    """Tell whether a FULLTEXT or SPATIAL index may serve a term."""
+def _has_special_index(where: Typed | None, table: Table) -> bool:
+    """Tell whether a FULLTEXT or SPATIAL index may serve the condition."""
     if not any(index.kind in ("FULLTEXT", "SPATIAL") for index in table.indexes):
         return False
     spatial = [name for index in table.indexes if index.kind == "SPATIAL" for name in _names(index)]
     return any(
         isinstance(node, Op) and isinstance(node.operation, FullTextRelevance)
         or isinstance(node, ColumnRef) and node.name.lower() in spatial
-        for node in nodes_of(term)
+        for node in nodes_of(where)
     )  # fmt: skip

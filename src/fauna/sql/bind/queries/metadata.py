@@ -6,7 +6,7 @@ from typing import Final
 
 from fauna.ir.expressions import ColumnRef, Op, OutputColumn, Typed
 from fauna.sql.bind.expressions.forms import output_form, plain_form
-from fauna.sql.bind.table_columns import table_columns
+from fauna.sql.bind.table_columns import TableColumns, table_columns
 from fauna.sqltypes import ResultColumn
 
 NAME_LENGTH_MAX: Final = 255
@@ -16,7 +16,21 @@ _NOT_SHOWN: Final = "".join(map(chr, range(33)))
 
 
 def result_columns(outputs: tuple[OutputColumn, ...]) -> tuple[ResultColumn, ...]:
-    return tuple(map(result_column, outputs))
+    columns: list[ResultColumn] = []
+    known: TableColumns | None = None
+    for output in outputs:
+        node = output.expr
+        if type(node) is not ColumnRef or node.table is None or node.column is None or output.form or node.form:
+            columns.append(result_column(output))
+            continue
+        if known is None or known.table is not node.table:
+            known = table_columns(node.table)
+        key = node.column.number, output.name, node.source_name, node.nullable
+        found = known.results.get(key)
+        if found is None or found.sql_type is not node.type:
+            found = known.results.put(key, result_column(output))
+        columns.append(found)
+    return tuple(columns)
 
 
 def result_column(output: OutputColumn) -> ResultColumn:

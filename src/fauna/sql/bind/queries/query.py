@@ -31,7 +31,6 @@ from fauna.ir.expressions import (
     Typed,
     WindowOp,
     all_of,
-    extra_scale,
     has_aggregate,
     has_lateral,
     has_window_call,
@@ -349,13 +348,17 @@ class QueryBinder:
             if item.alias is None and isinstance(item.expr, (ast.Literal, ast.Unary, ast.Binary, ast.Call, ast.Case, ast.Cast)):
                 pin_all(item.expr, binder)
             bound = select_item(binder, item.expr)
+            if type(bound) is ColumnRef and bound.table is not None and type(item.expr) is ast.Name:
+                name = item.alias if item.alias is not None else item.expr.parts[-1]
+                outputs.append(OutputColumn(name, f"k{len(outputs) + 1}", bound))
+                continue
             expr = self._item(items, bound)
             name = item.alias if item.alias is not None else _headed(scope, bound) or _column_name(item)
             outputs.append(OutputColumn(name, f"k{len(outputs) + 1}", expr))
         return outputs
 
     def _item(self, items: tuple[ast.SelectItem, ...], value: Typed) -> Typed:
-        if not extra_scale(value):
+        if type(value) is ColumnRef:
             return value
         return as_stored_item(value) if self._is_stored(items, value) else shown(value)
 

@@ -11,6 +11,7 @@ from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
+    ColumnRef,
     Const,
     DerivedSource,
     Op,
@@ -150,15 +151,17 @@ def _searching(query: BoundSelect | BoundSetOperation) -> BoundQuery:
 
 def may_overflow(tree: BoundQuery | Typed) -> bool:
     """Tell whether a DECIMAL that is computed in 64 bits may not fit."""
-    return any(_may_overflow(node) for node in everything(_computing(tree)) if isinstance(node, (Op, AggregateOp)))
-
-
-def _computing(tree: BoundQuery | Typed) -> object:
-    """Return the parts of a tree that may compute something."""
-    if not isinstance(tree, BoundSelect):
-        return tree
-    source = None if isinstance(tree.source, TableSource) else tree.source
-    return (*computed_outputs(tree), source, tree.where, tree.having, *tree.group_by, *tree.order_by, *tree.ctes)
+    if isinstance(tree, BoundSelect) and isinstance(tree.source, TableSource) and not tree.ctes:
+        parts = [*computed_outputs(tree), tree.where, tree.having, *[key.expr for key in (*tree.group_by, *tree.order_by)]]
+    elif isinstance(tree, Op):
+        if _may_overflow(tree):
+            return True
+        parts = list(tree.args)
+    else:
+        if isinstance(tree, BoundSelect):
+            tree = replace(tree, outputs=tuple([output for output in tree.outputs if type(output.expr) is not ColumnRef]))
+        return any(map(_may_overflow, [node for node in everything(tree) if isinstance(node, (Op, AggregateOp))]))
+    return any(map(may_overflow, [part for part in parts if part is not None and not isinstance(part, (ColumnRef, Slot))]))
 
 
 def _may_overflow(node: Op | AggregateOp) -> bool:

@@ -22,7 +22,7 @@ from fauna.ir.expressions import (
     is_volatile_call,
 )
 from fauna.ir.operations import Among, Comparison
-from fauna.sql.bind.bound_trees import contains, everything, rewritten
+from fauna.sql.bind.bound_trees import computed_outputs, contains, everything, rewritten
 from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.instants import ordered_by_instants
@@ -57,7 +57,7 @@ def may_sort_first(context: BindContext, select: BoundSelect) -> bool:
 
 def _outputs_have_effects(context: BindContext, select: BoundSelect) -> bool:
     """Return whether the select list sets a user variable, uses a sequence or calls a stored function with side effects."""
-    return any(has_effect(context, output.expr) for output in select.outputs)
+    return any(has_effect(context, node) for node in computed_outputs(select))
 
 
 def has_effect(context: BindContext, node: Typed) -> bool:

@@ -105,8 +105,8 @@ class PrivilegeCollector:
             return
         if node.table is None or self.past:
             self.read_all((node,))
-        else:
-            self.column("SELECT", node.table, node.name)
+        elif not node.table.temporary:
+            self.columns[RequiredPrivilege("SELECT", node.table.schema, node.table.name, (node.name,))] = None
 
     def read_all(self, nodes: Iterable[Typed]) -> None:
         """Require SELECT on the columns that `*` has expanded to."""
@@ -168,7 +168,7 @@ class PrivilegeCollector:
 
     def has_secrets(self) -> bool:
         """Tell whether a table of this text, or of a view in it, has a secret column."""
-        return bool(self.secrets) or any(inner.has_secrets() for inner in self.views)
+        return bool(self.secrets) or any(map(PrivilegeCollector.has_secrets, self.views))
 
     def _of_views(self) -> Iterator[ViewPrivileges]:
         for inner in self.views:
