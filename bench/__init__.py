@@ -1,10 +1,11 @@
 """Benchmarks (`make bench`) that compare FaunaDB with MariaDB and raw SQLite in one run, and write docs/benchmarks.md.
 
 Only the ratios are reliable.  Machines are noisy and differ, so the servers take turns on the same machine with the same
-durability.  Do not rely on absolute figures, or compare runs from different days.
+durability, and without TLS.  Do not rely on absolute figures, or compare runs from different days.
 
 Parts:
   sysbench   four sysbench workloads with 8 threads, at each table size
+  binlog     the two of them that write, beside a MariaDB with a synced binlog
   embedded   embedded point SELECT and INSERT against raw SQLite; a transaction on two shards against one on a single shard
   chain      commits with and without the chain
   many_rows  multi-row INSERT, LOAD DATA, restoring a dump and adding an index, at each table size

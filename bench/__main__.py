@@ -18,7 +18,7 @@ sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 import bench  # noqa: E402
 from bench import embedded, many_rows, page, sysbench  # noqa: E402
 from bench.applications import __main__ as applications  # noqa: E402
-from bench.figures import CHAIN, SYSBENCH, Figure, growth, table  # noqa: E402
+from bench.figures import BINLOG_OPTIONS, CHAIN, MARIADB, SYSBENCH, WITH_BINLOG, Figure, growth, table  # noqa: E402
 from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
 
 THREADS = 8
@@ -36,21 +36,21 @@ class Plan:
     is_quick: bool = False
 
 
-def _mariadb(rows: int) -> Server:
+def _mariadb(rows: int, *options: str) -> Server:
     """Start MariaDB with a buffer pool that holds a table of this size."""
-    return mariadb.start(f"--innodb-buffer-pool-size={max(512, rows * 400 >> 20)}M")
+    return mariadb.start(f"--innodb-buffer-pool-size={max(512, rows * 400 >> 20)}M", *options)
 
 
-def _sysbench(plan: Plan) -> list[Figure]:
+def _sysbench(baseline: str, options: tuple[str, ...], tests: tuple[str, ...], plan: Plan) -> list[Figure]:
     figures = []
     for rows in plan.sizes:
-        with _mariadb(rows) as theirs, faunadb.start() as ours:
+        with _mariadb(rows, *options) as theirs, faunadb.start() as ours:
             work = sysbench.Workload(size=rows, time_s=plan.seconds)
             for server in (theirs, ours):
                 sysbench.prepare(server, work)
-            for test in SYSBENCH:
+            for test in tests:
                 rounds = sysbench.in_turns((theirs, ours), work, f"oltp_{test}", THREADS, plan.rounds)
-                figures.append(_told(Figure(test, rows, rounds=rounds)))
+                figures.append(_told(Figure(test, rows, baseline, rounds=rounds)))
     return figures
 
 
@@ -81,7 +81,9 @@ def _applications(plan: Plan) -> list[Figure]:
 
 
 PARTS: dict[str, Callable[[Plan], list[Figure]]] = {
-    "sysbench": _sysbench, "embedded": _embedded, "chain": _chain, "applications": _applications,
+    "sysbench": partial(_sysbench, MARIADB, (), SYSBENCH),
+    "binlog": partial(_sysbench, WITH_BINLOG, BINLOG_OPTIONS, ("read_write", "write_only")),
+    "embedded": _embedded, "chain": _chain, "applications": _applications,
     "many_rows": partial(_many_rows, many_rows.writing), "scans": partial(_many_rows, many_rows.reading),
 }  # fmt: skip
 

@@ -7,6 +7,8 @@ from dataclasses import asdict, dataclass, field
 from typing import Any, Final
 
 MARIADB: Final = "MariaDB"
+WITH_BINLOG: Final = "MariaDB with a synced binlog"
+BINLOG_OPTIONS: Final = ("--log-bin=binlog", "--sync-binlog=1", "--binlog-format=ROW", "--server-id=1")
 
 SYSBENCH: Final = ("point_select", "read_only", "read_write", "write_only")
 POINT: Final = "point SELECT in the program"
@@ -76,7 +78,7 @@ class Figure:
         speeds = [f"{statistics.median(each.per_s for each in side):,.0f}" for side in (other, ours)]
         times = [_us(statistics.median(each.cpu_us for each in side)) for side in (other, ours)]
         workload, baseline = LABELS.get(self.what, self.what), LABELS.get(self.beside, self.beside)
-        target = TARGETS[self.what] + ("" if self.meets_target() else ", missed")
+        target = "" if self.beside == WITH_BINLOG else TARGETS[self.what] + ("" if self.meets_target() else ", missed")
         return [workload, baseline, f"{self.rows:,}", *speeds, f"{self.speed():.2f}", *times, f"{self.time():.2f}", target]
 
     def as_dict(self) -> dict[str, Any]:
@@ -105,7 +107,7 @@ HEAD: Final = (
 def table(figures: list[Figure]) -> str:
     lines = [f"| {' | '.join(HEAD)} |", "|---|---|" + "---:|" * (len(HEAD) - 2)]
     order = list(TARGETS)
-    figures = sorted(figures, key=lambda each: (order.index(each.what), each.rows))
+    figures = sorted(figures, key=lambda each: (order.index(each.what), each.beside, each.rows))
     return "\n".join([*lines, *(f"| {' | '.join(each.cells())} |" for each in figures)])
 
 

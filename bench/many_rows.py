@@ -87,7 +87,7 @@ class Work:
         environment = os.environ | {"MYSQL_PWD": server.password}
         begun = time.perf_counter()
         try:
-            subprocess.run([program, *login, *arguments], stdin=given, stdout=taken, env=environment, check=True)
+            subprocess.run([program, *login, "--skip-ssl", *arguments], stdin=given, stdout=taken, env=environment, check=True)
         except FileNotFoundError:
             raise NotAvailable(f"{program} is not installed (Debian: mariadb-client)") from None
         self.seconds = time.perf_counter() - begun

@@ -45,20 +45,21 @@ Measured {days} on {machine}.
   [higher cost](decisions/0023-online-ddl.md#cost).
 - **Two shards**: one transaction runs two UPDATEs by key. The rows are on two shards, and for the baseline on one.
 - **The chain**: sysbench's `write_only` runs on two FaunaDB servers. The baseline server has `--chain off`.
+- **MariaDB with a synced binlog** has `log_bin` and `sync_binlog=1`. It keeps a durable history of its changes, as FaunaDB always
+  does. No connection uses TLS.
 - MariaDB has a buffer pool that holds the data: 512 MiB, or 400 bytes for each row if that is more. Both servers otherwise use
   their defaults.
 """
 
 
 def remember(figures: list[Figure]) -> list[Figure]:
-    """Save these results in place of older ones of the same workload and size, and return all saved results."""
-    known = (
-        {(each.what, each.rows): each for each in map(Figure.from_dict, json.loads(KEPT.read_text()))} if KEPT.exists() else {}
-    )
+    """Save these results in place of older ones of the same workload, baseline and size, and return all saved results."""
+    saved = map(Figure.from_dict, json.loads(KEPT.read_text()) if KEPT.exists() else [])
+    known = {(each.what, each.beside, each.rows): each for each in saved}
     today = time.strftime("%Y-%m-%d", time.gmtime())
     for each in figures:
         each.day = today
-        known[each.what, each.rows] = each
+        known[each.what, each.beside, each.rows] = each
     KEPT.parent.mkdir(exist_ok=True)
     KEPT.write_text(json.dumps([each.as_dict() for each in known.values()], indent=1) + "\n")
     return list(known.values())

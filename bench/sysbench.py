@@ -126,7 +126,7 @@ def _run(
     if program is None:
         raise NotAvailable("sysbench is not installed (Debian: sysbench)")
     arguments = [
-        program, test, "--db-driver=mysql", *login, f"--mysql-db={database}",
+        program, test, "--db-driver=mysql", "--mysql-ssl=off", *login, f"--mysql-db={database}",
         f"--mysql-ignore-errors={IGNORED_ERRORS}", f"--threads={threads}", f"--time={time_s}", "--report-interval=0",
         *options, command,
     ]  # fmt: skip

@@ -37,7 +37,7 @@ def write(options: dict[str, Any], sql: str, size: int | None, begun: Event) -> 
     """Act as the client with the large value; runs in a separate process."""
     value = random.Random(1).randbytes(size) if size is not None else None
     with (
-        contextlib.closing(pymysql.connect(**options, database="waits")) as connection,
+        contextlib.closing(pymysql.connect(**options, database="waits", ssl_disabled=True)) as connection,
         connection.cursor() as cursor,
     ):
         begun.set()

@@ -6,15 +6,27 @@ import argparse
 import os
 import sys
 import time
+from dataclasses import replace
 from typing import Final
 
 from bench import applications, page
 from bench.applications import orm, tpcc, tpch
+from bench.applications.measuring import Cost, Pair
+from bench.figures import BINLOG_OPTIONS, WITH_BINLOG
 from fauna import native
 from fauna.session import session
 from tests.harness import NotAvailable, faunadb, mariadb
 
-WORKLOADS: Final = {"tpcc": tpcc.measure, "tpch": tpch.measure, "orm": orm.measure}
+
+def _beside_binlog(servers: Pair, rounds: int) -> list[Cost]:
+    costs = [*tpcc.measure(servers, rounds), orm.measure_writes(servers, rounds)]
+    return [replace(each, name=f"{each.name}, beside {WITH_BINLOG}") for each in costs]
+
+
+WORKLOADS: Final = {
+    "tpcc": tpcc.measure, "embedded": tpcc.measure_embedded, "tpch": tpch.measure, "orm": orm.measure,
+    "overheads": orm.measure_overheads, "binlog": _beside_binlog,
+}  # fmt: skip
 
 
 def _build() -> str:
@@ -26,7 +38,8 @@ def _build() -> str:
 def run(names: list[str], rounds: int, *, writes_page: bool) -> None:
     """Measure each workload on fresh servers."""
     for name in names:
-        with mariadb.start("--innodb-buffer-pool-size=512M") as theirs, faunadb.start() as ours:
+        options = BINLOG_OPTIONS if name == "binlog" else ()
+        with mariadb.start("--innodb-buffer-pool-size=512M", *options) as theirs, faunadb.start() as ours:
             costs = WORKLOADS[name]((theirs, ours), rounds)
         conditions = f"{time.strftime('%Y-%m-%d', time.gmtime())}, load {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors"
         lines = [

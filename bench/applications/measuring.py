@@ -10,8 +10,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-import pymysql
-
 from bench.processor import cpu_at_rest_ns, cpu_ns
 from tests.harness import Server
 
@@ -35,11 +33,11 @@ class Cost:
         return self.faunadb_us / self.mariadb_us
 
 
-def query(connection: pymysql.Connection, sql: str) -> Any:
+def query(connection: Any, sql: str) -> Any:
     """Return the rows of a statement, or the number of rows that it changed."""
     with connection.cursor() as cursor:
-        changed = cursor.execute(sql)
-        return cursor.fetchall() if cursor.description else changed
+        cursor.execute(sql)
+        return cursor.fetchall() if cursor.description else cursor.rowcount
 
 
 def statements(file: str) -> dict[str, str]:
@@ -57,12 +55,16 @@ def load(servers: Iterable[Server], database: str, tables: Iterable[tuple[str, l
     for server in servers:
         server.query(f"CREATE DATABASE {database}")
         with server.connect(database=database) as connection, connection.cursor() as cursor:
-            for sql in statements(f"{database}_schema.sql").values():
-                cursor.execute(sql)
-            for table, rows in tables:
-                cursor.executemany(f"INSERT INTO {table} VALUES ({', '.join(['%s'] * len(rows[0]))})", rows)
-                cursor.execute(f"ANALYZE TABLE {table}")
+            fill(cursor, database, tables)
         cpu_at_rest_ns(server, 1.5)
+
+
+def fill(cursor: Any, database: str, tables: Iterable[tuple[str, list[tuple[Any, ...]]]]) -> None:
+    for sql in statements(f"{database}_schema.sql").values():
+        cursor.execute(sql)
+    for table, rows in tables:
+        cursor.executemany(f"INSERT INTO {table} VALUES ({', '.join(['%s'] * len(rows[0]))})", rows)
+        cursor.execute(f"ANALYZE TABLE {table}")
 
 
 def compare(servers: Pair, name: str, work: Callable[[Server, int], Any], operations: int, rounds: int) -> Cost:
@@ -81,6 +83,11 @@ def compare(servers: Pair, name: str, work: Callable[[Server, int], Any], operat
             cpu_us[side].append((cpu_ns(servers[side]) - before_ns) / 1000 / operations)
         if results[0] != results[1]:
             raise RuntimeError(f"{name}: the servers returned different results: {results[0]!s:.300} and {results[1]!s:.300}")
+    return medians(name, cpu_us, wall_s)
+
+
+def medians(name: str, cpu_us: tuple[list[float], list[float]], wall_s: tuple[list[float], list[float]]) -> Cost:
+    """Print and return the medians of MariaDB's and FaunaDB's rounds, without the first."""
     theirs_us, ours_us, theirs_s, ours_s = (statistics.median(each[1:]) for each in (*cpu_us, *wall_s))
     cost = Cost(name, theirs_us, ours_us, theirs_s / ours_s)
     print(f"{name:44}{theirs_us:10,.0f} µs{ours_us:10,.0f} µs  time {cost.time:5.2f}  speed {cost.speed:5.2f}", flush=True)

@@ -21,6 +21,10 @@ _FIRST_TIME: Final = (
     "SELECT `posts`.`id`, `posts`.`title`, `users`.`name` AS `name{number}` FROM `posts` "
     "INNER JOIN `users` ON (`posts`.`user_id` = `users`.`id`) WHERE `posts`.`id` = {post} LIMIT 21"
 )
+_TRIGGER: Final = (
+    "CREATE TABLE changes (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, post_id BIGINT UNSIGNED, views INT)",
+    "CREATE TRIGGER noted AFTER UPDATE ON posts FOR EACH ROW INSERT INTO changes (post_id, views) VALUES (NEW.id, NEW.views)",
+)
 
 
 def _time(hours: int) -> datetime:
@@ -52,24 +56,59 @@ def _text(template: str, number: int) -> str:
     return template.format_map(values)
 
 
-def _connect(server: Server, turn: int) -> None:
-    for _ in range(STATEMENTS):
-        with server.connect(database="orm") as connection:
-            query(connection, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+def _unseen(template: str, number: int) -> str:
+    """Return a statement with white space of its own, for which no plan is cached."""
+    word, rest = _text(template, number).split(" ", 1)
+    return word + f"{number:010b}".replace("0", " ").replace("1", "\t") + rest
+
+
+def _connect(texts: list[str], server: Server, turn: int) -> None:
+    for number in range(STATEMENTS):
+        with server.connect(database="orm") as connection:  # PyMySQL sends SET NAMES
+            for text in ("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", *texts):
+                query(connection, _text(text, number))
+
+
+def _cost_of(servers: Pair, rounds: int, name: str, template: str) -> Cost:
+    return compare_statements(servers, "orm", name, partial(_text, template), STATEMENTS, rounds)
+
+
+def _costs_of(servers: Pair, rounds: int, file: str) -> list[Cost]:
+    return [_cost_of(servers, rounds, *each) for each in statements(file).items()]
 
 
 def measure(servers: Pair, rounds: int) -> list[Cost]:
-    def cost_of(name: str, template: str) -> Cost:
-        return compare_statements(servers, "orm", name, partial(_text, template), STATEMENTS, rounds)
-
     load(servers, "orm", _tables())
-    reads = [cost_of(*each) for each in statements("orm_reads.sql").items()]
-    writes = [cost_of(*each) for each in statements("orm_writes.sql").items()]
+    reads, writes = _costs_of(servers, rounds, "orm_reads.sql"), _costs_of(servers, rounds, "orm_writes.sql")
     return [
         mean("ORM, mean", reads + writes),
         mean("ORM, mean of reads", reads),
         mean("ORM, mean of writes", writes),
         worst("ORM, worst", reads + writes),
-        cost_of("first run of a statement", _FIRST_TIME),
-        compare(servers, "new connection with its SET statements", _connect, STATEMENTS, rounds),
+    ]
+
+
+def measure_writes(servers: Pair, rounds: int) -> Cost:
+    load(servers, "orm", _tables())
+    return mean("ORM, mean of writes", _costs_of(servers, rounds, "orm_writes.sql"))
+
+
+def measure_overheads(servers: Pair, rounds: int) -> list[Cost]:
+    load(servers, "orm", _tables())
+    reads = statements("orm_reads.sql")
+    single = {name: text for name, text in (reads | statements("orm_writes.sql")).items() if ";" not in text}
+    unseen = [
+        compare_statements(servers, "orm", f"first run: {name}", partial(_unseen, text), STATEMENTS // 3, rounds)
+        for name, text in single.items()
+    ]
+    for server in servers:
+        for sql in _TRIGGER:
+            server.query(sql, database="orm")
+    five = list(reads.values())[:5]
+    return [
+        _cost_of(servers, rounds, "first run of a statement", _FIRST_TIME),
+        mean("first run, mean of the ORM's statements", unseen),
+        compare(servers, "new connection with its SET statements", partial(_connect, []), STATEMENTS, rounds),
+        compare(servers, "new connection with five queries", partial(_connect, five), STATEMENTS, rounds),
+        _cost_of(servers, rounds, "UPDATE with a trigger", "UPDATE `posts` SET `views` = `views` + 1 WHERE `id` = {post}"),
     ]

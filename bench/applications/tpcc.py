@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import multiprocessing
+import tempfile
+import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
 from functools import partial
 from itertools import product
 from random import Random
@@ -11,7 +15,9 @@ from typing import Any, Final
 
 import pymysql
 
-from bench.applications.measuring import Cost, Pair, Query, compare, load, query
+from bench.applications.measuring import Cost, Pair, Query, compare, fill, load, medians, query
+from bench.processor import cpu_ns
+from fauna.client import dbapi
 from tests.harness import Server
 
 WAREHOUSES: Final = 2
@@ -144,17 +150,28 @@ def _commit(run: Query, kind: str, seed: float) -> int:
             getattr(Transaction(run, Random(seed)), kind)()
             run("COMMIT")
             return retries
-        except pymysql.OperationalError as problem:
+        except (pymysql.OperationalError, dbapi.OperationalError) as problem:
             if problem.args[0] != _DEADLOCK:
                 raise
     raise RuntimeError(f"{kind} failed {_ATTEMPTS_MAX} times with error {_DEADLOCK}")
 
 
-def _client(options: dict[str, Any], count: int, seed: str) -> int:
+def _transactions(connection: Any, count: int, seed: str) -> int:
+    """Run transactions, and return the number of retries."""
     dice = Random(seed)
     kinds = [kind for _ in range(count // len(_DECK)) for kind in dice.sample(_DECK, len(_DECK))]
+    return sum(_commit(partial(query, connection), kind, dice.random()) for kind in kinds)
+
+
+def _client(options: dict[str, Any], count: int, seed: str) -> int:
     with pymysql.connect(**options, database="tpcc", ssl_disabled=True) as connection:
-        return sum(_commit(partial(query, connection), kind, dice.random()) for kind in kinds)
+        return _transactions(connection, count, seed)
+
+
+def _cpu_of_client_s(options: dict[str, Any], count: int, seed: str) -> float:
+    start_s = time.process_time()
+    _client(options, count, seed)
+    return time.process_time() - start_s
 
 
 def _with_clients(servers: Pair, clients: int, rounds: int) -> Cost:
@@ -173,3 +190,39 @@ def _with_clients(servers: Pair, clients: int, rounds: int) -> Cost:
 def measure(servers: Pair, rounds: int) -> list[Cost]:
     load(servers, "tpcc", _tables())
     return [_with_clients(servers, clients, rounds) for clients in (1, 8)]
+
+
+def _embedded(mariadb: Server, connections: list[Any], rounds: int) -> Cost:
+    """Compare a thread for each embedded connection with as many client processes of MariaDB."""
+    clients = len(connections)
+    count = TRANSACTIONS // clients
+    cpu_us: tuple[list[float], list[float]] = ([], [])
+    wall_s: tuple[list[float], list[float]] = ([], [])
+    with multiprocessing.get_context("spawn").Pool(clients) as pool, ThreadPoolExecutor(clients) as threads:
+
+        def theirs_s(seeds: list[str]) -> float:
+            before_ns = cpu_ns(mariadb)
+            of_clients_s = sum(pool.map(partial(_cpu_of_client_s, mariadb.connect_options(), count), seeds, 1))
+            return of_clients_s + (cpu_ns(mariadb) - before_ns) / 1e9
+
+        def ours_s(seeds: list[str]) -> float:
+            before_s = time.process_time()
+            list(threads.map(_transactions, connections, [count] * clients, seeds))
+            return time.process_time() - before_s
+
+        for turn in range(rounds + 1):
+            for side in (0, 1) if turn % 2 else (1, 0):
+                start_s = time.perf_counter()
+                used_s = (theirs_s, ours_s)[side]([f"{clients} {turn} {each}" for each in range(clients)])
+                wall_s[side].append(time.perf_counter() - start_s)
+                cpu_us[side].append(used_s * 1e6 / TRANSACTIONS)
+    return medians(f"TPC-C shape, embedded, {clients} thread{'s' * (clients > 1)}", cpu_us, wall_s)
+
+
+def measure_embedded(servers: Pair, rounds: int) -> list[Cost]:
+    load(servers[:1], "tpcc", _tables())
+    with tempfile.TemporaryDirectory(prefix="fauna-tpcc-") as directory, ExitStack() as open_:
+        connect = partial(dbapi.connect, path=f"{directory}/data", database="tpcc", autocommit=True)
+        connections = [open_.enter_context(closing(connect())) for _ in range(8)]
+        fill(connections[0].cursor(), "tpcc", _tables())
+        return [_embedded(servers[0], connections[:clients], rounds) for clients in (1, 8)]
