@@ -104,9 +104,12 @@ class Supervisor:
             ending = [self._kept.pop(name) for name in names if name in self._kept and self._kept[name].program.kind == kind]
             for kept in ending:
                 kept.process.send_signal(signal.SIGCONT)
-                kept.process.terminate()
+                if kind != "coordinator":  # these end in turn, or etcd's leader waits 7 s for a successor that is ending too
+                    kept.process.terminate()
             ends_s = time.monotonic() + _END_S_MAX
             for kept in ending:
+                if kind == "coordinator":
+                    kept.process.terminate()
                 try:
                     kept.process.wait(max(0.0, ends_s - time.monotonic()))
                 except subprocess.TimeoutExpired:
