@@ -124,7 +124,7 @@ def test_a_block_names_a_moment(tmp_path: Path) -> None:
             assert max(shard.time_us for shard in node.storage.shards) == time_us
 
 
-@pytest.mark.parametrize("seed", range(extent(5, 200)))
+@pytest.mark.parametrize("seed", range(extent(3, 200)))
 def test_a_life_of_small_commits(tmp_path: Path, seed: int) -> None:
     Life(tmp_path, seed, rows_max=1000).run(30)
 

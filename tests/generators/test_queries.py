@@ -20,23 +20,23 @@ from tests.harness import faunadb, other_releases
 
 
 def test_queries_agree(mariadb_server, faunadb_server):
-    found = differences([mariadb_server.port, faunadb_server.port], 1, 600)
+    found = differences([mariadb_server.port, faunadb_server.port], 1, extent(300, 600))
     assert [str(each) for each in itertools.islice(found, 3)] == []
 
 
-@pytest.mark.parametrize("count", [extent(400, 1000), pytest.param(10_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("count", [extent(200, 1000), pytest.param(10_000, marks=pytest.mark.long)])
 def test_nested_queries_agree(mariadb_server, faunadb_server, count):
     found = nesting.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
 
 
-@pytest.mark.parametrize("count", [extent(80, 400), pytest.param(10_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("count", [extent(40, 400), pytest.param(10_000, marks=pytest.mark.long)])
 def test_computed_numbers_keep_their_values(mariadb_server, faunadb_server, count):
     found = inferred_types.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
 
 
-@pytest.mark.parametrize("count", [6000, pytest.param(200_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("count", [extent(2500, 6000), pytest.param(200_000, marks=pytest.mark.long)])
 def test_functions_agree_on_every_spelling(mariadb_server, faunadb_server, count):
     found = function_arguments.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert list(itertools.islice(found, 3)) == []
@@ -44,7 +44,7 @@ def test_functions_agree_on_every_spelling(mariadb_server, faunadb_server, count
 
 def test_lateral_statements_agree_on_one_and_four_shards(faunadb_server):
     with faunadb.start("--shards", "4") as sharded:
-        found = lateral.differences([faunadb_server.port, sharded.port], 1, extent(100, 300), has_mysql=False)
+        found = lateral.differences([faunadb_server.port, sharded.port], 1, extent(40, 300), has_mysql=False)
         assert [str(each) for each in itertools.islice(found, 3)] == []
 
 
@@ -70,7 +70,7 @@ def connections() -> Iterator[tuple[Connection, Connection]]:
             yield first, second
 
 
-@pytest.mark.parametrize("seed", [1, 2, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(3, 100)]])
+@pytest.mark.parametrize("seed", [1, *[pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 100)]])
 def test_four_shards_answer_as_one(connections: tuple[Connection, Connection], seed: int) -> None:
     """Generated joins, groups and subqueries have the same answers on four shards as on one."""
     assert [str(each) for each in differences_on_shards(*connections, seed, extent(50, 100))] == []

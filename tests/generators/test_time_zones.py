@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
+import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -23,7 +24,10 @@ _OWN_SCRIPTS = Path(__file__).parent / "time_zones"
 _TEMPORAL = re.compile(r"TIMESTAMP|UNIXTIME|CONVERT_TZ|NOW\(", re.IGNORECASE)
 
 
-def _is_temporal(name: str) -> bool:
+def _is_sampled(name: str) -> bool:
+    """Choose half of the scripts that use time zones for the short tests, by name alone."""
+    if zlib.crc32(name.encode()) % 2:
+        return False
     story = script.load(name)
     return len(story.sessions) == 1 and any(_TEMPORAL.search(statement.sql) for statement in story.statements)
 
@@ -65,7 +69,7 @@ def _differences(oracle: Server, ours: Server, story: script.Script) -> list[run
 
 
 @pytest.mark.parametrize(
-    "name", [name if _is_temporal(name) else pytest.param(name, marks=pytest.mark.long) for name in script.names()]
+    "name", [name if _is_sampled(name) else pytest.param(name, marks=pytest.mark.long) for name in script.names()]
 )
 def test_golden_script(oracle: Server, ours: Server, name: str) -> None:
     story = script.load(name)

@@ -22,7 +22,7 @@ def four_shards() -> Iterator[Server]:
 
 @pytest.mark.parametrize(
     ("seed", "count"),
-    [(1, 400), pytest.param(1, 1000, marks=pytest.mark.long), pytest.param(1001, 50_000, marks=pytest.mark.long)],
+    [(1, 250), pytest.param(1, 1000, marks=pytest.mark.long), pytest.param(1001, 50_000, marks=pytest.mark.long)],
 )
 def test_writes_agree(mariadb_server: Server, faunadb_server: Server, four_shards: Server, seed: int, count: int) -> None:
     report = writes.run([mariadb_server.port, faunadb_server.port, four_shards.port], seed, count, differences_max=1)

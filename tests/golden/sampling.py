@@ -1,6 +1,6 @@
 """Division of the golden scripts among the configurations that repeat them.
 
-`make test` runs every script on one shard, and three eighths of them once more in one other configuration. `make test-long` runs every
+`make test` runs every script on one shard, and about a quarter of them once more in one other configuration. `make test-long` runs every
 script in all.
 The choice depends on the script's name alone, so that a new script does not move the others.
 """
@@ -23,4 +23,5 @@ def sampled(configuration: str, names: Iterable[str]) -> list[Any]:
 
 
 def _configuration_of(name: str) -> str:
-    return _CONFIGURATIONS[zlib.crc32(name.encode()) % len(_CONFIGURATIONS)]
+    rest, place = divmod(zlib.crc32(name.encode()), len(_CONFIGURATIONS))
+    return _CONFIGURATIONS[place] if rest % 3 or name.startswith("transactions/") else "none"

@@ -213,7 +213,7 @@ def test_spoiled_packets(servers: tuple[Server, Server]) -> None:
     converse(servers, 20261224, 200, 0.4)
 
 
-@pytest.mark.parametrize("clients", [extent(40, 120), pytest.param(3000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("clients", [extent(20, 120), pytest.param(3000, marks=pytest.mark.long)])
 @pytest.mark.parametrize("repeat", [Client.repeat, Client.repeat_text], ids=["prepared", "texts"])
 @pytest.mark.configurations("repeat")
 def test_selects_in_a_row(servers: tuple[Server, Server], clients: int, repeat: Callable[[Client], None]) -> None:

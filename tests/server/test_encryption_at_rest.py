@@ -16,6 +16,7 @@ import pymysql
 import pymysql.cursors
 import pytest
 
+from tests.extent import FULL
 from tests.harness import Server, faunadb
 from tests.harness.server import PASSWORD
 from tests.server.followers import caught_up
@@ -70,6 +71,11 @@ def command(*arguments: str, code: int = 0, **environment: str) -> str:
     return done.stdout + done.stderr
 
 
+def must_verify(data: Path, backup: Path) -> None:
+    assert "everything matches the sealed history" in command("verify", "--data", str(data), FAUNADB_ENCRYPT_KEY=KEY)
+    assert "no problems found" in command("backup", "verify", str(backup), "--restore", FAUNADB_ENCRYPT_KEY=KEY)
+
+
 def work(server: Server, backup: Path) -> list[bytes]:
     """Rows, an index, long values, history, a temporary table, sorts and a transaction that go to disk, a backup; and then the
     server is killed in a transaction.  What was in files without a name meanwhile."""
@@ -119,8 +125,8 @@ def test_nothing_planted_is_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     log = "".join(server.output)
     assert KEY not in log and SECRET not in log
     with_key = {"FAUNADB_ENCRYPT_KEY": KEY}
-    assert "everything matches the sealed history" in command("verify", "--data", str(data), **with_key)
-    assert "no problems found" in command("backup", "verify", str(backup), "--restore", **with_key)
+    if FULL:  # the short tests verify a small directory
+        must_verify(data, backup)
     command("restore", str(backup), "--data", str(tmp_path / "restored"), **with_key)
     assert telling(*places, tmp_path / "restored") == []
     found = command(
@@ -148,6 +154,18 @@ def data(tmp_path: Path) -> Path:
         server.query("INSERT INTO t SELECT seq, %s FROM seq_1_to_1000", (SECRET,), database="shop")
         server.query("UPDATE t SET a = CONCAT(a, id)", database="shop")
     return directory
+
+
+def test_verification_after_a_kill_leaves_no_plaintext(data: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    monkeypatch.setenv("FAUNADB_ENCRYPT_KEY", KEY)
+    command("encrypt", "--data", str(data))
+    with faunadb.start(data=data) as server:
+        server.query("UPDATE shop.t SET a = CONCAT(a, 'new')")
+        command("backup", str(tmp_path / "backup"), "-P", str(server.port), "-u", "root")
+        server.kill()
+    must_verify(data, tmp_path / "backup")
+    assert telling(tmp_path) == []
 
 
 def test_refused_without_the_key(data: Path) -> None:

@@ -76,7 +76,7 @@ def replica(server: Server) -> dict[str, Any]:
 
 @pytest.mark.parametrize(
     ("shards", "count"),
-    [(4, 250), pytest.param(1, 5000, marks=pytest.mark.long), pytest.param(4, 5000, marks=pytest.mark.long)],
+    [(4, 120), pytest.param(1, 5000, marks=pytest.mark.long), pytest.param(4, 5000, marks=pytest.mark.long)],
 )
 def test_the_follower_is_the_source(shards: int, count: int) -> None:
     """Half of the changes are there when it begins, and half come while it follows."""

@@ -27,7 +27,7 @@ BAD_MAX = 40
 
 
 SEED = 20261121
-STATEMENTS = extent(800, 3000)
+STATEMENTS = extent(400, 3000)
 
 
 class Fuzzer:

@@ -448,14 +448,14 @@ def test_a_flipped_byte_of_each_row_is_found(data: Path, tmp_path: Path) -> None
         stored = (data / file).read_bytes()
         for needle in needles:
             places = [i for i in _places(stored, needle) if _is_live(data / file, i)]
-            for place in dice.sample(places, min(2, len(places))):
+            for place in dice.sample(places, min(extent(1, 2), len(places))):
                 copy = Path(shutil.copytree(data, tmp_path / f"n{tried}"))
                 flip(copy / file, place + dice.randrange(len(needle)), dice)
                 tried += 1
                 if not verify(copy, configure).findings:
                     assert contents(copy) == contents(data), (file, needle, place)
                 shutil.rmtree(copy)
-    assert tried >= 20
+    assert tried >= extent(10, 20)
 
 
 def damaged(copy: Path, seed: int) -> tuple[str, int]:
@@ -474,7 +474,7 @@ def damaged(copy: Path, seed: int) -> tuple[str, int]:
     return f"shop.{name}", number
 
 
-@pytest.mark.parametrize("seed", range(extent(6, 60)))
+@pytest.mark.parametrize("seed", range(extent(3, 60)))
 def test_damage_is_reported_and_repaired(copy: Path, tmp_path: Path, seed: int, capsys: pytest.CaptureFixture[str]) -> None:
     def rows() -> dict[str, Any]:
         return {name: found for name, found in contents(copy).items() if "history" not in name}
@@ -499,6 +499,7 @@ def test_damage_is_reported_and_repaired(copy: Path, tmp_path: Path, seed: int, 
 
 
 @pytest.mark.parametrize("shards", [1, 2])
+@pytest.mark.configurations("shards")
 def test_a_damaged_page_names_its_table(tmp_path: Path, shards: int) -> None:
     data = tmp_path / "data"
     with database.connect(path=data, database="shop", settings=Settings(data=data, shards=shards)) as db:
@@ -877,7 +878,7 @@ def test_no_false_alarm_after_a_kill_and_beside_a_server(tmp_path: Path) -> None
         server.query("CREATE DATABASE test")
         server.query("CREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(20), KEY (b))", database="test")
         server.query("INSERT INTO t VALUES " + ", ".join(f"({i}, 'r{i}')" for i in range(300)), database="test")
-        for _ in range(extent(2, 4)):
+        for _ in range(extent(1, 4)):
             writers = [threading.Thread(target=_write, args=(server, seed)) for seed in (1, 2)]
             for writer in writers:
                 writer.start()

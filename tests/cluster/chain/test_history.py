@@ -3,19 +3,26 @@
 from __future__ import annotations
 
 import json
+import os
+import signal
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, contextmanager, suppress
 
 import mysql.connector
 import pymysql
 import pytest
 
-from fauna.chain import proof
+from fauna.chain import checkpoint, proof
+from fauna.chain.encoding import block_hash, decode_header, genesis
+from fauna.cli import main
+from fauna.cluster.chain import schema
+from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.link.address import Address
 from fauna.link.server_link import ServerLink
 from tests.api.client import Client
-from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
+from tests.cluster.chain.conftest import started
+from tests.cluster.chain.support import Timeline, behind_the_back, events, now, payloads, problems, query_node, rows
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
 from tests.harness.statements import errno
@@ -530,3 +537,165 @@ def test_flashback_finds_a_key_that_was_reused_under_another_shard_key(client):
             run(client, f"FLASHBACK TRANSACTION '{name}'")
         run(client, "DELETE FROM t")
     assert run(client, f"FLASHBACK TRANSACTION '{name}'", "SELECT * FROM t") == [(1, 0)]
+
+
+# ── a period in which a ledger had copied only a part of a table ──
+
+
+@contextmanager
+def without_copies(cluster):
+    """Stop all ledgers. They copy nothing of what is altered meanwhile until the end."""
+    stopped = []
+    try:
+        for path in cluster.directory.glob("*/data/ledger.socket"):
+            with closing(LedgerConnection.local(str(path))) as ledger:
+                stopped.append(ledger.call("status")["pid"])
+            os.kill(stopped[-1], signal.SIGSTOP)
+        yield
+    finally:
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
+
+
+def _await_copies(client) -> None:
+    until(lambda: not problems(client), "a copy has not ended", 120)
+
+
+def _values(count: int, form: str = "({0}, {0})") -> str:
+    return ", ".join([form.format(number) for number in range(1, count + 1)])
+
+
+def _warnings(client, statement: str) -> set[int]:
+    return {number for _, number, _ in run(client, statement, "SHOW WARNINGS")}
+
+
+def test_a_transaction_on_a_row_that_was_not_copied_is_not_undone_in_part(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "CREATE TABLE archive (id INT PRIMARY KEY, v INT) SINGLE")
+    run(client, f"INSERT INTO t VALUES {_values(20)}")
+    assert not _warnings(client, "CALL fauna.commits(1)")
+    with without_copies(cluster):
+        run(client, "ALTER TABLE t MODIFY v DECIMAL(12, 2)")
+        begin = now(client)
+        for key in range(1, 9):  # with two shards, some of these rows are on the archive's shard and some are not
+            run(client, "BEGIN", f"INSERT INTO archive VALUES ({key}, {key})", f"DELETE FROM t WHERE id = {key}", "COMMIT")
+        run(client, "INSERT INTO archive VALUES (99, 99)")
+    _await_copies(client)
+    *partial, whole = [each["source"]["txId"] for each in events(client, begin, "shop.archive")]
+    assert len(partial) == 8
+    for name in partial:
+        assert [errno(client, f"FLASHBACK TRANSACTION '{name}'{mode}") for mode in (" DRY RUN", "")] == [1525, 1525]
+    run(client, f"FLASHBACK TRANSACTION '{whole}'")
+    assert run(client, "SELECT id FROM archive UNION ALL SELECT id FROM t ORDER BY 1") == [(key,) for key in range(1, 21)]
+    assert errno(client, f"FLASHBACK TABLE t TO TIMESTAMP {begin}") == 1525
+    assert _warnings(client, "CALL fauna.history('t', 1)") == _warnings(client, "CALL fauna.commits(50)") == {1525}
+    assert not _warnings(client, "CALL fauna.history('archive', 1)") | _warnings(client, "CALL fauna.commits(1)")
+
+
+def test_a_client_that_writes_before_the_end_of_a_resharding_step_is_logged_stays_in_the_stream(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY) SINGLE")
+    begin = now(client)
+    with behind_the_back(cluster, cluster.primary()) as server:
+        run(server, "SET sql_log_bin = 1", "BEGIN", *schema.sending({"phase": schema.MOVING}), "COMMIT")
+    run(client, "INSERT INTO t VALUES (1)", "CREATE TABLE later (id INT)")
+    assert [each["after"] for each in events(client, begin, "shop.t")] == [{"id": 1}]
+
+
+def _replayed(found: list[dict]) -> list[tuple]:
+    """Apply events strictly: each must find the row that its `before` shows."""
+    held = {}
+    for each in found:
+        if each["op"] == "t":
+            held.clear()
+        elif each["op"] != "ddl":
+            assert held.pop(str(each["key"]), None) == each["before"]
+            held |= {str(each["key"]): each["after"]} if each["after"] else {}
+    return sorted([tuple(row.values()) for row in held.values()], key=repr)
+
+
+@pytest.mark.long
+def test_a_stream_has_the_rows_that_were_copied_or_moved_during_resharding():
+    keys = {"numbered": "id INT PRIMARY KEY", "named": "id VARCHAR(9) PRIMARY KEY", "keyless": "id INT"}
+    tables = [*keys, "everywhere", "untouched"]
+    with started(1, 2) as cluster, cluster.connect() as client:
+        run(client, "CREATE DATABASE shop", "USE shop", *[f"CREATE TABLE {name} ({key}, v INT)" for name, key in keys.items()])
+        run(client, "CREATE TABLE everywhere (id INT PRIMARY KEY, v INT) BROADCAST", "CREATE TABLE untouched LIKE numbered")
+        run(client, *[f"INSERT INTO {name} VALUES {_values(300)}" for name in tables])
+        _await_copies(client)
+        begin, followed = now(client), events(client, "'start'", "shop.numbered")
+        for resharding, change in (
+            (lambda: cluster.run("add-shard"), "MODIFY v VARCHAR(9)"),
+            (lambda: cluster.run("move", "0-3999", "--to", "1"), "ADD z INT DEFAULT (1 + RAND() * 9)"),
+        ):
+            # The session keeps this stream open, so the stream has to notice the new shard.
+            position = client.escape(run(client, "CALL fauna.changes('now', 1, 0, 'shop.numbered')")[0][0])
+            with without_copies(cluster):
+                run(client, *[f"ALTER TABLE {name} {change}" for name in tables[:-1]])
+                resharding()
+            _await_copies(client)
+            followed += events(client, position, "shop.numbered")
+            assert _replayed(followed) == rows(client, "SELECT * FROM numbered")
+            for name in tables:
+                assert _replayed(events(client, "'start'", f"shop.{name}")) == rows(client, f"SELECT * FROM {name}"), name
+        assert events(client, begin, "shop.untouched") == []
+        found = events(client, begin, "shop.numbered")
+        place = next(at for at, each in enumerate(found) if each["op"] == "c" and each["source"]["user"] == "resharding")
+        assert events(client, f"'{found[place]['position']}'", "shop.numbered") == found[place + 1 :]
+        assert errno(client, f"CALL fauna.change_proof('{found[place]['position']}')") == 1236
+
+
+# ── blocks and checkpoints ──
+
+
+def test_the_blocks_lead_to_the_heads_of_a_checkpoint(client):
+    values = [os.urandom(400_000) for _ in range(12)]
+    inserts = [f"INSERT INTO t VALUES ({number}, X'{value.hex()}')" for number, value in enumerate(values)]
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, b LONGBLOB)", "BEGIN", *inserts, "COMMIT")
+    heads, signed = run(client, "CALL fauna.chain_heads()"), checkpoint.parse(run(client, "CALL fauna.checkpoint()")[0][0])
+    for shard, height, head, _, database, *_ in heads:
+        previous = genesis(database, shard)
+        for number, (found, *_, header, _) in enumerate(run(client, f"CALL fauna.blocks({shard}, 1, 0, 0)"), 1):
+            assert (found, decode_header(header).previous) == (number, previous)
+            previous = block_hash(header)
+        assert (found, previous.hex(), previous) == (height, head, signed.head_of(shard).head)
+        parts = run(client, f"CALL fauna.blocks({shard}, {height}, 1, 0)")
+        assert [(row[0], row[1], bool(row[3])) for row in parts] == [(height, part, not part) for part in range(parts[0][2])]
+    sealed = b"".join(payloads(client))
+    assert [sealed.count(value) for value in values] == [1] * len(values)
+
+
+def test_a_client_waits_for_the_next_block(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)")
+    settled_us = run(client, "CALL fauna.chain_heads()")[0][5]
+    with cluster.connect() as other, ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(run, other, f"CALL fauna.chain_heads({settled_us}, 60000)")
+        assert max([row[3] for row in run(client, f"CALL fauna.chain_heads({settled_us}, 500)")]) <= settled_us
+        assert not waiting.done()
+        run(client, "INSERT INTO t VALUES (1)")
+        assert max([row[3] for row in waiting.result(30)]) > settled_us
+
+
+def test_all_query_nodes_list_the_same_checkpoints(cluster, client):
+    query = "SELECT checkpoint FROM fauna.checkpoints ORDER BY made_at"
+    with query_node(cluster, "other") as other:
+        made = [run(client, "CALL fauna.checkpoint()")[0], other.query("CALL fauna.checkpoint()")[0]]
+        assert run(client, query)[-2:] == made == list(other.query(query))[-2:]
+
+
+def test_only_a_signed_checkpoint_becomes_the_origin(cluster, client):
+    [(text,)], before = run(client, "CALL fauna.checkpoint()"), run(client, "CALL fauna.origin()")
+    signed = checkpoint.parse(text)
+    assert errno(client, f"CALL fauna.origin('{text.replace(signed.database, signed.database[::-1])}')") == 1105
+    run(client, "CREATE OR REPLACE USER reader IDENTIFIED BY 'secret'", "GRANT SELECT ON *.* TO reader")
+    with cluster.connect(user="reader", password="secret") as reader:
+        assert (errno(reader, f"CALL fauna.origin('{text}')"), run(reader, "CALL fauna.origin()")) == (1227, before)
+        run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", "INSERT INTO t VALUES (1)")
+        assert errno(client, f"CALL fauna.origin('{text}')") == 1179
+        run(client, "ROLLBACK", f"CALL fauna.origin('{text}')")
+        assert run(reader, "CALL fauna.origin()")[0][::2] == (signed.database, signed.key_id)
+    run(client, "DROP USER reader")
+
+
+def test_a_follower_is_refused_before_it_creates_anything(cluster, tmp_path, capsys):
+    ports = "--port", "0", "--http", "off"
+    assert main(["follow", f"mysql://root:{PASSWORD}@127.0.0.1:{cluster.port}", "--data", str(tmp_path / "copy"), *ports]) != 0
+    assert "is a cluster" in capsys.readouterr().err and not list(tmp_path.rglob("*.db"))

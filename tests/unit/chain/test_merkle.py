@@ -25,8 +25,9 @@ from fauna.chain.merkle import (
     root_at,
     root_of,
 )
+from tests.extent import extent
 
-SMALL = 130
+SMALL = extent(66, 130)
 LARGE = [255, 256, 257, 511, 512, 513, 1000, 4096, 5000]
 LEAVES = [leaf_hash(b"%d" % number) for number in range(max(LARGE))]
 
@@ -159,7 +160,7 @@ def test_another_leaf_place_size_or_root_is_not_included() -> None:
 
 
 def test_an_inclusion_path_that_is_changed_anywhere_is_refused() -> None:
-    for size in (2, 3, 7, 8, 13, 130):
+    for size in (2, 3, 7, 8, 13, SMALL):
         for index in range(0, size, 3):
             path = inclusion_path(index, size, in_memory(LEAVES))
             for changed in mutations(path):
@@ -225,7 +226,7 @@ def test_trees_that_do_not_begin_alike_are_not_consistent() -> None:
 
 
 def test_a_consistency_path_that_is_changed_anywhere_is_refused() -> None:
-    for first, second in [(1, 2), (2, 3), (3, 7), (4, 7), (6, 8), (7, 13), (64, 130), (100, 130), (5, 5), (0, 4)]:
+    for first, second in [(1, 2), (2, 3), (3, 7), (4, 7), (6, 8), (7, 13), (64, SMALL), (SMALL - 30, SMALL), (5, 5), (0, 4)]:
         path = consistency_path(first, second, in_memory(LEAVES))
         for changed in mutations(path):
             assert not is_consistent(first, second, changed, ROOTS[first], ROOTS[second])

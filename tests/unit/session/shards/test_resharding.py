@@ -16,6 +16,7 @@ from fauna.session import evaluation
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.distribute.place import rows_move, spread_tables
+from tests.extent import extent
 from tests.unit.session.instances import connect, opened, reshard
 from tests.unit.session.running import ask
 
@@ -245,7 +246,7 @@ def test_a_crash_at_any_moment_leaves_every_row_once_and_the_next_start_goes_on(
         done.set()
         copier.join()
     assert copied
-    for path in copied[:: max(1, len(copied) // 8)]:
+    for path in copied[:: max(1, len(copied) // extent(3, 8))]:
         crashed = opened(path)
         all_there(connect(crashed, "shop"))
         assert crashed.mover.wait(60)
