@@ -62,7 +62,7 @@ MODULES = [
     scheduler/awaited_calls scheduler/blocking_calls scheduler/driver scheduler/inline_syncs
     scheduler/loop_driver scheduler/wakeups session/audit/rules session/binding session/diagnostics session/digest_plans
     session/embedded_shards session/fastpath/embedded_select session/fastpath/guard
-    session/fastpath/point_write session/fastpath/select session/instance/table_locks session/lifecycle session/locking_reads
+    session/fastpath/select session/instance/table_locks session/lifecycle session/locking_reads
     session/next_transaction session/plan_cache session/plan_scope session/prepared_statement session/prepared_statements
     session/privileges/security_context session/reading session/run_plans session/sequences session/session
     session/session_values session/state session/state_changes session/statement session/statements/dispatch

@@ -1,6 +1,8 @@
-"""A cache with a fixed maximum number of entries, and hit and miss counters."""
+"""A cache with a fixed maximum number of entries."""
 
 from __future__ import annotations
+
+from collections.abc import Callable
 
 
 class BoundedCache[Key, Value]:
@@ -9,25 +11,16 @@ class BoundedCache[Key, Value]:
     `get` does not reorder entries, so that a hit costs one dictionary lookup; a caller that wants LRU order puts what it got.
     None stands for a miss, so a value that may be None must be wrapped.
 
-    Threads may share a cache without a lock, because each step is one dictionary operation. A race can lose an entry or a count,
+    Threads may share a cache without a lock, because each step is one dictionary operation. A race can lose an entry,
     or exceed the limit by one entry per thread until the next `put`. It cannot raise or return another key's value.
     """
 
-    __slots__ = ("_entries", "hits", "limit", "misses")
+    __slots__ = ("_entries", "get", "limit")
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
-        self.hits = 0
-        self.misses = 0
         self._entries: dict[Key, Value] = {}
-
-    def get(self, key: Key) -> Value | None:
-        value = self._entries.get(key)
-        if value is None:
-            self.misses += 1
-        else:
-            self.hits += 1
-        return value
+        self.get: Callable[[Key], Value | None] = self._entries.get
 
     def put(self, key: Key, value: Value) -> Value:
         """Store `value` as the newest entry, and return it."""
@@ -46,7 +39,7 @@ class BoundedCache[Key, Value]:
         self._entries.pop(key, None)
 
     def clear(self) -> None:
-        """Remove all entries. The counters keep their values."""
+        """Remove all entries."""
         self._entries.clear()
 
     def values(self) -> list[Value]:

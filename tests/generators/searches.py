@@ -9,6 +9,7 @@ a later write meets, and after it, as for a change that is in the way of a read.
 from __future__ import annotations
 
 import argparse
+import re
 import tempfile
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -139,7 +140,8 @@ class Statements:
             one, other = self.term(own, outer, depth + 1), self.term(own, outer, depth + 1)
             return pick((f"({one} OR {other})", f"NOT ({one})", f"({one}) IS NOT TRUE", f"CASE WHEN {one} THEN {other} END"))
         if kind < 0.7 and depth < 2:
-            output, body, _ = self.subquery(self.similar(name), [*own, *outer], depth + 1)
+            inner = self.similar(name)  # which of several equal texts is the least must not matter
+            output, body, _ = self.subquery(name if inner == "s" else inner, [*own, *outer], depth + 1)
             return pick((
                 f"{column} IN (SELECT {output} {body})", f"{column} IN (SELECT {output} {body})",
                 f"{column} NOT IN (SELECT {output} {body})", f"EXISTS (SELECT 1 {body})", f"NOT EXISTS (SELECT 1 {body})",
@@ -279,9 +281,12 @@ class Oracle:
 
     def result(self, sql: str, params: Sequence[Any]) -> Counter[Any] | None:
         try:
-            return Counter(self.connection.execute(sql, params))
+            rows = self.connection.execute(sql, params).fetchall()
         except SqlError:
             return None
+        if re.match(r"SELECT m(in|ax)\(\S+ COLLATE \w+_ci\)", sql):  # any of several equal texts is correct
+            rows = [(text and equal_key("utf8mb4_general_ci", text),) for (text,) in rows]
+        return Counter(rows)
 
     def run(self, query: SideQuery, params: Sequence[Any], row: Row, *more: Any) -> list[Any]:
         return list(self.connection.execute(query.sql, [*query.params(params), *[row[name] for name in query.columns], *more]))

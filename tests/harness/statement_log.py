@@ -16,7 +16,7 @@ VARIABLE = "TEST_STATEMENT_LOG"
 
 
 class Seen(NamedTuple):
-    """params: the number of converted parameters. A fast path converts none, which tells it from the general path."""
+    """params: the number of converted parameters. The embedded fast path converts none, which tells it from the general path."""
 
     text: str
     params: int = 0

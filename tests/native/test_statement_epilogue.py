@@ -99,8 +99,7 @@ def test_prepared_general_path_then_fast_path(wire, text):
     for _ in range(3):
         execute(client, number, 1)
     send(client, "COMMIT")
-    _, first, _, last, _ = log.take()
-    assert (first, last) == (Seen(text, 1), Seen(text, 0))
+    assert log.take()[1:-1] == [Seen(text, 1)] * 3
 
 
 def test_bulk_execution(embedded):

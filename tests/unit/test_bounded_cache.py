@@ -17,14 +17,12 @@ def test_against_a_model(limit: int, seed: int) -> None:
     draw = random.Random(seed)
     cache: BoundedCache[int, int] = BoundedCache(limit)
     model: list[tuple[int, int]] = []
-    hits = misses = 0
     for action in draw.choices(["get", "put", "discard", "clear"], [200, 200, 20, 1], k=2000):
         key, value = draw.randrange(limit * 3), draw.randrange(5)  # 0 is false, and yet a hit
         others = [entry for entry in model if entry[0] != key]
         if action == "get":
             expected = dict(model).get(key)
             assert cache.get(key) == expected
-            hits, misses = hits + (expected is not None), misses + (expected is None)
         elif action == "put":
             assert cache.put(key, value) == value
             evicted = max(limit // 8, 1) if len(others) == limit else 0
@@ -35,7 +33,7 @@ def test_against_a_model(limit: int, seed: int) -> None:
         else:
             cache.clear()
             model = []
-        assert (cache.values(), cache.hits, cache.misses) == ([each for _, each in model], hits, misses)
+        assert cache.values() == [each for _, each in model]
         assert len(cache) == len(model) <= limit
 
 

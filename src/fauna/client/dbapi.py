@@ -350,7 +350,8 @@ class Cursor:
 
     def _free_link(self) -> Link:
         link = self._link()
-        self.connection.settle()
+        if self.connection.unread is not None:
+            self.connection.settle()
         return link
 
     def _link(self) -> Link:

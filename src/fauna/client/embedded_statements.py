@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.values import text_of
@@ -13,13 +12,12 @@ from fauna.errors import SqlError
 from fauna.link.exceptions import error_of, from_sql_error
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.placeholders import arrange, statement_of
-from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind_all, decoder
+from fauna.link.stored_values import TYPE_CODES, Decode, bind_all, decoder
 from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
 from fauna.parser.multi_statements import Script
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.fastpath.embedded_select import CachedSelect, cached_select, select_again
-from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.session import Session
 from fauna.sqltypes import MustWait, ResultColumn, Row
 
@@ -30,25 +28,12 @@ INFILE_BATCH_BYTES: Final = 1 << 16
 _Read = Callable[[Result, bool, Iterator[Answer] | None], Answer]
 
 
-@dataclass(frozen=True, slots=True)
-class _Decoding:
-    """The cached decoder for a tuple of result columns. It is keyed by identity, since a cached plan always returns the same
-    tuple.
-    """
+class _Decoding(NamedTuple):
+    """The decoder for a plan's tuple of result columns.  It is cached by the tuple's id, which it keeps from being reused."""
 
     columns: tuple[ResultColumn, ...]
     shape: Shape
     decode: Decode | None
-
-
-class _Select:
-    """A fast-path SELECT together with its decoding, so that running it takes one cache lookup."""
-
-    __slots__ = ("cached", "decoding")
-
-    def __init__(self, cached: CachedSelect, decoding: _Decoding) -> None:
-        self.cached = cached
-        self.decoding = decoding
 
 
 class EmbeddedStatements:
@@ -58,7 +43,7 @@ class EmbeddedStatements:
         self._session = session
         self._guard = Guard()
         self._decodings: BoundedCache[int, _Decoding] = BoundedCache(SHAPES_MAX)
-        self._selects: BoundedCache[str, _Select] = BoundedCache(SELECTS_MAX)  # fast-path SELECTs, by statement text
+        self._selects: BoundedCache[str, tuple[CachedSelect, _Decoding]] = BoundedCache(SELECTS_MAX)  # by statement text
         self._local_infile = local_infile
         self._multi_statements = multi_statements
         self._calls = BlockingCalls()
@@ -70,24 +55,42 @@ class EmbeddedStatements:
         guard = self._guard
         guard.enter()
         try:
+            kept = self._selects.get(sql) if type(params) in (tuple, list) and not (stream or as_text) else None
+            if kept is not None and (rows := select_again(session, kept[0], params)) is not None:
+                _, shape, decode = kept[1]
+                listed: list[Any] = rows if decode is None else list(decode(rows))
+                return Answer(shape, listed, len(rows), 0, session.diagnostics.context.warnings_count)
             texts: Script | None = None
+            call: Callable[..., Result | LocalInfile]
+            given: tuple[Any, ...]
+            session.buffers_rows = not stream
+            flags = (session.current_scope() if session.scope_is_old else session.scope).flags
             if params is None:
                 if self._multi_statements and ";" in sql:
-                    texts = Script(sql, session.lexer_flags())
-                    sql = texts.take(session.lexer_flags()) if texts else sql
-                result = self.execute(sql)
+                    texts = Script(sql, flags)
+                    sql = texts.take(flags) if texts else sql
+                call, given = session.execute, (sql,)
             else:
-                kept = self._selects.get(sql) if not stream and not as_text else None
-                again = self._selected_again(kept, params) if kept is not None else None
-                if again is not None:
-                    return again
-                text, values = arrange(statement_of(sql, escapes=not session.lexer_flags() & NO_BACKSLASH_ESCAPES), params)
-                statement = self._prepare(text)
-                bound = bind_all(values, str(session.variables.values["collation_connection"]))
-                result = self._run_prepared(statement, bound)
-                is_new = kept is None or kept.cached.plan is not statement.last_plan
-                if result.columns is not None and values is params and is_new:
-                    self._keep_select(sql, cached_select(session, statement, values, bound))
+                text, values = arrange(statement_of(sql, escapes=not flags & NO_BACKSLASH_ESCAPES), params)
+                try:
+                    statement = session.prepared.anonymous(text)
+                except SqlError as problem:
+                    session.refused(text, problem)
+                    raise
+                bound = bind_all(values, session.variables.values["collation_connection"])
+                call, given = session.run_prepared, (statement, bound)
+            try:
+                result = call(*given, inline=False)
+            except MustWait as wait:
+                result = self._calls.waited(wait.ticket, partial(call, *given, inline=False))
+            if isinstance(result, LocalInfile):
+                result = self._result(partial(self._load_file, result))
+            elif result.durable is not None:
+                result.durable.wait()
+            if params is not None and values is params and result.columns is not None and not session.transactions.explicit:
+                is_new = kept is None or kept[0].plan is not statement.last_plan
+                if is_new and (cached := cached_select(session, statement, values, bound)) is not None:
+                    self._selects.put(sql, (cached, self._decoding(cached.plan.columns)))
             if result.then is None and not texts:
                 return self._text_answer(result, stream, None) if as_text else self._answer(result, stream, None)
             read = self._text_answer if as_text else self._answer
@@ -98,40 +101,6 @@ class EmbeddedStatements:
             raise from_sql_error(problem) from None
         finally:
             guard.leave()
-
-    def _keep_select(self, sql: str, kept: CachedSelect | None) -> None:
-        if kept is not None:
-            self._selects.put(sql, _Select(kept, self._decoding(kept.plan.columns)))
-
-    def _selected_again(self, kept: _Select, params: Any) -> Answer | None:
-        """Run a cached SELECT on the fast path; return None if the fast path does not apply."""
-        rows: Any = select_again(self._session, kept.cached, params) if type(params) is tuple or type(params) is list else None
-        if rows is None:
-            return None
-        decoding = kept.decoding
-        if decoding.decode is not None:
-            rows = list(decoding.decode(rows))
-        return Answer(decoding.shape, rows, len(rows), 0, self._session.diagnostics.context.warnings_count)
-
-    def _prepare(self, text: str) -> PreparedStatement:
-        try:
-            return self._session.prepared.anonymous(text)
-        except SqlError as problem:
-            self._session.refused(text, problem)
-            raise
-
-    def _run_prepared(self, statement: PreparedStatement, values: Sequence[Bound]) -> Result:
-        try:
-            result = self._session.run_prepared(statement, values, inline=False)
-        except MustWait as wait:
-            again = partial(self._session.run_prepared, statement, values, inline=False)
-            result = self._calls.waited(wait.ticket, again)
-        if isinstance(result, LocalInfile):
-            return self._result(partial(self._load_file, result))
-        if result.durable is not None:
-            result.durable.wait()
-            result.durable = None
-        return result
 
     def _following(self, result: Result, texts: Script | None, read: _Read) -> Iterator[Answer]:
         """Run what follows `result`: the rest of its procedure, then the other statements of the text."""
@@ -149,8 +118,7 @@ class EmbeddedStatements:
 
     def execute(self, sql: str) -> Result:
         """Run a text without parameters. It is normalized, so texts that differ only in literals share a plan."""
-        session = self._session
-        return self._result(lambda: session.execute(sql, inline=False))
+        return self._result(partial(self._session.execute, sql, inline=False))
 
     def _result(self, call: Callable[[], Result | LocalInfile]) -> Result:
         result = self._calls.result(call)
@@ -162,13 +130,14 @@ class EmbeddedStatements:
         columns = result.columns
         if columns is None:
             return Answer(None, [], result.affected_rows, result.insert_id, result.warnings, result.info)
-        decoding = self._decoding(columns)
+        decoding = self._decodings.get(id(columns)) or self._decoding(columns)
         decode = decoding.decode
         rows: Any = result.rows if decode is None else decode(result.rows)
         if stream:
             return self._streamed(result, decoding.shape, rows, following)
         listed = list(rows)
-        answer = Answer(decoding.shape, listed, len(listed), result.insert_id, result.final_warnings(), result.info)
+        warnings = result.warnings if result.ready else result.final_warnings()
+        answer = Answer(decoding.shape, listed, len(listed), result.insert_id, warnings, result.info)
         answer.out = bool(result.status & OUT_PARAMETERS)
         return answer
 
@@ -184,12 +153,8 @@ class EmbeddedStatements:
         return Answer(shape, listed, len(listed), result.insert_id, result.final_warnings(), result.info)
 
     def _decoding(self, columns: tuple[ResultColumn, ...]) -> _Decoding:
-        found = self._decodings.get(id(columns))
-        if found is not None and found.columns is columns:
-            return found
-        found = _Decoding(columns, Shape.of([_description(column) for column in columns]), decoder(columns))
-        self._decodings.put(id(columns), found)
-        return found
+        shape = Shape.of([_description(column) for column in columns])
+        return self._decodings.put(id(columns), _Decoding(columns, shape, decoder(columns)))
 
     def _streamed(
         self, result: Result, shape: Shape, rows: Iterator[tuple[Any, ...]], following: Iterator[Answer] | None

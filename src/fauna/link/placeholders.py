@@ -92,7 +92,7 @@ def arrange(statement: Statement, params: Any) -> tuple[str, Sequence[Any]]:
         values = _by_name(statement, params)
     else:
         values = (params,)
-    if len(values) != statement.count:
+    if len(values) != len(statement.parts) - 1:
         raise ProgrammingError(0, f"the statement has {statement.count} placeholders, but {len(values)} values were given")
     for value in values:
         if isinstance(value, (list, tuple, set, frozenset)):

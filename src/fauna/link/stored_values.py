@@ -56,7 +56,7 @@ def bind(value: Any) -> Bound:
 
 def bind_all(values: Iterable[Any], collation: str) -> list[Bound]:
     """Convert a statement's parameters.  Like literals, texts get the connection's collation."""
-    bound = [bind(value) for value in values]
+    bound = [(BIGINT_TYPE, value) if type(value) is int and INT64_MIN <= value <= INT64_MAX else bind(value) for value in values]
     if collation == _TEXT.collation:
         return bound
     return [_collated(str(each[1]), collation) if each[0] is _TEXT else each for each in bound]

@@ -32,12 +32,14 @@ class Latencies:
         self.total_us = 0
         self.max_us = 0
 
-    def add(self, bucket: int, duration_us: int, count: int) -> None:
-        """Add `count` statements of this duration. `bucket` is `bucket_of(duration_us)`, which histograms can share."""
-        self.buckets[bucket] = self.buckets[bucket] + count  # mypyc compiles `+=` on an item to a generic call
-        self.total_us += duration_us * count
-        if duration_us > self.max_us:
-            self.max_us = duration_us
+    def add(self, duration_us: int, count: int, *others: Latencies) -> None:
+        """Add `count` statements of this duration, here and to `others`."""
+        bucket = bucket_of(duration_us)
+        for each in (self, *others):
+            each.buckets[bucket] += count
+            each.total_us += duration_us * count
+            if duration_us > each.max_us:
+                each.max_us = duration_us
 
     @property
     def count(self) -> int:

@@ -15,6 +15,7 @@ def _nothing() -> None:
     pass
 
 
+_NO_ROWS: Final[Iterator[Row]] = iter(())
 OUT_PARAMETERS: Final = 1 << 12
 """The status flag of a result that holds the OUT parameters of a prepared CALL (the protocol's SERVER_PS_OUT_PARAMS)."""
 
@@ -49,7 +50,7 @@ class Result:
         ready: bool = False,
     ) -> None:
         self.columns = columns
-        self.rows: Iterator[Row] = iter(()) if rows is None else rows
+        self.rows: Iterator[Row] = _NO_ROWS if rows is None else rows
         self.affected_rows = 0
         self.insert_id = 0
         self.warnings = warnings

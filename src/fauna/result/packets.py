@@ -58,10 +58,9 @@ def _nothing(packet: bytes) -> Sequence[Any]:
 class Packets:
     """The encoded rows of a whole result: `count` packets, the first with the sequence id `sequence`."""
 
-    __slots__ = ("count", "data", "sequence", "warnings")
+    __slots__ = ("count", "data", "sequence")
 
     def __init__(self, data: bytes, count: int, sequence: int) -> None:
-        self.warnings = 0
         self.data = data
         self.count = count
         self.sequence = sequence

@@ -227,7 +227,7 @@ class RouterCommands(CommandPhase):
     def _send_text(self, payload: bytes, route: Route, sent: str, found: Forward | None) -> None:
         if found is None:
             self._statements.hand_to_session()
-            self._texts.answer(payload)
+            self._texts.com_query(payload, is_counted=True)
             return
         self._statements.passing(route, sent, found.server)
         self._fallback = route, payload

@@ -59,6 +59,12 @@ class PlanCache:
 
     def find(self, digest: str, scope: int, normalized: Normalized) -> Plan | None:
         """Find the plan that is cached under `digest` and valid for this text."""
+        variants = self._plans.get((digest, scope))
+        if variants is None:
+            return None
+        first = variants[0]
+        if not (first.pinned or first.widths or first.spelling):
+            return first.plan
         cached = self.kept(digest, scope, normalized)
         return cached.plan if cached is not None else None
 

@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from fauna.bounded_cache import BoundedCache
-from fauna.catalog.schema import Table
 from fauna.parser import ast
 from fauna.plan.plan import CachedPlan, Plan
-from fauna.plan.required_privileges import RequiredPrivileges
-from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.session.arguments import Absent
 from fauna.session.plan_cache import LONG_CHARACTERS
-from fauna.shard.keyed_change import KeyedChange
 from fauna.sql.parameter_substitution import deciding, filled
 from fauna.sqltypes import ResultColumn, SqlType, Stored
 
@@ -22,51 +18,17 @@ VARIANTS_MAX: Final = 64  # per statement, by the set of absent parameters
 PAST_PLANS_MAX: Final = 16  # per combination of types, for the catalogs of the times that the statement names
 
 
-class KeyedWrite:
-    """A cached single-row write by key with plain arguments; see `fastpath.point_write`.
-
-    text          the statement
-    requirements  the privileges that its plan requires
-    scope_key     the key of the session scope that the plan depends on
-    arguments     decodes the arguments from a client's packet, in the order of the plan's parameters
-    key_at        the index of the row id among them
-    change        the change to apply
-    updates       the statement is an UPDATE
-    counted       the table, for an INSERT whose row id may raise its AUTO_INCREMENT counter
-    """
-
-    __slots__ = ("arguments", "change", "counted", "key_at", "requirements", "scope_key", "text", "updates")
-
-    def __init__(
-        self, text: str, plan: InsertPlan | UpdatePlan | DeletePlan, scope_key: int, arguments: Any, key_at: int
-    ) -> None:
-        """Create the write from a plan that writes one row by its key."""
-        point = plan.point
-        assert point is not None
-        self.text = text
-        self.requirements: RequiredPrivileges = plan.requirements
-        self.scope_key = scope_key
-        self.arguments = arguments
-        self.key_at = key_at
-        self.updates = isinstance(plan, UpdatePlan)
-        op = "INSERT" if isinstance(plan, InsertPlan) else "UPDATE" if self.updates else "DELETE"
-        self.change = KeyedChange(op, point.table, point.select.sql, point.write, point.required)
-        self.counted: Table | None = plan.table if isinstance(plan, InsertPlan) and plan.auto >= 0 else None
-
-
 class PreparedStatement:
     """A prepared statement, with plans by (scope, parameter types).  statement_id, param_count and columns are the
     protocol's.
 
     home      None if each execution uses the current database and collation
     deciding  parameters whose values the plan depends on; `decided` has a statement for each set of values
-    written   the keyed write, if any, for the plan `written_by` and the argument types `written_with`
     """
 
     __slots__ = (
         "columns", "decided", "deciding", "home", "last_plan", "last_scope", "last_types", "param_count", "past_plans", "plans",
-        "statement", "statement_id", "text", "variants", "written",
-        "written_by", "written_with",
+        "statement", "statement_id", "text", "variants",
     )  # fmt: skip
 
     def __init__(self, statement_id: int, text: str, statement: ast.Statement, param_count: int) -> None:
@@ -82,9 +44,6 @@ class PreparedStatement:
         # The plan that ran last: a comparison is cheaper than a lookup.
         self.last_plan: Plan | None = None
         self.last_scope = 0
-        self.written: KeyedWrite | None = None
-        self.written_by: Plan | None = None
-        self.written_with = b""
         self.last_types: tuple[SqlType, ...] = ()
         # The plans of a statement that reads past states.
         self.past_plans: BoundedCache[tuple[int, tuple[SqlType, ...]], list[CachedPlan]] = BoundedCache(PLANS_MAX)

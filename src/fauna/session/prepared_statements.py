@@ -125,10 +125,11 @@ class PreparedStatements:
 
     def anonymous(self, text: str) -> PreparedStatement:
         """Return a statement of the embedded API, cached by its text."""
-        key = (text, self._session.current_scope().flags)
+        session = self._session
+        key = (text, (session.current_scope() if session.scope_is_old else session.scope).flags)
         statement = self._anonymous.get(key)
         if statement is None:
-            parsed = parse_full(text, self._session.current_scope().flags)
+            parsed = parse_full(text, key[1])
             statement = PreparedStatement(0, text, parsed.statement, parsed.markers)
             self._keep_anonymous(key, statement)
         return statement

@@ -5,14 +5,14 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Sequence
 from functools import partial
+from operator import itemgetter
 from time import monotonic, time
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import HashesPending
 from fauna.errors import SqlError, error
 from fauna.execute.executor import RowsMoved
-from fauna.execute.run import Counts
 from fauna.metrics.engine_counters import StatementStats
 from fauna.parser import Parsed, ast, parse
 from fauna.parser.long_literals import Charset, LongText, extract_long_literals
@@ -24,7 +24,7 @@ from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
 from fauna.result import LocalInfile, Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
-from fauna.result.packets import PacketForms, PacketQuery, Packets
+from fauna.result.packets import PacketForms, PacketQuery
 from fauna.session import lifecycle, run_plans, system_time
 from fauna.session.accounts import dumped_system_tables
 from fauna.session.arguments import BulkRow
@@ -38,12 +38,11 @@ from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, liter
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import failed, without_secrets_in_error
 from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, BulkInsert, bulk_insert
-from fauna.session.fastpath.offload import count_offloaded, offload_socket, text_read
-from fauna.session.fastpath.point_write import fastpath_write, write
-from fauna.session.fastpath.select import ArgumentsOf, FastPathSelect, answer, fastpath_select
+from fauna.session.fastpath.offload import OffloadedPlan, count_offloaded, offload_socket, prepared_read, text_read
+from fauna.session.fastpath.select import select
 from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_savepoint, of_words
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
-from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
+from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
 from fauna.session.privileges.check import may_describe, must_hold
 from fauna.session.privileges.restrictions import check_restrictions, must_be_free
@@ -74,14 +73,19 @@ if TYPE_CHECKING:
 REPLANS_MAX = 8
 PLANNED_INLINE_CHARACTERS_MAX = 4096  # the longest text that is planned on the event loop
 SHOWN_CHARACTERS_MAX = 65_536  # the longest text that a session keeps after its statement
-REPLAN_ERRORS = (
-    NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesPending, SystemTableWritten, NoValuesLeft, RestartCaller,
-)  # fmt: skip
-"""The exceptions that `guarded` handles."""
 CACHED: Final = frozenset({ast.QueryStatement, ast.Insert, ast.Update, ast.Delete})
 
 
+_TYPE: Final = itemgetter(0)
+_VALUE: Final = itemgetter(1)
 _NORMALIZED = ("select", "insert", "update", "delete", "replace", "with", "(")
+
+
+class Attempt(NamedTuple):
+    """A failed first attempt.  saved: the variables before it.  failures: its exception, which is taken out to avoid a cycle."""
+
+    saved: Saved
+    failures: list[Exception]
 
 
 class Session(State):
@@ -94,7 +98,6 @@ class Session(State):
         self.security.may_decrypt = partial(may_decrypt, self)
         self.named = self.prepared = PreparedStatements(self)
         self._closed = False
-        self.packet_forms: PacketForms | None = None
         self.called_again = False  # the next call repeats the previous statement
         if client.database:
             self.use(client.database)
@@ -126,7 +129,7 @@ class Session(State):
             if self.scope_is_old or scope.catalog is not self.storage.catalog:
                 scope = self.current_scope()
             words = of_words(text) if len(text) <= WORDS_CHARACTERS_MAX else None
-            if words is None and (text.startswith("SAVEPOINT ") or text.startswith("RELEASE ")):  # noqa: PIE810 (mypyc)
+            if words is None and text.startswith(("SAVEPOINT ", "RELEASE ")):
                 words = of_savepoint(text)
             if words is not None:
                 return dispatch.run(self, words)
@@ -140,15 +143,17 @@ class Session(State):
             normalized = (
                 normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
             )
-            if normalized is not None:
-                running.digest = normalized.digest
             try:
-                plan = self.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
-                if normalized is not None and plan is not None:
-                    return self._run_normalized(normalized, None, None if running.wide or running.constants_by_row else plan)
-                if normalized is not None and self.instance.plans.find_past(normalized.digest, scope.key):
-                    return self._run_normalized(normalized)
-                return self._run_text(text, normalized)
+                if normalized is None:
+                    return self._run_text(text, None)
+                digest = running.digest = normalized.digest
+                plan = self.instance.plans.find(digest, scope.key, normalized)
+                if plan is None:
+                    is_past = self.instance.plans.find_past(digest, scope.key)
+                    return self._run_normalized(normalized) if is_past else self._run_text(text, normalized)
+                if normalized.rows > 1 or normalized.more:
+                    return self._run_rows(normalized)
+                return self._run_known(plan, normalized.literals, self._run_normalized, normalized)
             except UnicodeEncodeError:  # a literal has invalid bytes: it is a binary string, and the plan is not cached
                 self.transactions.statement_failed()
                 return self._run_uncached()
@@ -173,14 +178,18 @@ class Session(State):
 
     def timed(self, errno: int) -> None:
         """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
-        statement_timing.finish(self, errno)
+        statement = self.untimed
+        if statement is not None:
+            self.untimed = None
+            statement.errno = statement.errno or errno
+            statement_timing.record(self, statement)
 
     def attachments_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE
         hooks.left(self, done if committed else ROLLED_BACK)
 
     def _begin(self, text: str, params: Params, inline: bool) -> Statement:
-        """Admit a statement to the general path and start it. A fast path runs only if `guard.may_run` rules all this out."""
+        """Admit a statement and start it. A worker thread in C serves one only if `guard.may_run` rules all this out."""
         held = self.storage.starts.ticket
         if held is not None and self.transactions.is_about_to_begin:
             raise MustWait(held)
@@ -209,22 +218,35 @@ class Session(State):
         return running
 
     def _end(self, running: Statement, count: int) -> None:
-        """End a statement of the general path. What a query node runs locally for a routed statement is a part of that."""
+        """End a statement. What a query node runs locally for a routed statement is a part of that."""
         lifecycle.end(self, running, count if self.routed is None else 0)
         self.transactions.pause(retried=self.statement.retried)
 
-    def _run_normalized(self, normalized: Normalized, parsed: Parsed | None = None, plan: Plan | None = None) -> Result:
-        """Run a normalized statement.  `parsed` and `plan` are its syntax tree and cached plan, if they are already known."""
+    def _run_known[Source](
+        self, plan: Plan, args: Sequence[Stored], guarded: Callable[[Source, Attempt | None], Result], source: Source
+    ) -> Result:
+        """Run a client's statement with its cached plan.  `guarded` plans and runs `source`, and takes over after any failure."""
+        running = self.statement
+        if running.wide or running.constants_by_row or self.temporaries.missed:
+            return guarded(source, None)
+        saved, used = None, running.used
+        try:
+            if type(plan) is QueryPlan and plan.in_c:
+                return select(self, plan, args)
+            saved = self.variables.save()
+            return run_plans.run(self, plan, args, self.packet_forms)
+        except Exception as problem:  # noqa: BLE001 (`guarded` raises it again)
+            running.used = used
+            return guarded(source, Attempt(saved or self.variables.save(), [problem]))
+
+    def _run_normalized(self, normalized: Normalized, first: Attempt | None = None, parsed: Parsed | None = None) -> Result:
+        """Run a normalized statement.  `parsed` is its syntax tree, if that is already known."""
         if normalized.rows > 1 or normalized.more:
             return self._run_rows(normalized)
-        known = [plan] if plan is not None else []  # for the first attempt
-
-        def run() -> Result:
-            chosen = known.pop() if known else plan_of(self, normalized, parsed)
-            return run_plans.run(self, chosen, normalized.literals, self.packet_forms)
-
         try:
-            return self.guarded(run)
+            return self._guarded(
+                lambda: run_plans.run(self, plan_of(self, normalized, parsed), normalized.literals, self.packet_forms), first
+            )
         except ListOutOfPlace:
             self.transactions.statement_failed()
             return self._run_uncached()
@@ -273,7 +295,7 @@ class Session(State):
             except SqlError:
                 parsed = scanned(self, texts.parse, text, flags)  # this error quotes the original text
             if type(parsed.statement) in CACHED:
-                return self._run_normalized(normalized, parsed)
+                return self._run_normalized(normalized, None, parsed)
         if normalized is not None and normalized.text[:3].lower() == "set":
             settings = set_statement_for.settings_of(self, normalized)
             if settings is not None:
@@ -299,20 +321,25 @@ class Session(State):
 
     def guarded[Found](self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; retry if the schema changed, a DECIMAL did not fit 64 bits, or a sequence ran out of reserved values."""
-        saved = self.variables.save()
+        return self._guarded(attempt, None)
+
+    def _guarded[Found](self, attempt: Callable[[], Found], first: Attempt | None) -> Found:
+        saved, failures = first or (self.variables.save(), [])
         try:
-            return self._attempts(attempt, saved)
+            return self._attempts(attempt, saved, failures)
         except MustWait, MustMove:
             self.variables.restore(saved)
             raise
 
-    def _attempts[Found](self, attempt: Callable[[], Found], saved: Saved) -> Found:
+    def _attempts[Found](self, attempt: Callable[[], Found], saved: Saved, failures: list[Exception]) -> Found:
         statement = self.statement
         used = statement.used
         for wanted in range(REPLANS_MAX):
             if statement.past_states:
                 statement.past_states = []
             try:
+                if failures:
+                    raise failures.pop()
                 if self.temporaries.missed:
                     lost_temporary_tables.restore(self)
                 return attempt()
@@ -389,23 +416,18 @@ class Session(State):
             self.statement = before
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
-        return self.run_prepared(self.prepared.must_get(statement_id, "mysqld_stmt_execute"), params, inline=inline)
+        statement = self.prepared.must_get(statement_id, "mysqld_stmt_execute")
+        return self._run_begun(self._begin(statement.text, params, inline), statement, params, inline, 1)
 
-    def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: ArgumentsOf) -> FastPathSelect | None:
-        """Return the cached form for `answer` of a statement that has just run, or None if the fast path does not apply."""
-        return fastpath_select(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), query, arguments_of)
+    def prepared_read(self, statement_id: int, columns: tuple[ResultColumn, ...], query: PacketQuery) -> OffloadedPlan | None:
+        """Return the plan that `offload_socket` uses for a statement that has returned these columns."""
+        return prepared_read(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), columns, query)
 
-    def answer(self, read: FastPathSelect, packet: bytes) -> Packets | None:
-        """Run a query with the arguments in a COM_STMT_EXECUTE.  On None, nothing was done: call `execute_prepared`."""
-        return answer(self, read, packet)
-
-    def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[FastPathSelect, str] | None:
-        """Return the fast path that `offload_socket` uses for texts like this one, with these columns, and their template."""
+    def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[OffloadedPlan, str] | None:
+        """Return the plan that `offload_socket` uses for texts like this one, with these columns, and their template."""
         return text_read(self, text, columns, query)
 
-    def offload_socket(
-        self, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket
-    ) -> ReadOffload | None:
+    def offload_socket(self, reads: Sequence[tuple[OffloadedPlan, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
         """Let a worker thread serve these reads on the client's socket; return None if the socket stays with the event loop."""
         return offload_socket(self, reads, socket)
 
@@ -413,14 +435,6 @@ class Session(State):
         self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]], batches: Sequence[Batch]
     ) -> None:
         count_offloaded(self, answered, rows, all_stats, batches)
-
-    def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
-        """Return the cached form for `write` of a statement that has just run, or None if the fast path does not apply."""
-        return fastpath_write(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), types, codes)
-
-    def write(self, kept: KeyedWrite, packet: bytes) -> Counts | None:
-        """Change a row with the arguments in a COM_STMT_EXECUTE.  On None, nothing was changed: call `execute_prepared`."""
-        return write(self, kept, packet)
 
     def execute_bulk(self, statement_id: int, rows: Sequence[BulkRow], *, inline: bool) -> Result:
         """Run the statement for each of `rows`, atomically."""
@@ -456,23 +470,28 @@ class Session(State):
         self, running: Statement, statement: PreparedStatement, params: Params, inline: bool, count: int
     ) -> Result | LocalInfile:
         try:
-            home = self.current_scope().home
-            if statement.home is not None and statement.home != home:
+            scope = self.scope
+            if self.scope_is_old or scope.catalog is not self.storage.catalog:
+                scope = self.current_scope()
+            if statement.home is not None and statement.home != scope.home:
                 with self.prepared.at_home(statement.home):
                     if type(statement.statement) in CACHED:
                         return self.run_cached(statement, params, self.packet_forms)
                     ran = self.run_statement(statement.statement, params, inline)
                 return ran.within(partial(self.prepared.at_home, statement.home)) if isinstance(ran, LocalInfile) else ran
-            if type(statement.statement) in CACHED:
-                result = self._run_again(statement, params)
-                return result if result is not None else self.run_cached(statement, params, self.packet_forms)
-            return dispatch.run(self, statement.statement)
+            if type(statement.statement) not in CACHED:
+                return dispatch.run(self, statement.statement)
+            plan = statement.last_plan
+            if count and plan is not None and statement.last_scope == scope.key:
+                if tuple(map(_TYPE, params)) == statement.last_types:
+                    return self._run_known(plan, tuple(map(_VALUE, params)), self._run_again, statement)
+            return self.run_cached(statement, params, self.packet_forms)
         except MustWait, MustMove:
             self._mark_retried(running)
             raise
         except BaseException as problem:  # noqa: BLE001
-            types = [sql_type for sql_type, _ in params]
-            raise lifecycle.failing(running, failed(self, problem, partial(_values_of, params), types)) from None
+            declared = [sql_type for sql_type, _ in params]
+            raise lifecycle.failing(running, failed(self, problem, partial(_values_of, params), declared)) from None
         finally:
             self._end(running, count)
 
@@ -483,46 +502,16 @@ class Session(State):
             return self.run_cached(self.prepared.inner(statement), running.params)
         return self.run_statement(statement, running.params, running.inline)
 
-    def _run_again(self, statement: PreparedStatement, params: Params) -> Result | None:
-        """Run the statement with its last plan; return None, having done nothing, if that plan does not apply."""
-        plan, types = statement.last_plan, statement.last_types
-        if plan is None or statement.last_scope != self.scope.key or self.temporaries.missed or len(types) != len(params):
-            return None
-        if self.statement.wide or self.statement.constants_by_row:
-            return None
-        args: list[Stored] = []
-        for sql_type, value in params:
-            if sql_type is not types[len(args)]:
-                return None
-            args.append(value)
-        saved = self.variables.save()
-        try:
-            return run_plans.run(self, plan, args, self.packet_forms)
-        except Postponed as postponed:
-            self.variables.restore(saved)
-            postponed.release_for_wait()
-            raise
-        except MustWait, MustMove:
-            self.variables.restore(saved)
-            raise
-        except REPLAN_ERRORS as problem:
-            self.variables.restore(saved)
-            return self.run_cached(statement, params, self.packet_forms, problem)
+    def _run_again(self, statement: PreparedStatement, first: Attempt | None) -> Result:
+        return self.run_cached(statement, self.statement.params, self.packet_forms, first)
 
     def run_cached(
-        self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None, failure: Exception | None = None
+        self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None, first: Attempt | None = None
     ) -> Result:
-        """Run a prepared statement.  `failure` is one of `REPLAN_ERRORS` that ended an attempt with its last plan."""
+        """Plan a prepared statement, or take its cached plan, and run it."""
         types = tuple([sql_type for sql_type, _ in params])
         args = [value for _, value in params]
-        failures = [failure] if failure is not None else []
-
-        def run() -> Result:
-            if failures:
-                raise failures.pop()
-            return run_plans.run(self, self.plan_prepared(statement, types, args), args, forms)
-
-        return self.guarded(run)
+        return self._guarded(lambda: run_plans.run(self, self.plan_prepared(statement, types, args), args, forms), first)
 
     def plan_prepared(self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]) -> Plan:
         """Return the plan, possibly cached, for parameters of these types."""
@@ -603,7 +592,7 @@ class Session(State):
         """Accept COM_SET_OPTION.  The protocol layer splits statements, so the session stores nothing."""
 
     def state_changes(self) -> StateChanges | None:
-        return state_changes(self)
+        return state_changes(self) if self.variables.names_set or self.variables.schema_chosen else None
 
     @property
     def running_text(self) -> str:

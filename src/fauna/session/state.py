@@ -23,6 +23,7 @@ from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, this_
 from fauna.plan.hidden_values import HIDING
 from fauna.plan.plan import Plan
 from fauna.result import LocalInfile, Result
+from fauna.result.packets import PacketForms
 from fauna.rowstore.store import RowStore
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
@@ -101,6 +102,8 @@ class State:
     remote           on a query node, the session's row store
     executor         runs the session's plans
     hashes           the hashes computed for the running statement
+    packet_forms     the encodings in which the front end takes results as packets, if it does
+    buffers_rows     the front end reads all rows of the next result at once, in the same thread
     status_counters  the counters for SHOW STATUS
     digests          where its statements are timed; None for the server's own sessions
     bodies           the linked bodies of routines and triggers
@@ -123,6 +126,8 @@ class State:
         self.watch.waited = self.status_counters.waited_for_row
         self.watch.worked = self.status_counters.worked
         self.hashes: Hashes = Hashes(instance.means.hashing, leave_the_event_loop)
+        self.packet_forms: PacketForms | None = None
+        self.buffers_rows = False
         self.killed = False
         self.ddl_waits: RowWaits | None = None  # of a DDL statement that will be tried again
         self.with_ddl: Callable[[Statements, Catalog], None] | None = None
@@ -315,7 +320,11 @@ class State:
         self.statement.has_context = True
         last, scope = self.diagnostics, self.scope
         context = None if self.statement.hides_values else last.reusable
-        if context is not None and context is last.context and not (context.conditions.count or context.scratch):
+        if (
+            context is not None
+            and context is last.context
+            and not (context.warnings_count or context.earlier.count or context.scratch)
+        ):
             # The last statement left nothing that SHOW WARNINGS or a function might still need.
             context.strict = scope.strict
             context.storing = storing
@@ -446,8 +455,8 @@ class State:
     def done(self, *, affected: int = 0, insert_id: int = 0, info: str = "") -> Result:
         """Return an OK result for a statement without a plan."""
         self.diagnostics.row_count = affected
-        warnings = self.diagnostics.context.warnings_count
-        return Result(warnings=warnings, status=self.status).after(affected, insert_id, info=info)
+        result = Result(None, None, self.diagnostics.context.warnings_count, self.status)
+        return result.after(affected, insert_id, info) if affected or insert_id or info else result
 
     # ── methods that Session implements ──
 

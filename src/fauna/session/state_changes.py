@@ -33,8 +33,6 @@ def state_changes(session: State) -> StateChanges | None:
     """Return the changes since the last call, or None if the client tracks none of them."""
     variables = session.variables
     names, schema_chosen = variables.names_set, variables.schema_chosen
-    if not names and not schema_chosen:
-        return None
     values = variables.values
     wanted = values["session_track_system_variables"]
     tracked = names if wanted == "*" else [name for name in wanted.split(",") if name in names]

@@ -67,37 +67,39 @@ class Statement:
     batch             the executions that it stands for, if it is a batch
     """
 
-    __slots__ = (
-        "calls", "constants_by_row", "has_context", "inline", "note", "fetch_stats", "params", "past_states", "retried", "runs",
-        "started_s", "taken", "text", "times", "used", "wide", "writes", "outermost",
-        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes", "selects", "definitions",
-        "lax_sources", "bodies_wrote", "body_plans", "past_ranges",
-    )  # fmt: skip
+    # These defaults are the class's, so that starting a statement costs little.
+    runs: bool = True
+    retried: bool = False
+    has_context: bool = False
+    calls: bool = False
+    wide: bool = False
+    constants_by_row: bool = False
+    bodies_wrote: bool = False
+    writes: bool = False
+    selects: bool = False
+    lax_sources: bool = False
+    hides_values: bool = False
+    is_unsent: bool = False
+    body_plans: dict[tuple[str, int], tuple[bool, bool]] | None = None
+    past_ranges: tuple[tuple[int, int, int], ...] = ()
+    fetch_stats: list[Fetched] | None = None
+    taken: dict[str, str] | None = None
+    note: object | None = None
+    used: frozenset[tuple[str, str]] = _NO_TABLES
+    outermost: Statement | None = None
+    definitions: Catalog | None = None
+    taken_hashes: set[Stored] | None = None
+    digest: str = ""
+    errno: int = 0
+    batch: Batch | None = None
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
         self.text = text
         self.params = params
         self.inline = inline
-        self.started_s = started_s
-        self.runs = True
-        self.retried = self.has_context = self.calls = self.wide = self.constants_by_row = self.bodies_wrote = False
-        self.body_plans: dict[tuple[str, int], tuple[bool, bool]] | None = None
+        self.started_s = self.received_s = started_s
         self.times: list[int | None] = []
         self.past_states: list[tuple[int, int]] = []
-        self.past_ranges: tuple[tuple[int, int, int], ...] = ()
-        self.fetch_stats: list[Fetched] | None = None
-        self.taken: dict[str, str] | None = None
-        self.note: object | None = None
-        self.used = _NO_TABLES
-        self.writes = self.selects = self.lax_sources = self.hides_values = False
-        self.outermost: Statement | None = None
-        self.definitions: Catalog | None = None
-        self.taken_hashes: set[Stored] | None = None
-        self.received_s = started_s
-        self.digest = ""
-        self.errno = 0
-        self.is_unsent = False
-        self.batch: Batch | None = None
 
     @property
     def always_locks_sources(self) -> bool:

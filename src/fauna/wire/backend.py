@@ -5,15 +5,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Coroutine, Sequence
 from typing import Any, Protocol
 
 from fauna.errors import SqlError
-from fauna.execute.run import Counts
 from fauna.metrics.engine_counters import StatementStats
 from fauna.result import LocalInfile, Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
-from fauna.result.packets import PacketForms, PacketQuery, Packets
+from fauna.result.packets import PacketForms, PacketQuery
 from fauna.session.arguments import BulkRow
 from fauna.session.charset import Charset
 from fauna.session.client_info import ClientInfo
@@ -53,13 +52,6 @@ class Prepared(Protocol):
     def columns(self) -> tuple[ResultColumn, ...] | None: ...
 
 
-class FastPathWrite(Protocol):
-    """A fast path that changes a row with the arguments in a packet. `updates` marks an UPDATE, which reports matched rows."""
-
-    @property
-    def updates(self) -> bool: ...
-
-
 class Session(Protocol):
     """A client's session. It is synchronous and used by one thread at a time, except for `interrupt`.
 
@@ -96,36 +88,22 @@ class Session(Protocol):
     def prepare(self, text: str) -> Prepared: ...
     def execute_prepared(self, statement_id: int, params: Sequence[Param], *, inline: bool) -> Result | LocalInfile: ...
     def execute_bulk(self, statement_id: int, rows: Sequence[BulkRow], *, inline: bool) -> Result: ...
-    def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: Callable[[bytes], Sequence[Stored]]) -> object:
-        """Return the fast path that `answer` takes for a statement that has just run, or None if it has none."""
-        ...
-
-    def answer(self, read: Any, packet: bytes) -> Packets | None:
-        """Run a query with the arguments in a COM_STMT_EXECUTE. None means that nothing was done: call `execute_prepared`."""
+    def prepared_read(self, statement_id: int, columns: tuple[ResultColumn, ...], query: PacketQuery) -> object:
+        """Return the plan that `offload_socket` takes for a statement that returned these columns, or None if it has none."""
         ...
 
     def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[object, str] | None:
-        """Return the fast path, as `fastpath_select` does, for a text that returned these columns, and its `text_template`."""
+        """Return the plan, as `prepared_read` does, for a text that returned these columns, and its `text_template`."""
         ...
 
     def offload_socket(self, reads: Sequence[tuple[Any, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
-        """Offload the socket to a worker thread that serves these reads, each with its fast path. Return None if that is
-        refused.
-        """
+        """Offload the socket to a worker thread that serves these reads, each with its plan. Return None if that is refused."""
         ...
 
     def count_offloaded(
         self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]], batches: Sequence[Batch]
     ) -> None:
         """Count the SELECTs that the worker thread has served; `rows` is the row count of the last one."""
-        ...
-
-    def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> FastPathWrite | None:
-        """Return the fast path that `write` takes for a statement that has just run, or None if it has none."""
-        ...
-
-    def write(self, kept: Any, packet: bytes) -> Counts | None:
-        """Change a row with the arguments in a COM_STMT_EXECUTE. None means that it was not done: call `execute_prepared`."""
         ...
 
     def close_prepared(self, statement_id: int) -> None: ...

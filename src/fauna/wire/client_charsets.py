@@ -23,6 +23,7 @@ class ClientCharsets:
 
     client           the character set of the client's input; the object stays the same until the set changes
     results          the character set of results; None sends each string in its own
+    set_count        the session's when the variables were read
     text, binary     the result formats of the text and binary protocols
     """
 
@@ -32,17 +33,17 @@ class ClientCharsets:
         self.extended = extended
         self.client = UTF8MB4
         self.client_utf8 = True
-        self._set_count = 0
+        self.set_count = 0
         self.read()
 
     def refresh(self) -> None:
         """Read the variables again if a SET has run, which may have been in a routine or in a statement that then failed."""
-        if self._session.set_count != self._set_count:
+        if self._session.set_count != self.set_count:
             self.read()
 
     def read(self) -> None:
         session = self._session
-        self._set_count = session.set_count
+        self.set_count = session.set_count
         client, results = _charsets_of(
             session.variable("character_set_client"), session.variable("collation_connection"),
             session.variable("character_set_results"), session.results_collation,

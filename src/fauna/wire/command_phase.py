@@ -107,7 +107,8 @@ class CommandPhase(Phase):
     def run_single_packet(self, payload: bytes) -> None:
         """Run a single-packet command from an idle client: the hot path."""
         self.reply.sequence = 1
-        self._charsets.refresh()
+        if self.session.set_count != self._charsets.set_count:
+            self._charsets.read()
         try:
             (self._used.get(payload[0]) or self._function(payload[0]))(payload)
         except Exception as problem:  # noqa: BLE001 (logged, and sent as error 1105)

@@ -114,10 +114,6 @@ class Connection(asyncio.Protocol):
         except Exception as problem:  # noqa: BLE001 (logged; the client is told 1105)
             self.broken(problem)
 
-    def data_received(self, data: bytes) -> None:
-        self._inline_syncs.received_from(self.connection_id)
-        self._received(data, self._unwrap)
-
     def sync_if_alone(self, commit: Ticket) -> None:
         """Sync a commit on the loop if no other client, and no further command of this one, would wait for that."""
         self._note_commit(self.connection_id)
@@ -125,12 +121,13 @@ class Connection(asyncio.Protocol):
             self._inline_syncs.sync_if_alone(self.connection_id, commit)
 
     def _left_by_thread(self, data: bytes) -> None:
-        self._received(data, None)
+        self.data_received(data, is_unwrapped=True)
 
-    def _received(self, data: bytes, unwrap: Callable[[bytes], bytes] | None) -> None:
+    def data_received(self, data: bytes, is_unwrapped: bool = False) -> None:
+        self._inline_syncs.received_from(self.connection_id)
         try:
-            if unwrap is not None:
-                data = unwrap(data)
+            if self._unwrap is not None and not is_unwrapped:
+                data = self._unwrap(data)
             size = len(data) - 4
             incoming = self.incoming
             if (

@@ -15,6 +15,7 @@ from fauna.wire.cursors import Cursors
 from fauna.wire.infile import InfileTransfer
 from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.protocol import SERVER_MORE_RESULTS_EXISTS
+from fauna.wire.replies import ResultFormat
 from fauna.wire.row_sender import RowSender
 from fauna.wire.rows import RowStream
 
@@ -31,6 +32,7 @@ class Execution:
         self.formats = charsets.text
         self.cursor_for: PreparedStatement | None = None
         self._reply = reply
+        self._packed: ResultFormat | None = None  # of the last `packet_form`
         self._charsets = charsets
         self._cursors = cursors
         self._rows = RowSender(reply, self.run)
@@ -40,10 +42,10 @@ class Execution:
         """Return the packet encoding for the running statement's rows, or None if they are not sent immediately."""
         if self.cursor_for is not None:
             return None
-        format = self.formats.of(columns).native()
-        if format is None:
-            return None
-        return PacketForm(format, self._reply.first_row(self._reply.sequence, len(columns)))
+        reply = self._reply
+        known = self._packed = self.formats.of(columns)
+        format = known.in_c or known.native()
+        return None if format is None else PacketForm(format, reply.sequence + len(columns) + (1 if reply.deprecate_eof else 2))
 
     def run(self, execute: Callable[..., Result | LocalInfile]) -> None:
         """Run `execute(inline=…)` inline or in a worker thread, and send its result."""
@@ -70,6 +72,12 @@ class Execution:
                 self._rows.proceed(result)
             return
         reply = self._reply
+        packets, more = result.packets, SERVER_MORE_RESULTS_EXISTS if reply.following else 0
+        if packets is not None:
+            assert self._packed is not None and self._packed.columns is result.columns
+            reply.connection.write(self._packed.around(packets, reply.sequence, result.status | more, result.warnings))
+            reply.end_result(packets.sequence + packets.count + 1)
+            return
         if result.durable is not None:
             if not result.durable.done():
                 reply.connection.sync_if_alone(result.durable)
@@ -83,11 +91,9 @@ class Execution:
             else:
                 self._rows.send(result, result.columns, self.formats)
             return
-        self._charsets.refresh()
-        status = reply.session.status | result.status
-        if reply.following:
-            status |= SERVER_MORE_RESULTS_EXISTS
-        state = reply.session_state() if reply.tracks else b""
+        if reply.session.set_count != self._charsets.set_count:
+            self._charsets.read()
+        status, state = reply.session.status | result.status | more, reply.session_state() if reply.tracks else b""
         reply.connection.write(
             replies.ok(reply.sequence, result.affected_rows, result.insert_id, status, result.warnings, result.info, state)
         )

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Final
 
 from fauna.metrics.engine_counters import StatementStats
+from fauna.result import Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, ReadOffload
 from fauna.result.packets import PacketForm, PacketQuery
 from fauna.session.statement import Batch
@@ -16,14 +17,16 @@ from fauna.sqltypes import ResultColumn
 from fauna.wire import replies
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
-from fauna.wire.native_format import template_codes
+from fauna.wire.native_format import argument_codes, template_codes
 from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
 
 OFFLOADED_MAX: Final = 32
 """The maximum number of offloaded prepared statements, and likewise of text digests."""
 TEXT_CHARACTERS_MAX: Final = 4096
-_OF_TRANSACTIONS: Final = SERVER_STATUS_AUTOCOMMIT | SERVER_STATUS_IN_TRANS
+AUTOCOMMIT: Final = SERVER_STATUS_AUTOCOMMIT
+OF_TRANSACTIONS: Final = SERVER_STATUS_AUTOCOMMIT | SERVER_STATUS_IN_TRANS
+"""The status flags of which a result that is reported here has only `AUTOCOMMIT`."""
 _Found = tuple[object, OffloadedRead]
 
 
@@ -34,18 +37,19 @@ class ReadOffloader:
         self._reply = reply
         self._session = reply.session
         self._charsets = charsets
-        self._prepared: dict[int, PreparedStatement] = {}
+        self._prepared: dict[int, tuple[PreparedStatement, bytes, tuple[ResultColumn, ...]]] = {}
         self._texts: dict[int, tuple[str, tuple[ResultColumn, ...]]] = {}  # one per plan, identified by its column tuple
 
-    def executed(self, statement: PreparedStatement, status: int) -> None:
-        if self._counts(status):
+    def executed(self, statement: PreparedStatement, result: Result) -> None:
+        if result.columns and not result.warnings:
             if len(self._prepared) >= OFFLOADED_MAX and statement.statement_id not in self._prepared:
                 self._prepared.clear()
-            self._prepared[statement.statement_id] = statement
+            self._prepared[statement.statement_id] = statement, statement.types, result.columns
             self._offload_if_earned()
 
-    def queried(self, text: str, columns: tuple[ResultColumn, ...], status: int) -> None:
-        if self._counts(status) and len(text) <= TEXT_CHARACTERS_MAX:
+    def queried(self, text: str, result: Result) -> None:
+        columns = result.columns
+        if columns and not result.warnings and len(text) <= TEXT_CHARACTERS_MAX:
             if len(self._texts) >= OFFLOADED_MAX and id(columns) not in self._texts:
                 self._texts.clear()
             self._texts[id(columns)] = text, columns
@@ -54,13 +58,10 @@ class ReadOffloader:
     def closed(self, statement_id: int) -> None:
         self._prepared.pop(statement_id, None)
 
-    def _counts(self, status: int) -> bool:
-        return status & _OF_TRANSACTIONS == SERVER_STATUS_AUTOCOMMIT
-
     def _offload_if_earned(self) -> None:
         offloader, session = self._reply.connection.offloader, self._session
         if offloader.streak_reached():
-            found = [self._of_prepared(statement) for statement in self._prepared.values()]
+            found = [self._of_prepared(*each) for each in self._prepared.values()]
             found += [self._of_text(text, columns) for text, columns in self._texts.values()]
             offloader.offload_socket(partial(session.offload_socket, [each for each in found if each is not None]), self._count)
 
@@ -72,11 +73,14 @@ class ReadOffloader:
             self._session.count_offloaded(OffloadedCounts(statements, prepared), rows, all_stats, batches)
         return statements
 
-    def _of_prepared(self, statement: PreparedStatement) -> _Found | None:
-        kept, charsets = statement.kept, self._charsets
-        if kept is None or kept.formats is not charsets.binary or not statement.is_plain(kept.client, charsets.client):
+    def _of_prepared(self, statement: PreparedStatement, types: bytes, columns: tuple[ResultColumn, ...]) -> _Found | None:
+        client, formats = self._charsets.client, self._charsets.binary.of(columns)
+        codes, format = argument_codes(types, client), formats.native()
+        if codes is None or format is None or types != statement.types or not statement.is_plain(client):
             return None
-        return kept.read, self._offloaded(statement.statement_id, b"", kept.query, kept.head)
+        query = PacketQuery(types, codes, PacketForm(format, self._reply.first_row(1, len(columns))))
+        plan = self._session.prepared_read(statement.statement_id, columns, query)
+        return None if plan is None else (plan, self._offloaded(statement.statement_id, b"", query, formats.head(1)))
 
     def _of_text(self, text: str, columns: tuple[ResultColumn, ...]) -> _Found | None:
         formats = self._charsets.text.of(columns)

@@ -3,56 +3,12 @@
 from __future__ import annotations
 
 from fauna.errors import SqlError
-from fauna.result.packets import PacketQuery
 from fauna.session.charset import Charset
-from fauna.sqltypes import ResultColumn, Stored
 from fauna.wire import commands
-from fauna.wire.backend import FastPathWrite, Prepared
+from fauna.wire.backend import Prepared
 from fauna.wire.framing import malformed
-from fauna.wire.replies import Formats
 from fauna.wire.row_codec import Param, ParamDecoder, param_decoder
 from fauna.wire.rows import Cursor
-
-
-class CachedRead:
-    """The cached fast path of a prepared SELECT.
-
-    read     the session's part
-    query    the query that C runs
-    client   the character set in which it reads arguments
-    formats  the result formats with which it writes rows
-    head     the packets before the rows, without the EOF that some clients expect there
-    between  that EOF packet
-    end      the packet after the rows of the last result, cached with its key `end_for`, since the next is usually identical
-    """
-
-    __slots__ = ("between", "client", "end", "end_for", "formats", "head", "query", "read")
-
-    def __init__(self, read: object, query: PacketQuery, client: Charset, formats: Formats, head: bytes) -> None:
-        self.read = read
-        self.query = query
-        self.client = client
-        self.formats = formats
-        self.head = head
-        self.between = self.end = b""
-        self.end_for = (-1, -1, -1)
-
-
-class CachedWrite:
-    """The cached fast path of a prepared write.
-
-    write     the session's part
-    client    the character set in which it reads arguments
-    reply     the last reply, cached with its key `reply_for`, since the next is usually identical
-    """
-
-    __slots__ = ("client", "reply", "reply_for", "write")
-
-    def __init__(self, write: FastPathWrite, client: Charset) -> None:
-        self.write = write
-        self.client = client
-        self.reply = b""
-        self.reply_for = (-1, -1, -1, -1, -1)
 
 
 class PreparedStatement:
@@ -60,14 +16,11 @@ class PreparedStatement:
 
     types       the parameter types from the last execution that sent them
     long_bytes  the bytes received for its parameters through COM_STMT_SEND_LONG_DATA
-    kept        the cached read fast path, valid while the client's packets keep their form
-    kept_for    the result columns for which that fast path was last considered, whatever the outcome
-    written     the cached write fast path, valid under the same condition
     """
 
     __slots__ = (
-        "_charset", "_is_long_data_taken", "_long_data", "columns", "cursor", "decoder", "kept", "kept_for", "long_bytes",
-        "param_count", "statement_id", "types", "written",
+        "_charset", "_is_long_data_taken", "_long_data", "columns", "cursor", "decoder", "long_bytes", "param_count",
+        "statement_id", "types",
     )  # fmt: skip
 
     def __init__(self, prepared: Prepared) -> None:
@@ -78,16 +31,13 @@ class PreparedStatement:
         self.long_bytes = 0
         self.cursor: Cursor | None = None
         self.types = b""
-        self.kept: CachedRead | None = None
-        self.kept_for: tuple[ResultColumn, ...] | None = None
-        self.written: CachedWrite | None = None
         self._charset: Charset | None = None  # the character set of `decoder`
         self._long_data: dict[int, list[bytes]] = {}  # by parameter, in the pieces that came
         self._is_long_data_taken = False  # it belongs to an execution that has begun
 
-    def is_plain(self, kept_for: Charset, spoken: Charset) -> bool:
-        """Return whether an execution depends only on its packet, and the client's character set is still the cached one."""
-        return kept_for is spoken and not self.long_bytes and self.cursor is None
+    def is_plain(self, spoken: Charset) -> bool:
+        """Return whether an execution depends only on its packet, and the client's character set is still that of the last."""
+        return (self._charset is None or self._charset is spoken) and not self.long_bytes and self.cursor is None
 
     @property
     def has_long_data(self) -> bool:
@@ -130,18 +80,10 @@ class PreparedStatement:
         self._long_data, self.long_bytes = {}, 0
         return self.decoder.decode(payload, position, nulls, long_data, charset)
 
-    def arguments(self, decoder: ParamDecoder, charset: Charset, payload: bytes) -> list[Stored]:
-        """Return the arguments of a COM_STMT_EXECUTE that sent these types or no types."""
-        position = commands.EXECUTE_HEAD_BYTES + ((self.param_count + 7) >> 3)
-        nulls = payload[commands.EXECUTE_HEAD_BYTES : position]
-        position += 1 + (self.param_count * 2 if payload[position] == 1 else 0)
-        return [value for _, value in decoder.decode(payload, position, nulls, {}, charset)]
-
     def take_types(self, types: bytes, charset: Charset) -> None:
         if len(types) != self.param_count * 2:
             raise malformed("parameter types are missing")
         self.decoder = param_decoder(types, charset)
-        self.kept = self.kept_for = self.written = None
         self.types = types
         self._charset = charset
 

@@ -8,27 +8,20 @@ from typing import Final
 
 from fauna.errors import error
 from fauna.result import Result
-from fauna.result.packets import PacketForm, PacketQuery
-from fauna.session.charset import LONG_BYTES, Charset
+from fauna.session.charset import LONG_BYTES
 from fauna.session.status.global_counters import Counters
-from fauna.sqltypes import MustMove, MustWait, Stored
+from fauna.sqltypes import MustMove, MustWait
 from fauna.wire import bulk, commands, protocol, replies
 from fauna.wire.backend import Prepared
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
-from fauna.wire.native_format import argument_codes
-from fauna.wire.offload_reads import ReadOffloader
-from fauna.wire.prepared_statement import CachedRead, CachedWrite, PreparedStatement
+from fauna.wire.offload_reads import AUTOCOMMIT, OF_TRANSACTIONS, ReadOffloader
+from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.row_codec import Param
 
 PREPARED_INLINE_BYTES_MAX: Final = 4096
-_UPDATED: Final = "Rows matched: %d  Changed: %d  Warnings: 0"
-
-
-def _no_arguments(payload: bytes) -> Sequence[Stored]:
-    return ()
 
 
 class PreparedStatements:
@@ -130,14 +123,9 @@ class PreparedStatements:
         https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_execute.html
         """
         self._counters.questions += 1
-        self._status_counters.count("Com_stmt_execute")
+        self._status_counters.counts["Com_stmt_execute"] += 1
         statement_id, flags = commands.execute_head(payload)
-        statement = self._must_get(statement_id, "mysqld_stmt_execute")
-        if not flags:
-            if statement.written is not None and self._has_written(statement, statement.written, payload):
-                return
-            if statement.kept is not None and self._answered(statement, statement.kept, payload):
-                return
+        statement = self._statements.get(statement_id) or self._must_get(statement_id, "mysqld_stmt_execute")
         statement_id = statement.statement_id
         if statement.cursor is not None:
             statement.close_cursor()
@@ -159,84 +147,9 @@ class PreparedStatements:
         except MustWait as wait:
             self._reply.wait_for(wait.ticket, execution.run, partial(session.execute_prepared, statement_id, params))
         else:
-            if type(result) is Result:
-                if result.packets is not None:
-                    if result.columns is not statement.kept_for:
-                        self._cache_read(statement, result)
-                elif result.columns is None and statement.types:
-                    self._keep_write(statement)
             execution.send_result(result)
-
-    def _is_plain(self, statement: PreparedStatement, client: Charset) -> bool:
-        return self._reply.sequence == 1 and statement.is_plain(client, self._charsets.client)
-
-    def _answered(self, statement: PreparedStatement, kept: CachedRead, payload: bytes) -> bool:
-        """Try the read fast path; return whether it sent the reply."""
-        reply, charsets = self._reply, self._charsets
-        if kept.formats is not charsets.binary or not self._is_plain(statement, kept.client):
-            return False
-        packets = self._session.answer(kept.read, payload)
-        if packets is None:
-            return False
-        status, warnings = self._session.status, packets.warnings
-        wanted = packets.sequence + packets.count, status, warnings
-        if kept.end_for != wanted:
-            kept.between = b"" if reply.deprecate_eof else replies.eof(packets.sequence - 1, status, warnings, False)
-            kept.end = replies.eof(packets.sequence + packets.count, status, warnings, reply.deprecate_eof)
-            kept.end_for = wanted
-        reply.connection.write(b"".join((kept.head, kept.between, packets.data, kept.end)))
-        if not reply.incoming.idle:
-            reply.end()
-        elif not warnings:
-            self._offloaded.executed(statement, status)
-        return True
-
-    def _has_written(self, statement: PreparedStatement, kept: CachedWrite, payload: bytes) -> bool:
-        """Try the write fast path; return whether it changed the row."""
-        reply, session = self._reply, self._session
-        done = session.write(kept.write, payload) if self._is_plain(statement, kept.client) else None
-        if done is None:
-            return False
-        state = reply.session_state() if reply.tracks else b""
-        status = session.status
-        wanted = done.affected, done.insert_id, status, done.matched, done.changed
-        ok_packet = kept.reply
-        if state or kept.reply_for != wanted:
-            info = _UPDATED % (done.matched, done.changed) if kept.write.updates else ""
-            ok_packet = replies.ok(1, done.affected, done.insert_id, status, 0, info, state)
-            if not state:
-                kept.reply, kept.reply_for = ok_packet, wanted
-        reply.connection.write(ok_packet)
-        if not reply.incoming.idle:
-            reply.end()
-        return True
-
-    def _keep_write(self, statement: PreparedStatement) -> None:
-        """Cache the write fast path after an execution that returned no rows, if the statement has one."""
-        client = self._charsets.client
-        codes = argument_codes(statement.types, client)
-        write = self._session.fastpath_write(statement.statement_id, statement.types, codes) if codes is not None else None
-        if write is not None:
-            statement.written = CachedWrite(write, client)
-
-    def _cache_read(self, statement: PreparedStatement, result: Result) -> None:
-        """Cache the read fast path after an execution in C, if the statement has one."""
-        charsets, columns = self._charsets, result.columns
-        statement.kept_for = columns
-        assert columns is not None
-        codes = argument_codes(statement.types, charsets.client)
-        formats = charsets.binary.of(columns)
-        format = formats.native()
-        if codes is None or format is None:
-            return
-        query = PacketQuery(statement.types, codes, PacketForm(format, self._reply.first_row(1, len(columns))))
-        if statement.decoder is not None:
-            arguments_of: Callable[[bytes], Sequence[Stored]] = partial(statement.arguments, statement.decoder, charsets.client)
-        else:
-            arguments_of = _no_arguments
-        read = self._session.fastpath_select(statement.statement_id, query, arguments_of)
-        if read is not None:
-            statement.kept = CachedRead(read, query, charsets.client, charsets.binary, formats.head(1))
+            if type(result) is Result and result.packets is not None and result.status & OF_TRANSACTIONS == AUTOCOMMIT:
+                self._offloaded.executed(statement, result)
 
     def _execute_long(self, statement_id: int, params: list[Param]) -> None:
         self._execution.move(partial(self._session.execute_prepared, statement_id, params))

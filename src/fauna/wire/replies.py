@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError
 from fauna.result import Result
+from fauna.result.packets import Packets
 from fauna.session.charset import BINARY, UTF8MB4, Charset, charset_of_collation, collation_id
 from fauna.sqltypes import BYTES_MAX, CHARS, INT_WIDTHS, INTEGERS, NUMERIC, OWN_FORMS, Kind, ResultColumn, Row, SqlType, Stored
 from fauna.wire.framing import frame, frames, lenenc, lenenc_int, pack_header
@@ -76,8 +77,10 @@ def ok(
         return frame(payload + lenenc(info.encode()) + session_state, sequence)
     if not (affected_rows or insert_id or warnings or info) and sequence == 1 and status < len(_EMPTY_OK):
         return _EMPTY_OK[status]
-    if affected_rows < 251 and insert_id < 251 and not info:
-        return _pack_small_ok(7 | (sequence & 0xFF) << 24, 0, affected_rows, insert_id, status, min(warnings, 0xFFFF))
+    if affected_rows < 251 and insert_id < 251 and len(info) < 251 and info.isascii():
+        tail = b"%c%b" % (len(info), info.encode()) if info else b""
+        header = 7 + len(tail) | (sequence & 0xFF) << 24
+        return _pack_small_ok(header, 0, affected_rows, insert_id, status, min(warnings, 0xFFFF)) + tail
     payload = b"\0" + lenenc_int(affected_rows) + lenenc_int(insert_id) + _pack_counts(status, min(warnings, 0xFFFF))
     if info:
         payload += lenenc(info.encode())
@@ -302,8 +305,8 @@ class ResultFormat:
     """The encoding of result sets with one tuple of columns: the definitions and an encoder per column."""
 
     __slots__ = (
-        "_definitions", "_long_columns", "_native", "_pack_short_text", "_prefix", "_sent", "binary", "columns", "encoders",
-        "no_nulls", "of_one_text", "start",
+        "_definitions", "_long_columns", "_pack_short_text", "_prefix", "_sent", "binary", "columns", "encoders",
+        "in_c", "no_nulls", "of_one_text", "start",
     )  # fmt: skip
 
     def __init__(self, columns: tuple[ResultColumn, ...], binary: bool, charset: Charset | None, extended: bool) -> None:
@@ -311,7 +314,7 @@ class ResultFormat:
         self.binary = binary
         encoded = list(map(formats(binary, charset, extended).column, columns))
         self._sent = [each.sent for each in encoded]
-        self._native: Format | None = None
+        self.in_c: Format | None = None
         self.encoders: tuple[CellEncoder, ...] = tuple([each.encoder for each in encoded])
         self.no_nulls = bytes(1 + (len(columns) + 9) // 8)
         self.start = self.no_nulls if binary else b""
@@ -332,11 +335,20 @@ class ResultFormat:
         """Return the column count and the definitions; the next sequence id is `sequence + 1 + len(columns)`."""
         return self._prefix if sequence == 1 else self._head(sequence)
 
+    def around(self, packets: Packets, sequence: int, status: int, warnings: int) -> bytes:
+        """Return a whole result set that begins at `sequence`.  Its rows leave room for an EOF if the client expects one."""
+        head = self._prefix if sequence == 1 else self._head(sequence)
+        last, warnings = (packets.sequence + packets.count & 0xFF) << 24, min(warnings, 0xFFFF)
+        if packets.sequence == sequence + 1 + len(self.columns):
+            return b"".join((head, packets.data, _pack_ok_eof(7 | last, 0xFE, 0, 0, status, warnings)))
+        between = _pack_eof(5 | (packets.sequence - 1 & 0xFF) << 24, 0xFE, warnings, status)
+        return b"".join((head, between, packets.data, _pack_eof(5 | last, 0xFE, warnings, status)))
+
     def native(self) -> Format | None:
         """Return the format of the C row encoder, or None if it is unavailable."""
-        if self._native is None:
-            self._native = native_format(self._sent, self.encoders, binary=self.binary)
-        return self._native
+        if self.in_c is None:
+            self.in_c = native_format(self._sent, self.encoders, binary=self.binary)
+        return self.in_c
 
     def definitions(self, sequence: int) -> bytes:
         """Return only the definitions, as COM_STMT_PREPARE and COM_FIELD_LIST send them."""

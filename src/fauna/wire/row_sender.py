@@ -29,16 +29,8 @@ class RowSender:
 
     def send(self, result: Result, columns: tuple[ResultColumn, ...], formats: Formats) -> None:
         reply = self._reply
-        result_format = formats.of(columns)
-        pieces, sequence = self._head(result, result_format, len(columns))
-        if result.packets is not None:
-            assert result.packets.sequence == sequence
-            sequence += result.packets.count
-            pieces.append(result.packets.data)
-            pieces.append(replies.eof(sequence, self._status(result), result.warnings, reply.deprecate_eof))
-            reply.connection.write(b"".join(pieces))
-            reply.end_result(sequence + 1)
-            return
+        result_format, status = formats.of(columns), self._status(result)
+        pieces, sequence = self._head(result, result_format, status)
         if result.ready and result_format.has_long_cells(result):
             result.ready = False
         if not result.ready:
@@ -51,7 +43,7 @@ class RowSender:
             result.close()
             raise
         if done:
-            pieces.append(replies.eof(sequence, self._status(result), result.warnings, reply.deprecate_eof))
+            pieces.append(replies.eof(sequence, status, result.warnings, reply.deprecate_eof))
             reply.connection.write(b"".join(pieces))
             if result.then is not None:
                 reply.following.append(partial(self._run, result.then))
@@ -64,7 +56,7 @@ class RowSender:
     def begun(self, result: Result, columns: tuple[ResultColumn, ...], formats: Formats) -> RowStream:
         """Start a stream and fetch its first batch for `proceed`. This runs in a worker thread."""
         result_format = formats.of(columns)
-        head, sequence = self._head(result, result_format, len(columns))
+        head, sequence = self._head(result, result_format, self._status(result))
         stream = self._reply.stream = RowStream(result, result_format, sequence, head)
         stream.first = stream.take()
         return stream
@@ -73,14 +65,14 @@ class RowSender:
         first, stream.first = stream.first, b""
         self._deliver(stream, first)
 
-    def _head(self, result: Result, result_format: ResultFormat, column_count: int) -> tuple[list[bytes], int]:
+    def _head(self, result: Result, result_format: ResultFormat, status: int) -> tuple[list[bytes], int]:
         """Return the packets before the rows, and the next sequence id."""
         reply = self._reply
         sequence = reply.sequence
         pieces = [result_format.head(sequence)]
-        sequence += 1 + column_count
+        sequence += 1 + len(result_format.columns)
         if not reply.deprecate_eof:
-            pieces.append(replies.eof(sequence, self._status(result), result.warnings, False))
+            pieces.append(replies.eof(sequence, status, result.warnings, False))
             sequence += 1
         return pieces, sequence
 

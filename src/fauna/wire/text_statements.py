@@ -15,7 +15,7 @@ from fauna.sqltypes import MustMove, MustWait
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.execution import Execution
-from fauna.wire.offload_reads import ReadOffloader
+from fauna.wire.offload_reads import AUTOCOMMIT, OF_TRANSACTIONS, ReadOffloader
 
 
 class TextStatements:
@@ -40,17 +40,14 @@ class TextStatements:
         self._status_counters = reply.session.status_counters
         self._offloaded = offloaded
 
-    def com_query(self, payload: bytes) -> None:
-        """Handle COM_QUERY.
+    def com_query(self, payload: bytes, is_counted: bool = False) -> None:
+        """Handle COM_QUERY.  is_counted: a query node has already counted it.
 
         https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html
         """
-        self._counters.questions += 1
-        self._status_counters.count(ASKED)
-        self.answer(payload)
-
-    def answer(self, payload: bytes) -> None:
-        """Run a COM_QUERY that has already been counted."""
+        if not is_counted:
+            self._counters.questions += 1
+            self._status_counters.counts[ASKED] += 1
         charsets, execution = self._charsets, self._execution
         execution.formats = charsets.text
         execution.cursor_for = None
@@ -80,8 +77,8 @@ class TextStatements:
             self._reply.wait_for(wait.ticket, self.run, text)
         else:
             execution.send_result(result)
-            if type(result) is Result and result.packets is not None and result.columns and not result.warnings:
-                self._offloaded.queried(whole, result.columns, result.status)
+            if type(result) is Result and result.packets is not None and result.status & OF_TRANSACTIONS == AUTOCOMMIT:
+                self._offloaded.queried(whole, result)
 
     def send_result(self, result: Result) -> None:
         """Send the result of a write or a commit that has run elsewhere."""

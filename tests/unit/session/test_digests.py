@@ -59,7 +59,7 @@ def test_buckets_adjoin_and_percentiles_are_close() -> None:
     chance, latencies = random.Random(1), Latencies()
     durations = sorted(int(chance.lognormvariate(7, 2)) for _ in range(1000))
     for each in durations:
-        latencies.add(bucket_of(each), each, 1)
+        latencies.add(each, 1)
     for percent in (50, 95, 99):
         assert latencies.percentile_us(percent) == pytest.approx(durations[10 * percent - 1], rel=0.13)
     assert latencies.count_below(1024) == sum(each < 1024 for each in durations)

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from fauna.access.passwords import stored_password
 from fauna.errors import SqlError, error
 from fauna.result import LocalInfile, Result
-from fauna.result.packets import PacketForms, PacketQuery
+from fauna.result.packets import PacketForms
 from fauna.session.charset import COLLATION_NAMES, Charset, charset_of_collation
 from fauna.session.client_info import ClientInfo
 from fauna.session.status.session_counters import StatusCounters
@@ -249,18 +249,6 @@ class MemorySession:
 
     def answer_in(self, forms: PacketForms) -> None:
         """Decline the fast path; this session returns rows."""
-
-    def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: object) -> None:
-        """Decline the fast path; this session returns rows."""
-
-    def answer(self, read: object, packet: bytes) -> None:
-        """Decline the fast path; this session returns rows."""
-
-    def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> None:
-        """Decline the fast path; this session runs each statement separately."""
-
-    def write(self, kept: object, packet: bytes) -> None:
-        """Decline the fast path; this session runs each statement separately."""
 
     def set_option(self, multi_statements: bool) -> None:
         self.multi = multi_statements

@@ -9,8 +9,6 @@ from fauna.plan.query import QueryPlan
 from fauna.plan.required_privileges import RequiredPrivileges
 
 if TYPE_CHECKING:
-    from fauna.plan.context import StatementContext
-    from fauna.session.prepared_statement import PreparedStatement
     from fauna.session.state import State
 
 
@@ -19,12 +17,6 @@ def plain_query(session: State, plan: Plan | None) -> QueryPlan | None:
     if type(plan) is not QueryPlan or not plan.in_c or plan.distribution is not None or session.storage.gate is not None:
         return None
     return plan if plan.offset is None else None
-
-
-def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan | None:
-    """Return the statement's last plan if it is still valid and passes `plain_query`."""
-    is_at_home = statement.home is None or statement.home == session.scope.home
-    return plain_query(session, statement.last_plan) if is_at_home and statement.last_scope == session.scope.key else None
 
 
 def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) -> bool:
@@ -61,12 +53,3 @@ def is_alone(session: State) -> bool:
         return False
     values = session.variables.values
     return bool(values["autocommit"]) and not (values["insert_id"] or statement.past_states or statement.note is not None)
-
-
-def selected(session: State, context: StatementContext, rows: int) -> None:
-    """Update the counters and diagnostics after a query that found `rows` rows."""
-    session.status_counters.count("Com_select")
-    diagnostics = session.diagnostics
-    diagnostics.row_count = -1
-    diagnostics.found_rows = rows
-    diagnostics.keep_insert_id(context)

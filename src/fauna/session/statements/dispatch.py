@@ -97,7 +97,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if kind is None:
         raise unsupported(type(statement).__name__)
     if not isinstance(statement, _WITH_WAIT) or statement.wait_s is None:
-        return _run_in_turn(session, statement, kind)
+        return _run_in_turn(session, statement, kind) if kind.writes else _run(session, statement, kind)
     values = session.variables.values
     before = {name: values[name] for name in _LOCK_TIMEOUTS}
     values.update(dict.fromkeys(_LOCK_TIMEOUTS, min(statement.wait_s, _LOCK_WAIT_S_MAX)))
@@ -137,7 +137,8 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
     if kind.again:
         session.new_context(storing=False, keeps_warnings=type(statement) in _WITHOUT_TABLES)
     try:
-        check_privileges(session, statement)
+        if kind.requirements is not nothing:
+            check_privileges(session, statement)
         if kind.writes and table_access.is_restricted(session) and not session.client.applies_binlog:
             table_access.check_statement(session, statement, kind.requirements(session, statement))
     except SqlError:
@@ -153,7 +154,7 @@ def _run(session: State, statement: ast.Statement, kind: Kind) -> Result | Local
         result.durable = last_commit.ticket  # a part of the statement has committed, as in ANALYZE UPDATE
     name = counted(statement)
     if name is not None:
-        session.status_counters.count(name)
+        session.status_counters.counts[name] += 1
     if isinstance(result, Result) and result.columns and not session_state.is_call(statement):
         session.diagnostics.row_count = -1  # for any statement that returns rows
     return result

@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.bounded_cache import BoundedCache
 from fauna.clock import shown
-from fauna.metrics.latency import Latencies, bucket_of
+from fauna.metrics.latency import Latencies
 from fauna.parser.digest_text import READ_MAX, common_digest_text, savepoint_digest_text
 from fauna.parser.normalize import normalize
 from fauna.sqltypes import Row
@@ -37,9 +37,7 @@ class Digest:
         self.last_s = now_s
 
     def add(self, duration_us: int, count: int, now_s: float) -> None:
-        bucket = bucket_of(duration_us)
-        self.latencies.add(bucket, duration_us, count)
-        self.of_kind.add(bucket, duration_us, count)
+        self.latencies.add(duration_us, count, self.of_kind)
         self.last_s = now_s
 
     @property
@@ -52,6 +50,7 @@ class Digests:
     """The digests of one instance. When there are too many, the eighth that have not run for the longest are dropped.
 
     by_kind       the durations of all statements since the start
+    latest        the digest that `find` has last returned for a key, whatever the database
     errors, slow  the numbers of all statements that failed, and that reached long_query_time
     """
 
@@ -62,7 +61,7 @@ class Digests:
         self._lock = threading.Lock()  # guards changes to `_by_text`
         self._by_text: dict[tuple[str | None, str], Digest] = {}
         self._by_key: BoundedCache[tuple[str | None, str], Digest] = BoundedCache(2 * DIGESTS_MAX)
-        self._latest: BoundedCache[str, Digest] = BoundedCache(2 * DIGESTS_MAX)  # saves building and hashing a tuple
+        self.latest: BoundedCache[str, Digest] = BoundedCache(2 * DIGESTS_MAX)
 
     def find(self, database: str | None, key: str, text: str, flags: int, now_s: float, earlier: Iterable[int] = ()) -> Digest:
         """Return a statement's digest. `key` is its key in the plan cache, or "" if the caller does not have that.
@@ -72,12 +71,12 @@ class Digests:
         key = key or text
         if len(key) > READ_MAX:
             key = key[:READ_MAX]
-        found = self._latest.get(key)
+        found = self.latest.get(key)
         if found is not None and found.database == database:
             return found
         found = self._by_key.get((database, key))
         if found is not None:
-            return self._latest.put(key, found)
+            return self.latest.put(key, found)
         shown = savepoint_digest_text(key)
         if shown is not None:  # not cached, because a name that is used once would only evict other keys
             return self.named(database, shown, now_s)
@@ -103,7 +102,7 @@ class Digests:
         for digest in sorted(self._by_text.values(), key=lambda each: each.last_s)[: DIGESTS_MAX // 8]:
             del self._by_text[digest.database, digest.text]
         self._by_key.clear()
-        self._latest.clear()
+        self.latest.clear()
 
     def rows(self) -> Iterator[Row]:
         """Yield the rows of `fauna.statements`, the highest total time first."""

@@ -10,6 +10,7 @@ request.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable
 from typing import Final
 
@@ -33,45 +34,32 @@ ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
 
 
-class _Counter:
-    """A number that compiled code increments in place, at a third of the cost of replacing a value in a dictionary."""
-
-    __slots__ = ("value",)
-
-    def __init__(self) -> None:
-        self.value = 0
-
-
 class StatusCounters:
-    """Counters by their SHOW STATUS names."""
+    """Counters by their SHOW STATUS names.  Code that runs for every statement increments `counts` directly."""
 
-    __slots__ = ("_counts",)
+    __slots__ = ("counts",)
 
     def __init__(self) -> None:
-        self._counts: dict[str, _Counter] = {}
+        self.counts: Final[defaultdict[str, int]] = defaultdict(int)
 
     def get(self, name: str) -> int:
-        counter = self._counts.get(name)
-        return 0 if counter is None else counter.value
+        return self.counts.get(name, 0)
 
     def count(self, name: str, times: int = 1) -> None:
-        counter = self._counts.get(name)
-        if counter is None:
-            counter = self._counts[name] = _Counter()
-        counter.value += times
+        self.counts[name] += times
 
     def add(self, other: StatusCounters) -> None:
-        for name, counter in other._counts.copy().items():
-            self.count(name, counter.value)
+        for name, times in other.counts.copy().items():
+            self.counts[name] += times
 
     def clear(self) -> None:
-        self._counts.clear()
+        self.counts.clear()
 
     def changed(self, word: str, rows: int) -> None:
         """Count an INSERT, UPDATE or DELETE that changed `rows` rows."""
         com, changed = _CHANGES[word]
-        self.count(com)
-        self.count(changed, rows)
+        self.counts[com] += 1
+        self.counts[changed] += rows
 
     def add_offloaded(self, answered: OffloadedCounts) -> None:
         self.count(OFFLOADED, answered.selects)
@@ -92,8 +80,8 @@ class StatusCounters:
     def worked(self, stats: StatementStats, statements: int = 1) -> None:
         """Add the combined stats of `statements` executions of one plan."""
         if stats.rows_scanned:
-            self.count("Handler_read_rnd_next", stats.rows_scanned)
-            self.count("Select_scan", statements)
+            self.counts["Handler_read_rnd_next"] += stats.rows_scanned
+            self.counts["Select_scan"] += statements
         if stats.sorts:
             self.count("Sort_scan" if stats.rows_scanned else "Sort_range", statements)
         if stats.rows_indexed:
@@ -107,10 +95,10 @@ class StatusCounters:
     def inserted(self, plan: InsertPlan, counts: Counts) -> None:
         """Count an INSERT or REPLACE.  `duplicates` are rows that already existed; a replacement counts as an update."""
         com = "Com_insert" if plan.replacement is None else "Com_replace"
-        self.count(com if plan.selected is None else f"{com}_select")
-        self.count("Innodb_rows_inserted", counts.records - counts.duplicates)
+        self.counts[com if plan.selected is None else f"{com}_select"] += 1
+        self.counts["Innodb_rows_inserted"] += counts.records - counts.duplicates
         if not plan.ignore:
-            self.count("Innodb_rows_updated", counts.duplicates)
+            self.counts["Innodb_rows_updated"] += counts.duplicates
 
 
 _CHANGES: Final = {

@@ -1,7 +1,7 @@
 """The observer that times clients' statements for the digests, the Slow_queries counter and the slow log.
 
 A statement is timed from its first attempt until its result is complete, so lock waits, the durable commit and streamed rows all
-count. The general path reaches the epilogue earlier than that; it leaves its statement in `State.untimed` for `finish`.
+count. A session reaches the epilogue earlier than that; it leaves its statement in `State.untimed` for `Session.timed`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.parser.digest_text import UNREADABLE
 from fauna.session.statement import Statement
-from fauna.session.status.digests import Digest, Digests
+from fauna.session.status.digests import Digest
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -28,47 +28,32 @@ def observe(session: State, statement: Statement, count: int) -> None:
     if statement.is_unsent:
         session.untimed = statement
     else:
-        _record(session, statement)
+        record(session, statement)
 
 
-def finish(session: State, errno: int) -> None:
-    """Time the statement whose result is now complete, if there is one. `errno` is the error that cut the result short, or 0."""
-    statement = session.untimed
-    if statement is not None:
-        session.untimed = None
-        statement.errno = statement.errno or errno
-        _record(session, statement)
-
-
-def _record(session: State, statement: Statement) -> None:
-    now_s, digests, batch = time(), session.digests, statement.batch
+def record(session: State, statement: Statement) -> None:
+    """Time a statement whose result is complete, or a batch."""
+    now_s, digests, batch, errno = time(), session.digests, statement.batch, statement.errno
     if digests is None:  # sessions without statistics also keep a retried statement in `untimed`
         return
-    if statement.errno == _PARSE_ERROR:  # a secret without quotes would pass for a name
+    text = statement.text if batch is None else batch.text
+    digest = digests.latest.get(statement.digest or text)
+    if errno == _PARSE_ERROR:  # a secret without quotes would pass for a name
         digest = digests.named(None, UNREADABLE, now_s)
-    else:
-        text = statement.text if batch is None else batch.text
+    elif digest is None or digest.database != session.database:
         digest = digests.find(session.database, statement.digest, text, session.scope.flags, now_s, session.used_flags)
-    if statement.errno:
+    if errno:
         digest.errors += 1
         digests.errors += 1
-    if batch is None:
-        duration_us = int((now_s - statement.received_s) * 1_000_000)
-        _add(session, digests, digest, duration_us if duration_us > 0 else 0, 1, statement.errno, now_s)
-    else:
-        for duration_us, count in batch.durations:
-            _add(session, digests, digest, duration_us, count, 0, now_s)
-
-
-def _add(session: State, digests: Digests, digest: Digest, duration_us: int, count: int, errno: int, now_s: float) -> None:
-    digest.add(duration_us, count, now_s)
+    durations = ((max(int((now_s - statement.received_s) * 1_000_000), 0), 1),) if batch is None else batch.durations
     values = session.variables.values
-    slow_s: float = values["long_query_time"]
-    if duration_us >= slow_s * 1_000_000:
-        session.status_counters.count("Slow_queries", count)
-        digests.slow += count
-        if values["slow_query_log"] and session.instance.variables.values["slow_query_log"]:
-            _log(session, digest, duration_us, count, errno)
+    for duration_us, count in durations:
+        digest.add(duration_us, count, now_s)
+        if duration_us >= values["long_query_time"] * 1_000_000:
+            session.status_counters.count("Slow_queries", count)
+            digests.slow += count
+            if values["slow_query_log"] and session.instance.variables.values["slow_query_log"]:
+                _log(session, digest, duration_us, count, errno)
 
 
 def _log(session: State, digest: Digest, duration_us: int, count: int, errno: int) -> None:
