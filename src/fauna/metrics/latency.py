@@ -17,6 +17,10 @@ def bucket_of(duration_us: int) -> int:
     return 4 * shift + (duration_us >> shift)
 
 
+_SHORT_US: Final = 2048
+_SHORT_BUCKETS: Final = bytes(map(bucket_of, range(_SHORT_US)))
+
+
 def start_of(bucket: int) -> int:
     """Return the shortest duration in a bucket, in microseconds."""
     return bucket if bucket < 8 else (4 + bucket % 4) << (bucket // 4 - 1)
@@ -34,7 +38,7 @@ class Latencies:
 
     def add(self, duration_us: int, count: int, *others: Latencies) -> None:
         """Add `count` statements of this duration, here and to `others`."""
-        bucket = bucket_of(duration_us)
+        bucket = _SHORT_BUCKETS[duration_us] if duration_us < _SHORT_US else bucket_of(duration_us)
         for each in (self, *others):
             each.buckets[bucket] += count
             each.total_us += duration_us * count

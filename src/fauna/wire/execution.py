@@ -43,7 +43,7 @@ class Execution:
         if self.cursor_for is not None:
             return None
         reply = self._reply
-        known = self._packed = self.formats.of(columns)
+        known = self._packed = self.formats.known.get(id(columns)) or self.formats.of(columns)
         format = known.in_c or known.native()
         return None if format is None else PacketForm(format, reply.sequence + len(columns) + (1 if reply.deprecate_eof else 2))
 

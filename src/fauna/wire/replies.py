@@ -443,13 +443,13 @@ class Formats:
     Each entry keeps its tuple alive, so an id is never another tuple's.
     """
 
-    __slots__ = ("_binary", "_charset", "_columns", "_extended", "_known")
+    __slots__ = ("_binary", "_charset", "_columns", "_extended", "known")
 
     def __init__(self, binary: bool, charset: Charset | None, extended: bool) -> None:
         self._binary = binary
         self._charset = charset
         self._extended = extended
-        self._known: BoundedCache[int, ResultFormat] = BoundedCache(FORMATS_MAX)
+        self.known: BoundedCache[int, ResultFormat] = BoundedCache(FORMATS_MAX)
         self._columns: BoundedCache[ResultColumn, ColumnFormat] = BoundedCache(FORMATS_MAX)
 
     def column(self, column: ResultColumn) -> ColumnFormat:
@@ -463,11 +463,8 @@ class Formats:
         return known
 
     def of(self, columns: tuple[ResultColumn, ...]) -> ResultFormat:
-        known = self._known.get(id(columns))
-        if known is not None and known.columns is columns:
-            return known
-        made = self._known.put(id(columns), ResultFormat(columns, self._binary, self._charset, self._extended))
-        return made
+        known = self.known.get(id(columns))
+        return known or self.known.put(id(columns), ResultFormat(columns, self._binary, self._charset, self._extended))
 
 
 _FORMATS: Final[dict[tuple[bool, int, bool], Formats]] = {}
