@@ -20,21 +20,21 @@ from pathlib import Path
 from typing import Any
 
 import apsw
+from fauna.shard.deadlocks import WaitGraph
+from fauna.txn.committer import Committer
+from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.chain.encoding import decode_header
 from fauna.clock import HybridClock
+from fauna.shard.commit_gate import CommitGate
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
-from fauna.txn.commit_gate import CommitGate
-from fauna.txn.committer import Committer
 from fauna.txn.decision_log.log import FILE_NAME, LocalCoordinator
-from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 from tests.simulation.clients import ACCOUNTS, ITEMS, START_AMOUNT, SUM, Client, Fate, Record, Torn, read
 from tests.simulation.disk import Crash, Disk
 

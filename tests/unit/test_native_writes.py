@@ -11,7 +11,7 @@ from fauna import native
 from fauna.chain.encoding import DELETE, INSERT, UPDATE, Header, block_hash, encode_change, encode_row, split_payload, text
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.chain.packing import Packer, unpacked
-from fauna.shard.sqlite.chain.block_sealer import Stamp
+from fauna.shard.stamp import Stamp
 
 READERS = {"t": 'SELECT id, a FROM "t" WHERE rowid = ?', "unseen": "", "odd": None}
 INSERTS, UPDATES, DELETES = "INSERT INTO t VALUES (?, ?)", "UPDATE t SET a = ? WHERE id = ?", "DELETE FROM t WHERE id = ?"

@@ -7,6 +7,7 @@ import string
 import threading
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from fauna.access import stored_documents
@@ -26,7 +27,7 @@ from fauna.access.passwords import (
 from fauna.access.subjects import Subjects
 from fauna.catalog.schema import ScriptLine
 from fauna.errors import error
-from fauna.shard.shard import Isolation, Shard, TransactionOptions, lock_now
+from fauna.shard.shard import Isolation, Shard, TransactionOptions, waited
 
 CREATE: Final = (
     "CREATE TABLE IF NOT EXISTS accounts (user TEXT NOT NULL, host TEXT NOT NULL, plugin TEXT NOT NULL, "
@@ -91,13 +92,12 @@ class Accounts:
     def keep(self, changed: Callable[[AclSnapshot], AclSnapshot], by: str = "", attachments: Sequence[ScriptLine] = ()) -> None:
         """Apply a change like `change`, but only to this instance."""
         with self._changing:
-            branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, alone=True, user=by))
+            branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, user=by))
             try:
-                lock_now(branch)
                 after = changed(self.acl)
                 old, new = self.acl.differing(after)
                 for sql, params in [*_differences(old, new), *stored_documents.differences(old, new), *attachments]:
-                    branch.statements.write(sql, params)
+                    waited(partial(branch.writer(0).write, sql, params))
             except BaseException:
                 branch.rollback()
                 raise

@@ -15,12 +15,12 @@ from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.clock import HybridClock
 from fauna.cluster.chain.stamp import CommitStamp
-from fauna.execute.engine import open_directory, shard_opener
+from fauna.execute.engine import Engine, open_directory, shard_opener
 from fauna.plan.context import StatementContext, this_thread
 from fauna.settings import Settings
 from fauna.shard.identity import identify
-from fauna.shard.shard import Branch, Params, Statements, locked
-from fauna.shard.sqlite.chain.block_sealer import Stamp
+from fauna.shard.shard import ExclusiveTransaction, Params, Statements, locked
+from fauna.shard.stamp import Stamp
 from fauna.txn.retention import Retention
 
 ALL_TABLES: Final = 0
@@ -76,12 +76,13 @@ class Store:
 
     def __init__(self, path: Path, cluster: str, number: int, start: str) -> None:
         """Open the file, or create one for the chain that begins at `start`."""
-        self._branch: Branch | None = None
+        self._branch: ExclusiveTransaction | None = None
         with ExitStack() as opened:
             directory, clock = open_directory(path), HybridClock()
             opened.callback(directory.close)
-            self.shard = shard = shard_opener(directory, Settings(data=path), clock)(number)
-            opened.callback(shard.close)
+            engine = Engine(directory.path, clock)
+            opened.callback(engine.close)
+            self.shard = shard = shard_opener(directory, Settings(data=path), engine)(number)
             identify(shard, cluster, number)
             self.state = State(**json.loads(shard.meta_or_default("ledger", State(start, start).to_json())))
             self.catalog = Catalog()
@@ -121,11 +122,11 @@ class Store:
     def _writer(self) -> Statements:
         if self._branch is None:
             this_thread.context = StatementContext(strict=False, foreign_key_checks=False)
-            self._branch = locked(self.shard)
+            self._branch = locked(self.shard, is_durable=False)
         return self._branch.statements
 
     def read(self, sql: str, *params: Any) -> list[Any]:
-        return list(self._writer.query(sql, params, (), inline=False))
+        return list(self._writer.lookup(sql, params))
 
     def write(self, sql: str, *params: Any) -> int:
         """Run a statement, and return the rowid of the row that it has inserted."""
@@ -139,10 +140,7 @@ class Store:
         self.write("UPDATE fauna_meta SET value = ?1 WHERE key = 'ledger'", self.state.to_json())
         branch, self._branch = self._branch, None
         assert branch is not None
-        try:
-            self.shard.writer.commit(Stamp(stamp.time_us, stamp.user, stamp.gtrid, stamp.shards))
-        finally:
-            branch.rollback()  # only releases the locks
+        branch.commit(Stamp(stamp.time_us, stamp.user, stamp.gtrid, stamp.shards))
 
     # ── gaps ──
 

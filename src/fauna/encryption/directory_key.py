@@ -49,6 +49,10 @@ class DirectoryKey:
         """Return the password for PEM private keys."""
         return self._derived(b"private keys").hex().encode()
 
+    @property
+    def of_commit_log(self) -> bytes:
+        return self._derived(b"commit log")
+
     def _derived(self, what: bytes) -> bytes:
         return HKDF(hashes.SHA256(), _KEY_BYTES, None, b"FaunaDB: " + what).derive(self.files)
 

@@ -13,7 +13,7 @@ from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Column, Table
 from fauna.errors import SqlError, error
-from fauna.shard.shard import RAISE_AUTO_INCREMENT, Counted, Statements, Transaction
+from fauna.shard.shard import Statements, Transaction
 from fauna.sqltypes import INT64_MAX, INTEGERS, UINT64_MAX, from_unsigned, integer_range
 
 DOUBLE_LIMIT: Final = 1 << 53
@@ -32,7 +32,7 @@ class Counter:
         self.next = next_
         self.after_generated = 0  # the value of `next` after the latest generated row
         self.limit = limit
-        self.lock = threading.Lock()  # two shards' write locks may be held by two threads
+        self.lock = threading.Lock()
 
     def seen(self, number: int) -> None:
         """Advance the counter past a value that a row was given explicitly."""
@@ -208,35 +208,9 @@ class AutoIncrement:
                 counter = self._counters.setdefault(table.id, read)
         return counter
 
-    def is_behind(self, table: Table, number: int) -> bool:
-        """Return whether the cached counter shows that a row may take `number` without moving it."""
-        counter = self._counters.get(table.id)
-        return counter is not None and 0 < number < counter.next
 
-    def take_alone(self, table: Table, count: int = 1) -> int:
-        """Return the first of `count` consecutive values for a statement, or 0 if the counter is not cached or near its end."""
-        counter = self._counters.get(table.id)
-        if counter is None:
-            return 0
-        with counter.lock:
-            number = counter.next
-            end = number + count
-            if end - 1 > counter.limit or end > INT64_MAX:
-                return 0
-            counter.next = counter.after_generated = end
-        return number
 
-    def give_back(self, table: Table, number: int, count: int = 1) -> None:
-        """Release the values of the latest `take_alone`."""
-        counter = self._counters.get(table.id)
-        if counter is not None:
-            with counter.lock:
-                if counter.next == number + count:
-                    counter.next = number
 
-    def kept_with(self, table: Table, number: int) -> Counted:
-        """Return the write that saves the counter in the transaction of the row with this number."""
-        return Counted("auto_increment", table.id, RAISE_AUTO_INCREMENT, (number + 1, table.id))
 
     def _read(self, table: Table, transaction: Transaction, shards: int) -> Counter:
         column = table.auto_column
@@ -244,8 +218,7 @@ class AutoIncrement:
         start = 1
         for shard in range(shards):
             writer = transaction.writer(shard)
-            writer.branch.lock()
-            for (kept,) in writer.query("SELECT next FROM auto_increment WHERE table_id = ?1", (table.id,), (), inline=False):
+            for (kept,) in writer.lookup("SELECT next FROM auto_increment WHERE table_id = ?1", (table.id,)):
                 start = max(start, int(kept))  # type: ignore[arg-type]
             start = max(start, self._highest(table, writer) + 1)
         return Counter(start, limit_of(column))
@@ -253,7 +226,7 @@ class AutoIncrement:
     def _highest(self, table: Table, writer: Statements) -> int:
         column = table.auto_column
         assert column is not None
-        rows = list(writer.query(f"SELECT max({column.physical}) FROM {table.physical}", (), (), inline=False))
+        rows = list(writer.lookup(f"SELECT max({column.physical}) FROM {table.physical}"))
         top = rows[0][0]
         return 0 if top is None else counted_as(top)
 
@@ -268,11 +241,7 @@ class AutoIncrement:
 
     def save(self, table: Table, counter: Counter, writer: Statements) -> None:
         """Keep the counter in the same transaction as the rows, so that a restart does not use a value twice."""
-        writer.write(
-            "INSERT INTO auto_increment(table_id, next) VALUES (?1, ?2) "
-            "ON CONFLICT(table_id) DO UPDATE SET next = excluded.next WHERE next < excluded.next",
-            (table.id, min(counter.next, (1 << 63) - 1)),
-        )
+        writer.raise_counter(table.id, min(counter.next, INT64_MAX))
 
     def peek(self, table: Table) -> int | None:
         """Return the next value if the counter is cached."""

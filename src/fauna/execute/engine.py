@@ -12,28 +12,23 @@ from typing import Final
 
 import apsw
 
-from fauna import native
 from fauna.access.secrets.value_ciphers import equal_part
 from fauna.catalog.sqlite.columns import SAME_SECRET
-from fauna.clock import HybridClock
 from fauna.encryption import keyring
 from fauna.encryption.key_source import NO_KEY, KeySource
 from fauna.ir.expressions import ANY_DEPTH
 from fauna.plan.compiler import Compiler
 from fauna.settings import Settings
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.scratch import ScratchPool
 from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.library import must_be_usable, must_encrypt
-from fauna.shard.sqlite.narrowed_writes import among_rowids as among_rowids  # noqa: PLC0414 (exported)
-from fauna.shard.sqlite.new_rows import insert_while_new as insert_while_new  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.scratch import SqliteScratch
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
+from fauna.shard.sqlite.shard import Callbacks, SqliteShard
 from fauna.shard.sqlite.stored_columns import StoredColumns
-from fauna.shard.sqlite.wal.group_commit import CommitDependency
+from fauna.shard.sqlite.transactions.engine import Engine as Engine  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.without_tables import WithoutTables
 from fauna.sql.convert import register_conversions
 from fauna.sql.fulltext.callbacks import register_fulltext
@@ -109,11 +104,7 @@ def _compare_secrets(one: str, other: str) -> int:
 
 
 def engine_settings(settings: Settings) -> EngineSettings:
-    # The instance's own tables: a transaction that may be prepared replays the statements that write them.
-    untracked = frozenset({"auto_increment", "catalog_meta", "catalog_entries"})
-    return EngineSettings(
-        readers_max=settings.reader_connections_max, untracked=untracked, chain=settings.chain, views=settings.private_views
-    )
+    return EngineSettings(readers_max=settings.reader_connections_max, chain=settings.chain)
 
 
 def open_directory(path: str | Path, key: KeySource = NO_KEY) -> DataDirectory:
@@ -133,20 +124,11 @@ def open_directory(path: str | Path, key: KeySource = NO_KEY) -> DataDirectory:
 
 
 def shard_opener(
-    directory: DataDirectory, settings: Settings, clock: HybridClock, configure: Configure = configure,
-    grown: Callable[[], None] | None = None, foundation: CommitDependency | None = None,
-) -> Callable[[int], SqliteShard]:  # fmt: skip
-    """Return a function that opens or creates the shards of a directory.  configure: registers SQLite's callbacks; grown:
-    called after each commit; foundation: the data that commits depend on.
-    """
-    native.turn(settings.native)
-    return partial(
-        SqliteShard,
-        directory,
-        callbacks=Callbacks(configure, equal_key, offer_collations),
-        settings=engine_settings(settings),
-        node=InstanceParts(WaitGraph(), clock, grown, foundation),
-    )
+    directory: DataDirectory, settings: Settings, engine: Engine, configure: Configure = configure
+) -> Callable[[int], SqliteShard]:
+    """Return a function that opens or creates the shards of a directory.  configure: registers SQLite's callbacks."""
+    callbacks = Callbacks(configure, equal_key, offer_collations)
+    return partial(SqliteShard, directory, callbacks=callbacks, settings=engine_settings(settings), engine=engine)
 
 
 def without_tables(settings: Settings, configure: Configure) -> WithoutTables:

@@ -7,21 +7,12 @@ from dataclasses import dataclass
 from typing import Final, Protocol
 
 from fauna.execute.run import Args, Counts, Run
-from fauna.plan.context import StatementContext
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import OnOneShard, ReadStep, WriteOnShards
-from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
+from fauna.plan.writing import ChangePlan, InsertPlan
 from fauna.result.packets import PacketForms, Packets, PacketSource
-from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.shard import MatchCheck, Rows, TableAccess, Transaction
-
-
-class RowsMoved(NoSuchObject):
-    """The signal that rows have moved to other shards, so the statement must be planned again."""
-
-    def __init__(self) -> None:
-        super().__init__("rows have moved to other shards")
+from fauna.shard.shard import MatchCheck, Rows, Transaction
 
 
 @dataclass(slots=True)  # not frozen, for speed
@@ -31,16 +22,17 @@ class Locking:
     match   selects the rows to lock; None for all rows read
     shared  other transactions may take shared locks too
     inline  do not wait
+    refreshes  the client gets the rows; see `shard.Statements.lock_query`
     """
 
     match: MatchCheck | None = None
     shared: bool = False
     inline: bool = False
+    refreshes: bool = False
 
 
-LOCKED: Final = Locking()
 FOR_VALUE: Final = Locking(shared=True)
-"""The mode of the subqueries of SET, IF and RETURN on a cluster."""
+"""The mode of the subqueries of SET, IF and RETURN."""
 
 
 class Executor(Protocol):
@@ -50,17 +42,16 @@ class Executor(Protocol):
 
       - reads on several shards see one snapshot, and writes commit on all shards or on none;
       - a failed statement has no effect on any shard;
-      - `RowsMoved` is raised if rows have moved since planning, and `NoSuchObject` if a definition has changed, both before
+      - `PlanOutdated` is raised if rows have moved since planning, and `NoSuchObject` if a definition has changed, both before
         anything is written;
       - with `inline`, nothing takes long: it raises `MustMove` or `MustWait` without changing anything.
 
     `statement` runs on one shard; a `GatherAndFinish` has its own statements.  Both are in SQLite's dialect, so another
-    engine's statements must be compiled at planning time.  `reads` says which rows are read.
+    engine's statements must be compiled at planning time.
     """
 
     def read(
-        self, transaction: Transaction | None, step: ReadStep, statement: ShardStatement, args: Args,
-        reads: Sequence[TableAccess], *, inline: bool,
+        self, transaction: Transaction | None, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool,
     ) -> Rows:  # fmt: skip
         """Return the rows of a query.  transaction: None reads the latest committed state."""
 
@@ -78,32 +69,19 @@ class Executor(Protocol):
         """Return the rows of a query that reads only history, which is the same in every transaction."""
 
     def lock_and_read(
-        self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args,
-        reads: Sequence[TableAccess], locking: Locking,
+        self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args, locking: Locking,
     ) -> Rows:  # fmt: skip
         """Lock and read rows at the latest state, for FOR UPDATE, FOR SHARE and statements that will write them."""
 
-    def lock(self, transaction: Transaction, step: WriteOnShards) -> None:
-        """Take the write locks for a statement.  Until it ends, it is the only writer there and its plan matches the catalog."""
+    def lock(self, transaction: Transaction) -> None:
+        """Begin a write, and check that its plan matches the catalog."""
 
-    def write_row(
-        self, transaction: Transaction, context: StatementContext, plan: InsertPlan | ChangePlan, args: Args
-    ) -> Counts | None:
-        """Run a single-row (`point`) plan inside a transaction without `lock`.  None, which an engine may always return,
-        means that nothing was done and the general path is needed.
-        """
 
-    def change_alone(self, context: StatementContext, plan: UpdatePlan | DeletePlan, args: Args) -> Counts | None:
-        """Run and commit a plan that `autocommit_writes.is_one_statement` accepts.  None is as for `write_row`."""
 
-    def insert_alone(
-        self, context: StatementContext, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args
-    ) -> Counts | None:
-        """Run and commit an `insert` that `autocommit_writes.is_few_rows` accepts.  None is as for `write_row`."""
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         """Insert the rows of plans that differ in the shape of their rows alone; `tail` are the arguments of the rest of the
         statement (ON DUPLICATE KEY UPDATE, a SELECT)."""
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
-        """Run UPDATE or DELETE on the shards of `step`, which are locked."""
+        """Run UPDATE or DELETE on the shards of `step`."""

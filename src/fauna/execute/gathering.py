@@ -35,7 +35,7 @@ _IN_PARALLEL_FROM_US: Final = 5000.0
 # A shard that needs less time per row than this is read while the others wait.  The remaining work is building rows in Python,
 # where concurrent threads would only compete for the GIL.
 _QUICK_ROW_S: Final = 4e-6
-Read = Callable[[int, str, Params], Rows]
+Read = Callable[[int, ShardStatement, Params], Rows]
 """A function from (shard, statement, parameters) to rows."""
 
 
@@ -62,7 +62,7 @@ class Run:
     supply: Supply
     context: StatementContext
     watch: Watch | None = None
-    locking: bool = False  # read shards in turn: waiting for a lock releases the locks on other shards
+    locking: bool = False  # read shards in turn: a transaction waits for one lock at a time
     fetch_stats: list[Fetched] | None = None
     read_past: Read | None = None
     expect: Callable[[int, str, Params], None] | None = None  # is told of reads that follow in turn, so that it can overlap them
@@ -77,10 +77,10 @@ def with_values(supply: Supply, values: Mapping[str, Any]) -> Supply:
 
 
 class _Request(NamedTuple):
-    """The statements that one gather runs on one shard: `sql` with each of `batches`."""
+    """The statements that one gather runs on one shard: `statement` with each of `batches`."""
 
     gather: Gather
-    sql: str
+    statement: ShardStatement
     batches: list[Params]
     lookups: tuple[tuple[str, int], ...] = ()
     first_rows: int = 0
@@ -117,7 +117,7 @@ class Gathering:
             self._one_after_another(pending)
         else:
             requests = [
-                (shard, _Request(each.gather, each.gather.statement.sql, [values]))
+                (shard, _Request(each.gather, each.gather.statement, [values]))
                 for each, values in pending
                 for shard in each.shards
             ]
@@ -176,7 +176,7 @@ class Gathering:
         first_rows = self._first_rows if gather.first_rows is not None else 0
         used = fetch.filters if fetch.searched < 0 else (fetch.searched, *fetch.filters)
         if gather.narrowed is None or not used and not first_rows:
-            return [(shard, _Request(gather, gather.statement.sql, [params])) for shard in placed.shards]
+            return [(shard, _Request(gather, gather.statement, [params])) for shard in placed.shards]
         keys = {place: self._keys_of(gather.lookups[place]) or [] for place in used}
         if not all(keys.values()):
             return []
@@ -187,14 +187,14 @@ class Gathering:
         shard_of = gather.lookups[fetch.searched].shard_of if fetch.searched >= 0 else None
         if shard_of is None:
             batches = self._batches(statement, values, fetch.searched, keys.get(fetch.searched, []))
-            return [(shard, _Request(gather, statement.sql, batches, shown, first_rows)) for shard in placed.shards]
+            return [(shard, _Request(gather, statement, batches, shown, first_rows)) for shard in placed.shards]
         by_shard: dict[int, list[Stored]] = {shard: [] for shard in placed.shards}
         for key in keys[fetch.searched]:
             owner = shard_of(key)
             for shard in placed.shards if owner is None else (owner,) if owner in by_shard else ():
                 by_shard[shard].append(key)
         return [
-            (shard, _Request(gather, statement.sql, self._batches(statement, values, fetch.searched, own), shown, first_rows))
+            (shard, _Request(gather, statement, self._batches(statement, values, fetch.searched, own), shown, first_rows))
             for shard, own in by_shard.items()
             if own
         ]
@@ -225,7 +225,7 @@ class Gathering:
         if run.expect is not None:
             for shard, request in requests:
                 for params in request.batches:
-                    run.expect(shard, request.sql, params)
+                    run.expect(shard, request.statement.sql, params)
         if in_parallel and len(by_shard) > 1 and not run.locking and not run.context.in_one_thread:
             _run_all(self._workers, [partial(self._ask_in_any_thread, shard, by_shard[shard]) for shard in sorted(by_shard)])
         else:
@@ -241,7 +241,7 @@ class Gathering:
         for request in requests:
             started, count = time.perf_counter(), 0
             for params in request.batches:
-                rows = run.reads(request.gather)(shard, request.sql, params)
+                rows = run.reads(request.gather)(shard, request.statement, params)
                 try:
                     count += self._add(request.gather, list(rows)) if rows.ready else self._copy(request.gather, rows)
                 finally:

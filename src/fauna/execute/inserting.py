@@ -13,13 +13,13 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import CounterExhausted
 from fauna.execute.bulk_insert import BulkRows
-from fauna.execute.engine import COMPILER, insert_while_new
+from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_numbering import RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, find_row, replaced, upsert_affected, whole_row
-from fauna.execute.source_rows import guards_target, selected_rows
+from fauna.execute.source_rows import selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard, probe_batch
 from fauna.execute.writing import delete_row, depends_on_row, is_ignorable, update_row
@@ -28,7 +28,7 @@ from fauna.plan.context import IGNORING
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.placement import CrossShardKey
 from fauna.plan.references import ParentCheck
-from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
+from fauna.plan.writing import InsertPlan, KeyLookup, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.engine_errors import (
     CheckViolation,
     EngineError,
@@ -36,12 +36,12 @@ from fauna.shard.engine_errors import (
     RaisedByTrigger,
     UniqueViolation,
 )
-from fauna.shard.shard import Into, MatchCheck, Rows, Statements, TableAccess, Written
+from fauna.shard.shard import Lookup, MatchCheck, Rows, Statements, Written
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sqltypes import UINT64_MAX, MustMove, MustWait, Row, Stored, from_unsigned
 
 BATCH_ROWS: Final = 256
-_NEW_ROWS_MIN: Final = 8  # consecutive rows without a duplicate, after which the next ones are expected to have none
+_NUMBERED_IN_TURN_MAX: Final = 16
 _OF_LOCKS: Final = frozenset({1205, 1213})
 _FIRST: Final = (SINGLE_SHARD,)
 
@@ -54,7 +54,7 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
         programs = [(p.values.build if p.values is not None else None, p) for p in plan.rows]
         for args in arg_rows:
             for build, program in programs:
-                yield build(args, supply) if build is not None else _evaluated(run, plan, program, args)
+                yield build(args, supply) if build is not None else _evaluated(run, program, args)
                 context.row += 1
                 if not context.row % BATCH_ROWS:
                     _check_cancelled(run)
@@ -67,12 +67,11 @@ def _check_cancelled(run: Run) -> None:
         raise reason
 
 
-def _evaluated(run: Run, plan: InsertPlan, program: RowProgram, args: Args) -> Row:
+def _evaluated(run: Run, program: RowProgram, args: Args) -> Row:
     assert program.evaluate is not None
-    reads = [TableAccess(plan.table.physical)] if program.reads_target else []
     if run.inline and program.assigns:
         raise MustMove  # a move after the assignment would repeat it
-    return list(run.read(program.evaluate, program.distribution, args, reads, guards_target(run, plan, reads), run.inline))[0]
+    return list(run.read(program.evaluate, program.distribution, args, False, run.inline))[0]
 
 
 def _queried(run: Run, plan: InsertPlan, args: Args, opened: list[Rows]) -> Iterator[Row]:
@@ -93,7 +92,6 @@ class Inserter:
 
     names      the row's column names, where they are needed
     in_turn    a row may read earlier ones, so rows are not batched
-    is_bulk    the rows are `BulkRows`, which read no table
     tail       the arguments of the rest of the statement
     only_row   VALUES has a single row: as in MariaDB, IGNORE does not exempt it from a CHECK
     row_id     the hidden row id of the current row
@@ -109,7 +107,6 @@ class Inserter:
         self.only_row = rows_known == 1
         self.tail = tail
         self.in_turn = False
-        self.is_bulk = False
         self.last_writer: Statements | None = None
         self.numbering = RowNumbering(run, plan, counts, rows_known)
         self.row_id = 0
@@ -125,12 +122,6 @@ class Inserter:
         changing = plan.replacement is not None or plan.upsert is not None
         follows_write = changing and self.children or plan.late_keys or plan.reads_back or plan.view_check is not None
         each = self.parents or follows_write
-        # A CHECK would repeat its warnings for a row that is tried twice.
-        if self.is_bulk and (changing or plan.ignore) and not (each or plan.triggered or plan.table.checks):
-            into = plan.into
-            if home is not None and into is not None:
-                self._mostly_new(home, rows, into)
-                return
         each = each or changing
         placed = plan.place is not None and not plan.place.everywhere
         claims = plan.spread_keys and self.run.unique_probes is None
@@ -149,43 +140,23 @@ class Inserter:
             self._by_batches(home, rows)
             return
         try:
-            written = home.write_many(plan.insert, map(self._numbered, rows), plan.into)
+            written = self._write_many(home, map(self._numbered, rows))
         except EngineError as problem:
             if problem.row == 1:
                 numbering.refused(problem)
-            raise self.run.explain(problem, plan.table, numbering.last, plan.columns) from None
+            raise self.run.explain(problem, plan.table, problem.values or numbering.last, plan.columns) from None
         self.counts.records += written.changes
         self.counts.affected += written.changes
         if written.changes:
             self.counts.insert_id = numbering.own_id
 
-    def _mostly_new(self, home: Statements, rows: Iterator[Sequence[Stored]], into: Into) -> None:
-        """Write rows that may have duplicates one by one, but insert each run of new rows in bulk."""
-        counts, streak = self.counts, 0
-        for row in rows:
-            duplicates, affected = counts.duplicates, counts.affected
-            self._number_and_write(row)
-            streak = streak + 1 if counts.duplicates == duplicates and counts.affected > affected else 0
-            if streak == _NEW_ROWS_MIN:
-                refused = insert_while_new(home, self.plan.insert, self._counted(rows), into, counts.records - duplicates)
-                if refused is not None:
-                    self._one(refused)
-                streak = 0
 
-    def _counted(self, rows: Iterator[Sequence[Stored]]) -> Iterator[Sequence[Stored]]:
-        """Yield numbered rows, and count each as inserted when the next one is requested."""
-        counts, numbering, upsert = self.counts, self.numbering, self.plan.upsert
-        params = upsert.params if upsert is not None and upsert.by_row is None and upsert.params.sources else None
-        for row in rows:
-            numbered = self._numbered_or_skipped(row)
-            if numbered is None:
-                continue
-            yield numbered
-            if params is not None:
-                assignments(params, self.tail, self.run.supply)  # their conversion may warn
-            counts.records += 1
-            counts.affected += 1
-            numbering.inserted()
+
+    def _write_many(self, writer: Statements, rows: Iterable[Sequence[Stored]]) -> Written:
+        # A short statement that fails leaves the counter where MariaDB does, which numbering its rows ahead would not.
+        plan, is_short = self.plan, 0 < self.rows_known <= _NUMBERED_IN_TURN_MAX
+        independent = plan.has_independent_rows and not self.in_turn and not (is_short and plan.auto >= 0)
+        return writer.write_many(plan.insert, rows, independent=independent, renumbers=not plan.numbers_rows)
 
     def hashed(self, rows: Iterator[Sequence[Stored]], hashes: Hashes) -> Iterator[Sequence[Stored]]:
         """Compute the hashes of all rows, and of their ON DUPLICATE KEY UPDATE values, before the first write."""
@@ -208,9 +179,6 @@ class Inserter:
         if plan.auto >= 0:
             row = numbering.numbered(row)
         shards = self._shards(row)
-        for shard in shards:
-            run.transaction.writer(shard).branch.lock()
-        run.must_be_current()
         self.last_writer = run.transaction.writer(shards[0])  # the counter goes where the row goes: one shard is cheaper than two
         if plan.auto >= 0:
             self.save_counter()
@@ -220,7 +188,7 @@ class Inserter:
                 self._check_unwritten(row, taken.shard)
                 raise taken.problem(plan.table)
             written = self._write(plan.insert, row, shards, inline=run.inline)
-        except MustMove, NoSuchObject:
+        except MustMove, MustWait, NoSuchObject:
             numbering.take_back()
             raise
         except EngineError as problem:
@@ -270,7 +238,7 @@ class Inserter:
         """Write a row with `sql`, whose parameters are its values, its hidden row id if the plan wants it, and `extra`."""
         values = [*row, self.row_id, *extra] if self.plan.numbers_rows else [*row, *extra] if extra else row
         self.last_writer = self.run.transaction.writer(shards[0])
-        written = self.last_writer.write(sql, values, inline=inline)
+        written = self.last_writer.write(sql, values, inline=inline, renumbers=not self.plan.numbers_rows)
         for shard in shards[1:]:
             matched, changed = self.run.context.matched, self.run.context.changed
             self.run.transaction.writer(shard).write(sql, values)
@@ -340,12 +308,11 @@ class Inserter:
 
     def _write_parts(self, batch: Sequence[Sequence[Stored]], parts: Mapping[int, Sequence[_Placed]]) -> None:
         plan, counts = self.plan, self.counts
-        into = plan.into
         first: tuple[int, EngineError] | None = None
         for shard, part in parts.items():
             self.last_writer = self.run.transaction.writer(shard)
             try:
-                counts.affected += self.last_writer.write_many(plan.insert, self._in_turn(part), into).changes
+                counts.affected += self._write_many(self.last_writer, self._in_turn(part)).changes
             except NoSuchObject:
                 raise
             except EngineError as problem:
@@ -380,7 +347,7 @@ class Inserter:
                     first = first or numbering.generated
                 if not batch:
                     return
-                written = home.write_many(self.plan.insert, numbered, self.plan.into)
+                written = self._write_many(home, numbered)
             except NoSuchObject:
                 raise
             except EngineError, CounterExhausted:
@@ -578,10 +545,9 @@ class Inserter:
         """Lock the rows that share a unique key with the new one, key by key, and yield their shards and rowids."""
         run, place, named = self.run, self.plan.place, self._named(row)
         for lookup in replacement.finds:
-            key, find = [named[name] for name in lookup.columns], lookup.sql
-            match = MatchCheck(find, key, self.plan.table.physical)
+            key = [named[name] for name in lookup.columns]
             for shard in _FIRST if place is None or place.everywhere else range(run.shards):
-                for found in list(run.transaction.writer(shard).lock_query(find, key, (), match=match, inline=False)):
+                for found in _lock_key(run.transaction.writer(shard), lookup, key):
                     if replacement.policy_check is not None:
                         query_row(run, replacement.policy_check, (), row)
                     yield shard, found[0]
@@ -608,6 +574,8 @@ class Inserter:
             run.transaction.begin_statement()
         kept = False
         try:
+            if searches := upsert.searches() if run.reserve_ids is None else ():
+                run.transaction.writer(shards[0]).lock_searches(searches, args, inline=run.inline)
             written = self._write(upsert.sql, row, shards, args, inline=run.inline)
             rows: Sequence[Row] = written.rows
             if (upsert.keys or upsert.parents) and rows:
@@ -618,9 +586,9 @@ class Inserter:
                 self._check_inserted(row, shards[0], written.last_rowid)
             kept = True
         except (EngineError, SqlError) as problem:
-            if depends_on_row(problem) and run.transaction.is_open:
-                for _, match in self._key_matches(dict(zip(self.names, row, strict=False))):
-                    run.transaction.writer(shards[0]).await_matching(match, inline=run.inline)
+            if depends_on_row(problem) and run.transaction.is_open and run.reserve_ids is None:
+                for _, lookup, key in self._keys(dict(zip(self.names, row, strict=False))):  # the row may be uncommitted
+                    run.transaction.writer(shards[0]).finds(Lookup(lookup.sql, lookup.search), key, inline=run.inline)
             raise
         finally:
             if nested:
@@ -663,12 +631,13 @@ class Inserter:
         self._check_unwritten(row, shards[0])
         run.context.matched, run.context.row_values = 1, given
         if isinstance(by_row.values, RowQuery):
-            guarded = [TableAccess(plan.table.physical)] if by_row.reads_target and run.guards_reads else []
-            (new,) = query_row(run, by_row.values, self.tail, [*given, rowid], guarded)
+            (new,) = query_row(run, by_row.values, self.tail, [*given, rowid])
         else:
             params = [*row, *([self.row_id] if plan.numbers_rows else []), rowid]
-            params += assignments(by_row.values.params, self.tail, run.supply)
-            (new,) = run.transaction.writer(shards[0]).query(by_row.values.sql, params, (), inline=False)
+            writer, args = run.transaction.writer(shards[0]), assignments(by_row.values.params, self.tail, run.supply)
+            if plan.upsert is not None and run.reserve_ids is None and (searches := plan.upsert.searches()):
+                writer.lock_searches(searches, assignments(plan.upsert.params, self.tail, run.supply))
+            (new,) = writer.lookup(by_row.values.sql, [*params, *args])
         rows: list[Row] = []
 
         def read_back(rowid: Stored) -> None:
@@ -678,7 +647,7 @@ class Inserter:
                 if now is not None and plan.auto >= 0:
                     self.numbering.own_id = number_of(now[plan.columns[plan.auto].name.lower()])
                 if now is not None and by_row.returned:
-                    rows.extend(writer.query(by_row.returned, (rowid,), (), inline=False))
+                    rows.extend(writer.lookup(by_row.returned, (rowid,)))
             if not plan.returns_last:
                 self._return(rows)
 
@@ -697,16 +666,16 @@ class Inserter:
         """Lock the row that conflicts on the first violated unique key, and return its rowid."""
         given = self._named(row)
         writer = self.run.transaction.writer(shard)
-        for place, match in self._key_matches(given):
-            for found in list(writer.lock_query(match.sql, match.params, (), match=match, inline=False)):
+        for place, lookup, key in self._keys(given):
+            for found in _lock_key(writer, lookup, key):
                 parents = [check for check in by_row.parents[place] if not check.refers_to_itself(given)]
                 if parents and self.run.context.foreign_key_checks:
                     hold_parents(self.run, parents, self._referring(row, parents))
                 return found[0]
         return None
 
-    def _key_matches(self, given: Mapping[str, Stored]) -> Iterator[tuple[int, MatchCheck]]:
-        """Yield the position of each unique key for which an upsert's row has a value, and the search for that value."""
+    def _keys(self, given: Mapping[str, Stored]) -> Iterator[tuple[int, KeyLookup, list[Stored]]]:
+        """Yield the position of each unique key for which an upsert's row has a value, its lookup, and that value."""
         assert self.plan.upsert is not None
         keys = list(enumerate(self.plan.upsert.finds))
         if self.run.locking_duplicates is not None and self.numbering.generated:  # a search for a new id locks the table's end
@@ -714,7 +683,7 @@ class Inserter:
         for place, lookup in keys:
             values = [given.get(name) for name in lookup.columns]
             if None not in values:
-                yield place, MatchCheck(lookup.sql, values, self.plan.table.physical)
+                yield place, lookup, values
 
     def _claim_updated(self, upsert: Upsert, shard: int, rowid: Stored) -> None:
         """Check that the keys changed by ON DUPLICATE KEY UPDATE are free on the other shards."""
@@ -736,11 +705,17 @@ class Inserter:
             self.numbering.save(self.last_writer or self.run.transaction.writer(SINGLE_SHARD))
 
 
+def _lock_key(writer: Statements, lookup: KeyLookup, key: Sequence[Stored]) -> list[Row]:
+    match = MatchCheck(lookup.sql, key, lookup.search.table)
+    return list(writer.lock_query(Lookup(lookup.sql, lookup.search), key, match=match, inline=False))
+
+
 def _replace_on(writer: Statements, replacement: Replacement, values: Sequence[Stored], *, inline: bool) -> int:
     """Delete a shard's conflicting rows with one statement, and count them as `Inserter._delete` does."""
     if not replacement.identical:
-        return replaced(writer.write(replacement.delete, values, inline=inline))
-    same = list(writer.query(replacement.identical, values, (), inline=False))
+        return replaced(writer.write(replacement.delete, values, reads=Lookup("", *replacement.searches), inline=inline))
+    writer.lock_searches(replacement.searches, values)
+    same = list(writer.lookup(replacement.identical, values))
     key = values[: len(set(replacement.finds[0].columns))]
     return replaced(Written(writer.write(replacement.delete, key).changes, 0, same)) if same else 0
 
@@ -774,7 +749,7 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
     opened: list[Rows] = []
     try:
         if isinstance(first, BulkRows):
-            rows, inserter.is_bulk = first.stored(run), True
+            rows = first.stored(run)
         else:
             rows = _queried(run, plan, tail, opened) if plan.selected is not None else _rows(run, plans)
         if hashes is not None and not hashes.alone:
@@ -782,15 +757,11 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         inserter.insert_all(rows)
         inserter.finish()
         kept = True
-    except MustMove, ConstantRefused, NarrowOverflow:  # the statement starts again
+    except MustMove, MustWait, ConstantRefused, NarrowOverflow:  # the statement starts again
         inserter.numbering.take_back()
         raise
-    except MustWait as waiting:
-        if waiting.ticket.done():  # it starts again at once, as when it has outgrown a private view
-            inserter.numbering.take_back()
-        raise
     finally:
-        for source in opened:  # an unfinished result would make the transaction keep the write lock
+        for source in opened:
             source.close()
         run.transaction.end_statement(keep=kept)
     return counts

@@ -18,7 +18,7 @@ from fauna.execute.run import Run, find_row, shard_after_move, whole_row
 from fauna.execute.unique_keys import claim
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.shard.engine_errors import RaisedByTrigger
-from fauna.shard.shard import MatchCheck
+from fauna.shard.shard import Lookup, MatchCheck
 from fauna.sqltypes import Stored
 
 DEPTH_MAX: Final = 15
@@ -37,13 +37,12 @@ def hold_parents(run: Run, parents: Sequence[ParentCheck], row: Values, old: Val
 
 
 def _is_held(run: Run, check: ParentCheck, values: Sequence[Stored]) -> bool:
-    if check.parent is None:
+    if check.search is None:
         return False
     match = MatchCheck(check.find, values, check.physical)
     for shard in _all(check.shards(values), run.shards):
         writer = run.transaction.writer(shard)
-        rows = writer.lock_query(check.find, values, (), match=match, inline=False, shared=True)
-        if rows.fetch(1):
+        if writer.lock_query(Lookup(check.find, check.search), values, match=match, inline=False, shared=True).fetch(1):
             return True
     return False
 
@@ -84,9 +83,8 @@ def _restrict(run: Run, child: ChildAction, values: Sequence[Stored], parent: Va
     """Refuse if a row refers to `values`.  As in InnoDB, the parent row as it was counts if it referred to itself."""
     if child.is_own and _folded(child, [parent[name] for name in child.columns]) == _folded(child, values):
         raise RaisedByTrigger(child.problem)
-    match = MatchCheck(child.match, values, child.table.physical)
     for shard in _all(child.shards(values), run.shards):
-        if run.transaction.writer(shard).lock_violator(match, inline=False):
+        if run.transaction.writer(shard).lock_first(Lookup(child.match, child.search), values, inline=False):
             raise RaisedByTrigger(child.problem)
 
 
@@ -106,7 +104,7 @@ def _children(run: Run, child: ChildAction, values: Sequence[Stored], depth: int
     match = MatchCheck(child.match, values, child.table.physical)
     found = []
     for shard in _all(child.shards(values), run.shards):
-        rows = run.transaction.writer(shard).lock_query(child.match, values, (), match=match, inline=False)
+        rows = run.transaction.writer(shard).lock_query(Lookup(child.match, child.search), values, match=match, inline=False)
         found += [(shard, row[0]) for row in rows]
     return found
 

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import marshal
 from collections.abc import Callable, Iterator
+from itertools import islice
 from typing import Final
 
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.shard import Rows
 from fauna.shard.spool import Spool
 from fauna.sqltypes import Row
 
@@ -48,3 +51,31 @@ class RowBuffer:
         yield from self._few
         for batch in self._rest or ():
             yield from marshal.loads(batch)
+
+
+def buffered(rows: Iterator[Row]) -> Rows:
+    """Read a result to its end."""
+    buffer = RowBuffer(lambda count: list(islice(rows, count)))
+    held = buffer.in_memory()
+    return MemoryRows(held) if held is not None and len(held) < _AT_ONCE else _BufferedRows(buffer)
+
+
+class _BufferedRows:
+    """A long result, which waits in memory or in a file. Implements `shard.Rows`."""
+
+    ready = False
+
+    def __init__(self, buffer: RowBuffer) -> None:
+        self._rows: Iterator[Row] = iter(buffer)
+
+    def __iter__(self) -> Iterator[Row]:
+        return self
+
+    def __next__(self) -> Row:
+        return next(self._rows)
+
+    def fetch(self, rows_max: int) -> list[Row]:
+        return list(islice(self._rows, rows_max))
+
+    def close(self) -> None:
+        self._rows = iter(())

@@ -13,7 +13,7 @@ def move_row(transaction: Transaction, move: RowMove, shard: int, rowid: Stored)
     Raise UniqueViolation if that shard has a duplicate.
     """
     here = transaction.writer(shard)
-    (row,) = here.query(move.select, (rowid,), (), inline=False)
+    (row,) = here.lookup(move.select, (rowid,))
     target_shard = move.shard_of([row[position] for position in move.positions])
     if target_shard != shard:
         # Insert first, so that an error can describe the row that is still here

@@ -8,7 +8,6 @@ from fauna.errors import SqlError, error
 from fauna.execute.run import Args, Run
 from fauna.plan.writing import InTurn, RowQuery, ViewCheck
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import LATEST, TableAccess
 from fauna.sqltypes import Row, Stored
 
 
@@ -23,10 +22,10 @@ class OutsideView(EngineError):
         return error("VIEW_CHECK_FAILED", self.check.schema, self.check.view)
 
 
-def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored], locked: Sequence[TableAccess] = ()) -> list[Row]:
-    """Run `query` at the latest state.  The last of `values` is the rowid.  locked: tables that others must not change."""
+def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored]) -> list[Row]:
+    """Run `query` at the latest state.  The last of `values` is the rowid."""
     run.context.row_values = values
-    return list(run.read(query.statement, query.distribution, args, locked, bool(locked) or LATEST))
+    return list(run.read(query.statement, query.distribution, args, True))
 
 
 class Turns:
@@ -45,7 +44,7 @@ class Turns:
         if step.limit_at >= 0 and self._passed == found[step.limit_at]:
             return None
         run.context.row_values = found[step.first :]
-        rows = list(run.read(step.query.statement, step.query.distribution, self._args, (), self._latest and LATEST))
+        rows = list(run.read(step.query.statement, step.query.distribution, self._args, self._latest))
         self._passed += len(rows)
         return rows[0] if rows else None
 

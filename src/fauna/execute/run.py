@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any, Protocol
@@ -19,8 +19,8 @@ from fauna.plan.context import StatementContext
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ConstantRefused, Parameters, ShardStatement, Supply
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import MatchCheck, Params, Rows, Statements, TableAccess, Transaction, Written
-from fauna.sqltypes import Row, Stored, Ticket
+from fauna.shard.shard import MatchCheck, Params, Rows, Statements, Transaction, Written
+from fauna.sqltypes import Row, Stored
 
 Args = Sequence[Stored]
 
@@ -30,7 +30,7 @@ class Counts:
     for speed: every write creates one.
     """
 
-    __slots__ = ("affected", "changed", "duplicates", "durable", "generated_id", "insert_id", "matched", "records", "rows")
+    __slots__ = ("affected", "changed", "duplicates", "generated_id", "insert_id", "matched", "records", "rows")
 
     def __init__(self, affected: int = 0, matched: int = 0, changed: int = 0, records: int = 0, insert_id: int = 0) -> None:
         self.affected = affected
@@ -41,7 +41,6 @@ class Counts:
         self.insert_id = insert_id
         self.generated_id = 0
         self.rows: list[Row] = []
-        self.durable: Ticket | None = None  # set if the write has committed already
 
 
 def update_counts(context: StatementContext, *, found_rows: bool) -> Counts:
@@ -54,14 +53,12 @@ def upsert_affected(changed: int | None, *, found_rows: bool) -> int:
     return 2 if changed else 1 if changed is not None and found_rows else 0
 
 
-Search = tuple[ShardStatement, Distribution | None, Args, Sequence[TableAccess]]
-"""A query, with all that is needed to run it."""
 
 
 class Read(Protocol):
     def __call__(
-        self, statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess],
-        lock: bool | MatchCheck, inline: bool = False,
+        self, statement: ShardStatement, distribution: Distribution | None, args: Args,
+        latest: bool, inline: bool = False,
     ) -> Rows: ...  # fmt: skip
 
 
@@ -87,7 +84,7 @@ class Run:
 
     shards           the number of shards
     row_ids          assigns hidden row ids, for plans that need them (`numbers_rows`)
-    read             runs a query; with `lock` it locks, at the latest state, all rows read or those that match
+    read             runs a query; it locks its searches and reads the latest rows if `latest`, or if the isolation level says so
     explain          turns an engine error into MySQL's error, given the values of the offending row
     must_be_current  raises NoSuchObject if the plan was made for an older catalog
     encrypted        returns the ciphertext of a value in the DETERMINISTIC column with that secret name
@@ -98,7 +95,6 @@ class Run:
     unique_probes    on a cluster with several shards, looks up many unique values at once
     locking_duplicates  on a cluster, if a search for a missing row locks its gap: a context in which an insert locks the row
                      that it conflicts with, so that upserts can insert first
-    check_found      raises error 1213 for target rows that others have changed; see `session.missed_conflicts`
     """
 
     transaction: Transaction
@@ -117,12 +113,10 @@ class Run:
     auto_increment_increment: int = 1
     auto_increment_offset: int = 1
     forced_id: int = 0  # SET insert_id
-    guards_reads: bool = False
     stop_reason: Callable[[], SqlError | None] | None = None
     fire: Fire = no_triggers
     reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int, int], int] | None = None
     next_row_id: Callable[[Table], int] | None = None
-    check_found: Callable[[Sequence[tuple[str, int]], Iterable[Row], Search | None], None] | None = None
     unique_probes: UniqueProbes | None = None
     locking_duplicates: Callable[[], AbstractContextManager[None]] | None = None
 
@@ -161,7 +155,7 @@ def whole_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stor
 
 def find_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored] | None:
     text = COMPILER.row_statement(ReadRow(table, tuple([column.physical for column in table.columns])))
-    for row in list(writer.query(text, (rowid,), (), inline=False)):
+    for row in list(writer.lookup(text, (rowid,))):
         return dict(zip([column.name.lower() for column in table.columns], row, strict=True))
     return None
 

@@ -95,7 +95,7 @@ def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
         for shard in placed.shards:
             run.expect(shard, gather.statement.sql, params)
     for shard in placed.shards:
-        rows = run.reads(gather)(shard, gather.statement.sql, params)
+        rows = run.reads(gather)(shard, gather.statement, params)
         yield rows if run.fetch_stats is None else _MeasuredRows(rows, shard, gather, run.fetch_stats)
 
 

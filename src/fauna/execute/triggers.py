@@ -1,7 +1,7 @@
 """Trigger support for rows that are about to be written, or have been.
 
-Each row is written separately, between its BEFORE and AFTER triggers, all within one statement.  The statement holds the
-write locks of all shards that it may need, so the triggers' effects are undone with it if it fails or has to wait.
+Each row is written separately, between its BEFORE and AFTER triggers, all within one statement.  The triggers' effects are
+undone with it if it fails or has to wait.
 """
 
 from __future__ import annotations

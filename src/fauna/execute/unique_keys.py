@@ -5,7 +5,7 @@ The first shard's lock is taken first, so transactions that write the same key q
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fauna.catalog.schema import Table
@@ -13,11 +13,11 @@ from fauna.execute.engine import equal_key
 from fauna.execute.run import Probe, Run
 from fauna.plan.placement import CrossShardKey
 from fauna.shard.engine_errors import UniqueViolation
-from fauna.shard.row_locks import key_prefix
-from fauna.shard.shard import MatchCheck
+from fauna.shard.shard import Lookup
+from fauna.shard.sqlite.shapes import key_prefix
 from fauna.sqltypes import Stored
 
-_Wanted = tuple[CrossShardKey, list[Stored], tuple[Stored, ...]]
+_Wanted = tuple[CrossShardKey, list[Stored], Hashable]
 """A key, its values and its row lock key."""
 
 
@@ -51,11 +51,11 @@ def claim(
     wanted = _values(run, table, keys, row)
     if not wanted:
         return None
-    taken = _taken_on(run, table, wanted, 0, inline=inline) if shard else None
-    run.transaction.writer(shard).claim([lock for _, _, lock in wanted])
+    taken = _taken_on(run, wanted, 0, inline=inline) if shard else None
+    run.transaction.writer(shard).claim(table.physical, [lock for _, _, lock in wanted], inline=inline)
     for other in range(1, run.shards):
         if taken is None and other != shard:
-            taken = _taken_on(run, table, wanted, other, inline=inline)
+            taken = _taken_on(run, wanted, other, inline=inline)
     return taken
 
 
@@ -75,19 +75,19 @@ def probe_batch(
         return None
     for shard, key, values in elsewhere:
         if key.identifies:
-            run.transaction.writer(shard).check_vacated(MatchCheck(key.find, values, table.physical), inline=False)
+            run.transaction.writer(shard).check_vacated(Lookup(key.find, key.search), values)
     return probes
 
 
-def _taken_on(run: Run, table: Table, wanted: Sequence[_Wanted], shard: int, *, inline: bool) -> Taken | None:
+def _taken_on(run: Run, wanted: Sequence[_Wanted], shard: int, *, inline: bool) -> Taken | None:
     writer = run.transaction.writer(shard)
     for key, values, lock in wanted:
-        match = MatchCheck(key.find, values, table.physical)
-        if writer.finds([lock], key.find, values, inline=inline):
-            writer.lock_violator(match, inline=inline)  # the client will learn of that row
+        lookup = Lookup(key.find, key.search)
+        if writer.finds(lookup, values, [lock], inline=inline):
+            writer.lock_first(lookup, values, inline=inline)  # the client will learn of that row
             return Taken(shard, key)
         if key.identifies:
-            writer.check_vacated(match, inline=inline)
+            writer.check_vacated(lookup, values)
     return None
 
 
@@ -97,7 +97,7 @@ def first_conflicting_shard(
     """Return the shard of the row that conflicts on the first violated key.  May raise MustWait."""
     for key, values, lock in _values(run, table, [key for key in keys if row.keys() >= {*key.columns}], row):
         for shard in range(run.shards):
-            if run.transaction.writer(shard).finds([lock], key.find, values, inline=inline):
+            if run.transaction.writer(shard).finds(Lookup(key.find, key.search), values, [lock], inline=inline):
                 return shard
     return None
 
@@ -105,21 +105,21 @@ def first_conflicting_shard(
 def _values(run: Run, table: Table, keys: Sequence[CrossShardKey], row: Mapping[str, Stored]) -> list[_Wanted]:
     """Return each key whose values are not NULL."""
     found = [(key, [as_stored(run, table, name, row[name]) for name in key.columns]) for key in keys]
-    return [(key, values, lock_key(table, key, values)) for key, values in found if None not in values]
+    return [(key, values, lock_key(key, values)) for key, values in found if None not in values]
 
 
 def as_stored(run: Run, table: Table, name: str, value: Stored) -> Stored:
-    """Return the value in stored (encrypted) form, because locks are written to files when a transaction is prepared."""
+    """Return the value in stored (encrypted) form."""
     column = table.by_name[name]
     return run.encrypted(value, table.secret_name(column)) if column.is_deterministic else value
 
 
-def lock_key(table: Table, key: CrossShardKey, values: Sequence[Stored]) -> tuple[Stored, ...]:
+def lock_key(key: CrossShardKey, values: Sequence[Stored]) -> Hashable:
     """Return the row lock key for these key values."""
     if not key.index:
-        return (table.physical, values[0])
+        return values[0]
     parts = [
         equal_key(collation, value) if isinstance(value, str) and collation else value
         for value, collation in zip(map(key_prefix, values, key.lengths, strict=False), key.collations, strict=True)
     ]
-    return (table.physical, key.index, *parts)
+    return (key.index, *parts)

@@ -1,10 +1,12 @@
-"""UPDATE and DELETE plans on a branch."""
+"""UPDATE and DELETE plans in a transaction."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing, nullcontext
 from dataclasses import replace
-from itertools import islice
+from itertools import batched, islice
 from typing import Final
 
 from fauna.catalog.placement import SINGLE_SHARD
@@ -16,16 +18,13 @@ from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, Turns, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, check, find_row, shard_after_move, update_counts, whole_row
-from fauna.execute.searches import note_search
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
 from fauna.ir.row_statements import ReadOther, ReadRow
 from fauna.plan.context import IGNORING
-from fauna.plan.parameters import ShardStatement
 from fauna.plan.placement import RowPlace
 from fauna.plan.steps import WriteOnShards
 from fauna.plan.writing import (
-    ChangePlan,
     DeletePlan,
     RowwiseDeletePlan,
     RowwisePlan,
@@ -42,10 +41,10 @@ from fauna.shard.engine_errors import (
     RaisedByTrigger,
     UniqueViolation,
 )
-from fauna.shard.shard import LATEST, MatchCheck, Params, Statements, Written
+from fauna.shard.shard import LATEST, Params, Statements, Written
 from fauna.sqltypes import MustMove, Row, Stored
 
-BATCH_ROWS: Final = 256
+BATCH_ROWS: Final = 512
 _LOCKED_AHEAD_MAX: Final = 1_000
 _FIRST: Final = (SINGLE_SHARD,)
 
@@ -76,7 +75,6 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     params = assignments(statement.params, args, run.supply)
 
     def write(writer: Statements) -> None:
-        writer.branch.lock()
         try:
             _write_matching(run, writer, plan, args, params)
         except UniqueViolation as problem:
@@ -85,22 +83,59 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
             raise run.explain(problem, plan.table, None, ()) from None
 
     _on_shards(run, step, write)
-    if not context.matched:
-        _lock_missing(run, plan, args, step)
     if plan.auto >= 0 and context.changed and run.counts_ids(plan.table):
         run.autos.updated(plan.table, run.transaction, run.shards)
     return update_counts(context, found_rows=run.found_rows)
 
 
+
+
 def _write_matching(run: Run, writer: Statements, plan: UpdatePlan | DeletePlan, args: Args, params: Params) -> Written:
-    """Run an UPDATE or DELETE that is one statement of the engine."""
-    match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)
+    """Run an UPDATE or DELETE as one statement of the engine or, so that others can write in between, in batches of rows."""
+    statement, match = plan.statement, plan.match
+    searches = statement.searches() if run.reserve_ids is None else ()  # on a cluster, MariaDB takes the locks
+    if searches and not (len(searches) == 1 and searches[0].is_unique) and match.is_pure and not match.calls:
+        rowids = _many_rowids(run, writer, plan, args)
+        if rowids is not None:
+            return _write_in_batches(run, writer, plan, args, rowids)
+    return writer.write(statement.sql, params, reads=statement, inline=run.inline)
+
+
+def _many_rowids(run: Run, writer: Statements, plan: UpdatePlan | DeletePlan, args: Args) -> RowBuffer | None:
+    """Lock a statement's searches and return its rowids, if they are many or slow to find and the search gives no warning."""
+    context, match = run.context, check(run, plan.match, args, plan.table.physical)
+    warnings = context.warnings_count
+    is_short = writer.has_few(match, inline=run.inline)
+    context.discard_warnings(warnings)
+    if is_short or isinstance(plan, DeletePlan) and plan.returning is not None:
+        return None
+    if run.inline:
+        raise MustMove
+    with closing(writer.lock_query(plan.match, match.params, match=LATEST, inline=False)) as rows:
+        rowids = RowBuffer(rows.fetch)
+    if context.warnings_count == warnings:
+        return rowids
+    context.discard_warnings(warnings)  # the statement gives them in their order
+    return None
+
+
+def _write_in_batches(run: Run, writer: Statements, plan: UpdatePlan | DeletePlan, args: Args, rowids: RowBuffer) -> Written:
+    sql, params = f"DELETE FROM {plan.table.physical} WHERE _rowid_ IN (SELECT value FROM json_each(?))", ()
+    if isinstance(plan, UpdatePlan):
+        assert plan.among_rowids is not None
+        batch = check(run, plan.among_rowids(), args, plan.table.physical)
+        sql, params = batch.sql, tuple(batch.params)
+    total, kept = Written(0, 0), False
+    run.transaction.begin_statement()
     try:
-        return writer.write(plan.statement.sql, params, match=match, inline=run.inline)
-    except (EngineError, SqlError) as problem:
-        if depends_on_row(problem):
-            writer.await_matching(match, inline=run.inline)
-        raise
+        for rows in batched(rowids, BATCH_ROWS, strict=False):
+            if run.stop_reason is not None and (reason := run.stop_reason()) is not None:
+                raise reason
+            total.changes += writer.write(sql, (*params, json.dumps([row[0] for row in rows]))).changes
+        kept = True
+    finally:
+        run.transaction.end_statement(keep=kept)
+    return total
 
 
 def depends_on_row(problem: EngineError | SqlError) -> bool:
@@ -108,25 +143,10 @@ def depends_on_row(problem: EngineError | SqlError) -> bool:
     return problem.errno not in STOPPED if isinstance(problem, SqlError) else not isinstance(problem, NoSuchObject)
 
 
-def _match_after_wait(run: Run, writer: Statements, match: ShardStatement, args: Args, table: str) -> MatchCheck:
-    """Return the check for a write's rows, once no other transaction has an uncommitted row with the key that it names."""
-    found = check(run, match, args, table)
-    if match.fixed:
-        writer.await_keys(match.fixed, found.params)
-    return found
 
 
-def _lock_missing(run: Run, plan: UpdatePlan | DeletePlan, args: Args, step: WriteOnShards) -> None:
-    """Lock a rowid that the statement named but found on no shard, so that no other transaction inserts it.
-
-    Locking it on the way to the row's own shard would deadlock with the row's holder."""
-    named = _named_rows(run, plan, plan.table.physical, args)
-    for shard in step.shards if named else ():
-        run.transaction.writer(shard).claim(named)
 
 
-def _named_rows(run: Run, plan: ChangePlan, table: str, args: Args) -> list[tuple[str, Stored]]:
-    return [(table, a.low) for a in plan.reads(args, run.supply) if a.table == table and a.low is not None and a.low == a.high]
 
 
 def _duplicate(run: Run, writer: Statements, plan: UpdatePlan, args: Args, problem: UniqueViolation) -> SqlError:
@@ -137,7 +157,7 @@ def _duplicate(run: Run, writer: Statements, plan: UpdatePlan, args: Args, probl
         return run.explain(problem, plan.table, None, ())
     parts = [p.column.lower() for p in broken.parts]
     run.context.muted = True
-    rows = list(writer.query(preview.sql, preview.params.build(args, run.supply), (), inline=False))
+    rows = list(writer.lookup(preview.sql, preview.params.build(args, run.supply)))
     others = COMPILER.row_statement(ReadOther(plan.table, tuple([plan.table.by_name[name] for name in parts])))
     taken: set[tuple[Stored, ...]] = set()
     for rowid, *values in rows:
@@ -145,7 +165,7 @@ def _duplicate(run: Run, writer: Statements, plan: UpdatePlan, args: Args, probl
         key = tuple(given[name] for name in parts)
         if None in key:
             continue
-        if len(rows) == 1 or key in taken or list(writer.query(others, (rowid, *key), (), inline=False)):
+        if len(rows) == 1 or key in taken or list(writer.lookup(others, (rowid, *key))):
             return run.explain(problem, plan.table, values, names)
         taken.add(key)
     return run.explain(problem, plan.table, None, ())
@@ -215,12 +235,24 @@ def _must_still_exist(run: Run, target: TargetUpdate, shard: int, rowid: Stored)
         raise error("KEY_NOT_FOUND", target.table.name)
 
 
+
+
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
-    rows = _locked_rows(run, plan, args)
-    if plan.match is None and run.check_found is not None:  # a match is checked as its rows are locked
-        targets = [(target.table.physical, _rowid_at(target)) for target in plan.targets]
-        search = (plan.select, plan.distribution, args, plan.reads(args, run.supply)) if plan.is_pure else None
-        run.check_found(targets, rows, search)
+    """Return all rows that a rowwise plan finds, with the hashes that it stores in HASHED columns.
+
+    The first of them are locked before any trigger runs, and the others as they are written."""
+    if plan.ignore:
+        run.context.scratch[IGNORING] = None
+    hashes = run.context.session.hashes if plan.requirements.hashes else None
+    with hashes.ahead() if hashes is not None else nullcontext():
+        rows = RowBuffer(run.read(plan.select, plan.distribution, args, True).fetch)
+    for target in plan.targets:
+        at, keys = _rowid_at(target), dict[int, list[Stored]]()
+        for row in islice(rows, _LOCKED_AHEAD_MAX):
+            for shard in _shards_of_found(run, target.place, row) if row[at] is not None else ():
+                keys.setdefault(shard, []).append(row[at])
+        for shard in sorted(keys):
+            run.transaction.writer(shard).claim(target.table.physical, keys[shard])
     return rows
 
 
@@ -228,47 +260,12 @@ def _rowid_at(target: TargetUpdate | TargetDelete) -> int:
     return target.first if isinstance(target, TargetUpdate) else target.position
 
 
-def _locked_rows(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
-    """Return all rows that a rowwise plan finds, with the hashes that it stores in HASHED columns."""
-    if plan.ignore:
-        run.context.scratch[IGNORING] = None
-    if plan.found_alone and plan.match is None and (not plan.reads_others or _is_worker(run)):
-        rows = RowBuffer(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), LATEST).fetch)
-        _lock_found(run, plan, args, rows)
-        if plan.searched and not _named_rows(run, plan, plan.targets[0].table.physical, args):
-            note_search(run.transaction, run.context, plan.searched, args, run.supply)
-        return rows
-    hashes, lock = run.context.session.hashes, True if plan.match is None else _matching(run, plan, plan.match, args)
-    if not plan.requirements.hashes or hashes is None:
-        return RowBuffer(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
-    with hashes.ahead():
-        return RowBuffer(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
 
 
-def _is_worker(run: Run) -> bool:
-    return any(run.transaction.writer(shard).branch.is_worker for shard in range(run.shards))
 
 
-def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowBuffer) -> None:
-    """Lock the found rows before any trigger runs.  Rows beyond a limit are locked as they are written."""
-    target = plan.targets[0]
-    table, at = target.table.physical, _rowid_at(target)
-    keys: dict[int, list[tuple[str, Stored]]] = {}
-    for row in islice(rows, _LOCKED_AHEAD_MAX):
-        if row[at] is not None:
-            for shard in _shards_of_found(run, target.place, row):
-                keys.setdefault(shard, []).append((table, row[at]))
-    if not keys:
-        for shard in range(run.shards) if plan.select.fixed else ():
-            _match_after_wait(run, run.transaction.writer(shard), plan.select, args, table)
-        named = _named_rows(run, plan, table, args)
-        keys = dict.fromkeys(range(run.shards), named) if named else {}
-    for shard in sorted(keys):
-        run.transaction.writer(shard).claim(keys[shard])
 
 
-def _matching(run: Run, plan: RowwisePlan, match: ShardStatement, args: Args) -> MatchCheck:
-    return check(run, match, args, plan.targets[0].table.physical)
 
 
 def _shards_of_found(run: Run, place: RowPlace | None, row: Row) -> Sequence[int]:
@@ -419,21 +416,12 @@ def _row_with(writer: Statements, target: TargetUpdate, values: Row) -> dict[str
     """Return the row as it would be after the update, by lower-case column name."""
     columns = [c for c in target.table.columns if not c.generated]
     text = COMPILER.row_statement(ReadRow(target.table, tuple([column.physical for column in columns])))
-    rows = list(writer.query(text, (values[0],), (), inline=False))
+    rows = list(writer.lookup(text, (values[0],)))
     known = dict(zip([c.name.lower() for c in columns], rows[0], strict=False)) if rows else {}
     known.update(zip(target.columns, values[1:], strict=False))
     return known
 
 
-def _check_subquery_delete(run: Run, plan: DeletePlan, args: Args) -> None:
-    """Check the rows of a DELETE whose subqueries read what the transaction has copied and others have changed since."""
-    reads = plan.reads(args, run.supply)
-    tables = [access.table for access in reads]
-    if run.check_found is not None and any(each.has_outdated_copy(tables) for each in run.transaction.snapshots):
-        if run.inline:
-            raise MustMove
-        found = RowBuffer(run.read(plan.match, None, args, reads, True).fetch)
-        run.check_found([(plan.table.physical, 0)], found, (plan.match, None, args, reads))
 
 
 def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Counts:
@@ -442,11 +430,6 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
     counts = Counts()
 
     def write(writer: Statements) -> None:
-        writer.branch.lock()
-        if plan.reads_others and not _is_worker(run):
-            writer.lock_tables({access.table for access in plan.reads(args, run.supply)})
-        if plan.has_pure_subquery:
-            _check_subquery_delete(run, plan, args)
         try:
             written = _write_matching(run, writer, plan, args, params)
         except EngineError as problem:
@@ -458,8 +441,6 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
             counts.rows.extend(written.rows)
 
     _on_shards(run, step, write)
-    if not counts.affected:
-        _lock_missing(run, plan, args, step)
     return counts
 
 
@@ -523,7 +504,7 @@ def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid
         names = list(dict.fromkeys(name for child in children for name in child.ref_columns + child.columns * child.is_own))
         columns = tuple([target.table.by_name[name].physical for name in names])
         text = COMPILER.row_statement(ReadRow(target.table, columns))
-        rows = list(transaction.writer(shards[0]).query(text, (rowid,), (), inline=False))
+        rows = list(transaction.writer(shards[0]).lookup(text, (rowid,)))
         old = dict(zip(names, rows[0], strict=True)) if rows else {}
     nested = ignore and bool(old)
     if nested:

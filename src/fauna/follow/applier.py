@@ -23,8 +23,8 @@ from fauna.errors import FaunaError
 from fauna.follow.blocks import Block
 from fauna.follow.inbox import Inbox
 from fauna.shard.chained import ChainedShard
+from fauna.shard.commit_gate import CommitGate
 from fauna.shard.reading_blocks import Applying, DoesNotFit, Replay
-from fauna.txn.commit_gate import CommitGate
 
 _LOG: Final = logging.getLogger(__name__)
 _BATCH_BYTES: Final = 4 << 20
@@ -121,7 +121,7 @@ class Applier:
             raise
         self._commit(applying, groups)
         for number in applying:
-            self.shards[number].sync_pending()
+            self.shards[number].sync()
         for block in (block for group in groups for block in group if block.is_in_parts):
             self._inbox.drop_parts(block.shard, block.height)
 

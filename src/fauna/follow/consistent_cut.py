@@ -50,7 +50,7 @@ class Cuts:
         self._past.settle(time_us)
         shards = tuple(self._shards())  # read after the time, since earlier commits may involve a new shard
         for shard in shards:
-            shard.sync_pending()
+            shard.sync()
         return Cut(time_us, tuple([self._head(shard, time_us) for shard in shards]))
 
     def _head(self, shard: ChainedShard, time_us: int) -> Head:

@@ -43,8 +43,6 @@ def follow(
         if catalog is not None:
             if catalog.slots.shards > len(storage.shards):
                 storage.add_shards(applier.shards[len(storage.shards) : catalog.slots.shards], catalog)
-            if catalog.slots.version != before.slots.version:
-                storage.move_slots(catalog)
             storage.catalog = catalog
             auto_increments.forget(before, catalog)
         if not applied.changed.isdisjoint(STORED_IN):

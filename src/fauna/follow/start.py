@@ -16,7 +16,7 @@ from fauna.chain.encoding import Malformed
 from fauna.clock import HybridClock
 from fauna.directories import remove_database
 from fauna.errors import StartError
-from fauna.execute.engine import open_directory, shard_opener
+from fauna.execute.engine import Engine, open_directory, shard_opener
 from fauna.follow.applier import Applier, batches
 from fauna.follow.consistent_cut import Cut
 from fauna.follow.first_copy import fetch_files, must_be_sealed
@@ -128,8 +128,8 @@ def prepare(directory: DataDirectory, settings: Settings, address: Address, sour
         assert heads is not None
         _must_have_chain(heads)
     inbox = Inbox(directory.path)
-    opener = shard_opener(directory, settings, clock)
-    applier: Applier | None = None
+    engine = Engine(directory.path, clock)
+    opener = shard_opener(directory, settings, engine)
     try:
         if new:
             assert heads is not None
@@ -161,8 +161,7 @@ def prepare(directory: DataDirectory, settings: Settings, address: Address, sour
         for shard in applier.shards:
             _complete(shard)
     finally:
-        for shard in applier.shards if applier is not None else ():
-            shard.close()
+        engine.close()
         inbox.close()
 
 

@@ -70,7 +70,7 @@ class GapRecorder:
 
 def _limit(writer: Statements, table_id: int) -> None:
     sql = f"SELECT id, start_us FROM {GAPS_TABLE} WHERE table_id = ?1 AND start_us > {FIRST_COPY_US} ORDER BY id"
-    rows = list(writer.query(sql, (table_id,), (), inline=False))
+    rows = list(writer.lookup(sql, (table_id,)))
     if len(rows) > _PER_TABLE_MAX:
         writer.write(f"DELETE FROM {GAPS_TABLE} WHERE id = ?1", (rows[0][0],))
         writer.write(f"UPDATE {GAPS_TABLE} SET start_us = ?1 WHERE id = ?2", (rows[0][1], rows[1][0]))

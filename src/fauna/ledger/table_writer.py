@@ -22,7 +22,7 @@ from fauna.ledger.unlogged_effects import (
     may_have_several_parents,
 )
 from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
-from fauna.shard.shard import Into, Statements, Written
+from fauna.shard.shard import Statements, Written
 from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
 
 _BULK_ROWS_MIN: Final = 16
@@ -61,14 +61,13 @@ class Inserter:
     def __init__(self, table: Table, columns: list[Column]) -> None:
         written = {column.physical: f"?{number}" for number, column in enumerate(columns, 1) if not column.generated}
         self._table, self._compares = table, len(written) < len(columns)
-        self._into = Into(table.physical, tuple(written))
         values = f"({', '.join(written)}) VALUES ({', '.join(written.values())})" if written else "DEFAULT VALUES"
         self._sql = f"INSERT INTO {table.physical} {values}{_returning(columns, 1)}"
         self.auto_place = next((place for place, column in enumerate(columns) if column.auto_increment), None)
 
     def insert(self, writer: Statements, rows: list[Row]) -> None:
         if len(rows) >= _BULK_ROWS_MIN and not self._compares:
-            writer.write_many(self._sql, rows, self._into)
+            writer.write_many(self._sql, rows)
         else:
             for row in rows:
                 _must_agree(self._table, writer.write(self._sql, row))
@@ -173,7 +172,7 @@ class TableWriter:
             if key in shared and places:
                 equal = " AND ".join([f"{self._names[place]} = ?{number}" for number, place in enumerate(places, 1)])
                 sql, values = f"SELECT 1 FROM {self.relation.physical} WHERE {equal} LIMIT 1", [before[place] for place in places]
-                if list(writer.query(sql, tuple(values), (), inline=False)):
+                if list(writer.lookup(sql, tuple(values))):
                     raise Mismatch(f"the rows of the foreign key {key.name} have several parents")
 
     def _delete(self, writer: Statements, before: Row, may_be_reordered: bool) -> None:

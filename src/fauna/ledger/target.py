@@ -20,7 +20,7 @@ from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.instance.instance import Instance
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.session import Session
-from fauna.shard.shard import Branch, Statements, locked, waited
+from fauna.shard.shard import ExclusiveTransaction, Statements, locked, waited
 from fauna.sqltypes import Ticket
 from fauna.txn.history_gaps import Gaps
 
@@ -53,7 +53,7 @@ class Target:
         self._session = Session(instance, ClientInfo(_CONNECTION_ID, "root", "localhost", None, applies_binlog=True))
         instance.sessions.closed(self._session)  # KILL must not reach it
         self.granted: dict[tuple[str, str], list[str]] = {}  # the GRANT statements that each stand-in has received
-        self._branch: Branch | None = None
+        self._branch: ExclusiveTransaction | None = None
         self._unsynced: Ticket | None = None
         self.gaps = GapRecorder(self.shard, Gaps() if instance.past is None else instance.past.gaps)
         self.use("")
@@ -73,7 +73,7 @@ class Target:
         """The statements of the open transaction, which begins on first use."""
         if self._branch is None:
             this_thread.context = self.context
-            self._branch = locked(self.shard)
+            self._branch = locked(self.shard, is_durable=False)
         return self._branch.statements
 
     def save(
@@ -124,8 +124,8 @@ class Target:
 
     def enforce_checks(self, enforced: bool) -> None:
         """Switch CHECK constraints for all writes. The source has decided which rows are valid."""
-        self.writer.write(f"PRAGMA ignore_check_constraints = {int(not enforced)}", ())
         self.rollback()
+        self.shard.enforce_checks(enforced)
 
     def block_readers(self, names: Iterable[Name]) -> None:
         """Make statements on these tables wait until `admit_readers`."""

@@ -13,7 +13,6 @@ SQLite calls back into Python. It leaves unsupported cases to Python before it h
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
@@ -23,41 +22,25 @@ if TYPE_CHECKING:
     import apsw
 
 
-def _is_current(made: Path) -> bool:
-    """Return whether the build is at least as new as the sources beside it, if there are any."""
-    sources = [*made.parent.glob("*.c"), *made.parent.glob("*.h")]
-    return all(source.stat().st_mtime <= made.stat().st_mtime for source in sources)
 
 
 try:
     from fauna.native import library as _compiled
-
-    if not _is_current(Path(_compiled.__file__)):
-        _compiled = None  # type: ignore[assignment]
-except ImportError:
-    _compiled = None  # type: ignore[assignment]
+except ImportError as missing:
+    raise ImportError("FaunaDB's C extension is not built: install a C compiler, and then FaunaDB again with pip") from missing
 
 _ENTRY_POINT: Final = "sqlite3_fauna_init"
-_off: set[str] = set()
 
 
-def turn(on: bool) -> None:
-    """Enable or disable the module for connections that this process opens from now on."""
-    if on:
-        _off.clear()
-    else:
-        _off.add("native")
 
 
-def compiled() -> ModuleType | None:
-    """Return the compiled module for work that needs no connection, or None to use Python."""
-    return None if _off else _compiled
+def compiled() -> ModuleType:
+    """Return the compiled module for work that needs no connection."""
+    return _compiled
 
 
-def library(connection: apsw.Connection) -> ModuleType | None:
-    """Return the compiled module for use with this connection, or None to use Python."""
-    if _compiled is None or _off:
-        return None
+def library(connection: apsw.Connection) -> ModuleType:
+    """Return the compiled module for use with this connection."""
     if not _compiled.is_loaded():
         connection.enable_load_extension(True)
         try:
@@ -72,7 +55,7 @@ def with_records(wrap: Callable[[], ssl.SSLObject]) -> tuple[ssl.SSLObject, Any]
 
     A thread in C uses the records to read and write in the object's place, while Python does neither.
     """
-    return _compiled.with_records(wrap) if _compiled is not None and not _off else (wrap(), None)
+    return _compiled.with_records(wrap)
 
 
 class Generation(Protocol):

@@ -1,385 +1,252 @@
-/* The row writer: applies a transaction's changes by rowid at commit, and records each row's old and new values in the
-   encoding of `fauna.chain.encoding`. */
+/* Kernels for lists of row changes: measuring, encoding and sealing them, and applying them to a connection.
+
+   A change is a tuple (table, key, old row or None, new row or None); see fauna.shard.sqlite.transactions.changes. */
 #include "binding.h"
 #include "callback.h"
-#include "row_writer.h"
-#include "syncs.h"
+#include "digest.h"
+#include "images.h"
 
-static void finalize_all(RowWriter *self) {
-  while (self->count) sqlite3_finalize(self->statements[--self->count]);
-  if (self->places != NULL) PyDict_Clear(self->places);
+enum { TABLE, KEY, OLD, NEW };
+enum { INSERT = 1, UPDATE = 2, DELETE = 3 };                         /* as blocks number them */
+enum { DELETES = -1, INSERTS = -2, PUTS = -3, SETS_ALL = -4, MASK_BITS = 62 }; /* as `RowWriter` numbers its statements */
+
+static PyObject *wrong(const char *usage) {
+  PyErr_SetString(PyExc_TypeError, usage);
+  return NULL;
 }
 
-static int RowWriter_init(PyObject *object, PyObject *arguments, PyObject *named) {
-  RowWriter *self = (RowWriter *)object;
-  PyObject *connection, *syncs = NULL;
-  if (named != NULL || !PyArg_ParseTuple(arguments, "O|O", &connection, &syncs)) {
-    if (!PyErr_Occurred()) PyErr_SetString(PyExc_TypeError, "RowWriter takes no named arguments");
-    return -1;
+/* Return the change at `at`, or NULL with an exception set if it is malformed. */
+static PyObject *change_at(PyObject *changes, Py_ssize_t at) {
+  PyObject *change = PyList_GetItem(changes, at);
+  if (change == NULL) return NULL;
+  if (PyTuple_Check(change) && PyTuple_Size(change) == 4) {
+    PyObject *old = PyTuple_GetItem(change, OLD), *new = PyTuple_GetItem(change, NEW);
+    if ((old == Py_None || PyTuple_Check(old)) && (new == Py_None || PyTuple_Check(new)) && (old != Py_None || new != Py_None))
+      return change;
   }
-  if (sqlite_api == NULL || self->connection != NULL) {
-    PyErr_SetString(PyExc_RuntimeError, "the library is not loaded, or the writer is already initialized");
-    return -1;
+  return wrong("a change must be (table, key, old row or None, new row or None)");
+}
+
+static Py_ssize_t row_size(PyObject *row) {
+  Py_ssize_t size = 0;
+  for (Py_ssize_t i = 0, count = row == Py_None ? 0 : PyTuple_Size(row); i < count; i++) {
+    PyObject *value = PyTuple_GetItem(row, i);
+    size += 8 + (PyUnicode_CheckExact(value) ? PyUnicode_GetLength(value) : PyBytes_CheckExact(value) ? PyBytes_Size(value) : 0);
   }
-  self->database = database_of(connection);
-  self->places = self->database == NULL ? NULL : PyDict_New();
-  if (self->places == NULL) return -1;
-  self->connection = Py_NewRef(connection);
-  if (syncs != NULL && is_syncs(syncs)) self->syncs = Py_NewRef(syncs); /* the Python fallback cannot start writeback */
-  return 0;
+  return size;
 }
 
-static void RowWriter_dealloc(PyObject *object) {
-  RowWriter *self = (RowWriter *)object;
-  PyTypeObject *type = Py_TYPE(object);
-  finalize_all(self);
-  buffer_free(&self->row);
-  Py_XDECREF(self->places);
-  Py_XDECREF(self->connection);
-  Py_XDECREF(self->syncs);
-  PyObject_Free(object);
-  Py_DECREF(type);
-}
-
-static PyObject *RowWriter_close(PyObject *object, PyObject *nothing) {
-  RowWriter *self = (RowWriter *)object;
-  (void)nothing;
-  if (self->busy) {
-    PyErr_SetString(PyExc_RuntimeError, "rows are being written");
-    return NULL;
+static PyObject *size_of_changes(PyObject *module, PyObject *changes) {
+  (void)module;
+  Py_ssize_t size = 0, count = PyList_Size(changes);
+  for (Py_ssize_t i = 0; i < count; i++) {
+    PyObject *change = change_at(changes, i);
+    if (change == NULL) return NULL;
+    size += row_size(PyTuple_GetItem(change, OLD)) + row_size(PyTuple_GetItem(change, NEW));
   }
-  finalize_all(self);
-  self->database = NULL;
-  Py_CLEAR(self->connection);
-  Py_CLEAR(self->syncs);
-  Py_RETURN_NONE;
+  return count < 0 ? NULL : PyLong_FromSsize_t(size);
 }
 
-void make_place(RowWriter *self, int more) {
-  if (self->count + more > STATEMENTS_MAX) finalize_all(self);
-}
+/* --- blocks --------------------------------------------------------------------------------------------------------- */
 
-sqlite3_stmt *statement_of(RowWriter *self, PyObject *sql) {
-  PyObject *place = PyDict_GetItemWithError(self->places, sql);
-  if (place != NULL) return self->statements[PyLong_AsLong(place)];
-  Py_ssize_t size;
-  const char *text = PyErr_Occurred() ? NULL : PyUnicode_AsUTF8AndSize(sql, &size);
-  if (text == NULL || size > 1000000000) return NULL;
-  sqlite3_stmt *statement = NULL;
-  if (sqlite3_prepare_v3(self->database, text, (int)size, SQLITE_PREPARE_PERSISTENT, &statement, NULL) != SQLITE_OK) return NULL;
-  if (statement == NULL) return NULL;
-  place = PyErr_Occurred() ? NULL : PyLong_FromLong(self->count); /* the progress handler may have raised */
-  if (place == NULL || PyDict_SetItem(self->places, sql, place) < 0) {
-    Py_XDECREF(place);
-    sqlite3_finalize(statement);
-    return NULL;
-  }
-  Py_DECREF(place);
-  return self->statements[self->count++] = statement;
-}
-
-/* --- a row, encoded ------------------------------------------------------------------------------------------------- */
-
-static void put_column(Buffer *out, sqlite3_value *value) {
-  int type = sqlite3_value_type(value);
-  const void *data;
-  if (type == SQLITE_INTEGER) put_integer(out, sqlite3_value_int64(value));
-  else if (type == SQLITE_FLOAT) put_real(out, sqlite3_value_double(value));
-  else if (type == SQLITE_NULL) put_null(out);
-  else {
-    data = type == SQLITE_TEXT ? (const void *)sqlite3_value_text(value) : sqlite3_value_blob(value);
-    size_t size = (size_t)sqlite3_value_bytes(value);
-    if (data == NULL && size) out->failed = 1;
-    else if (type == SQLITE_TEXT) put_text(out, data, size);
-    else put_bytes(out, data, size);
-  }
-}
-
-int put_row(sqlite3_stmt *reader, int64_t rowid, Buffer *out) {
-  int found = sqlite3_bind_int64(reader, 1, rowid) == SQLITE_OK && sqlite3_step(reader) == SQLITE_ROW;
-  if (found) {
-    int columns = sqlite3_column_count(reader);
-    put_varint(out, (uint64_t)columns);
-    for (int i = 0; i < columns; i++) put_column(out, sqlite3_column_value(reader, i));
-  }
-  sqlite3_reset(reader);
-  return found;
-}
-
-/* Return the encoded row with this rowid, or NULL if it is missing or unreadable or an exception is set. */
-static PyObject *encoded_row(RowWriter *self, sqlite3_stmt *reader, int64_t rowid) {
-  PyObject *bytes = NULL;
-  self->row.size = 0;
-  self->row.failed = 0;
-  if (put_row(reader, rowid, &self->row)) {
-    if (self->row.failed) PyErr_NoMemory();
-    else bytes = PyBytes_FromStringAndSize((char *)self->row.data, (Py_ssize_t)self->row.size);
-  }
-  if (self->row.capacity > LARGE_BYTES) buffer_free(&self->row);
-  return bytes;
-}
-
-/* --- a change ------------------------------------------------------------------------------------------------------- */
-
-Outcome raise_failure(RowWriter *self, int code) {
-  if (PyErr_Occurred()) return FAILED;
-  PyObject *said = PyUnicode_FromString(sqlite3_errmsg(self->database)), *all = said == NULL ? NULL : PyTuple_Pack(1, said);
-  PyObject *apsw = PyImport_ImportModule("apsw");
-  PyObject *problem = apsw == NULL ? NULL : PyObject_CallMethod(apsw, "exception_for", "i", code);
-  if (problem != NULL && all != NULL && PyObject_SetAttrString(problem, "args", all) == 0) {
-    PyErr_SetObject((PyObject *)Py_TYPE(problem), problem);
-  }
-  Py_XDECREF(said);
-  Py_XDECREF(all);
-  Py_XDECREF(problem);
-  Py_XDECREF(apsw);
-  return FAILED;
-}
-
-/* Return 1 if all parameters are bound. */
-static int bind_all(sqlite3_stmt *statement, PyObject *parameters, int *pointers) {
-  int count = sqlite3_bind_parameter_count(statement);
-  if (PySequence_Size(parameters) != count) return 0;
-  for (int i = 0; i < count; i++) {
-    PyObject *value = PySequence_GetItem(parameters, i);
-    int bound = value != NULL && !is_large(value) && bind_value(statement, i + 1, value, pointers);
-    Py_XDECREF(value); /* `parameters` still holds a reference */
-    if (!bound) return 0;
-  }
+/* Encode a change. Return 0 on failure; `out` is left empty if the row is as before. */
+static int put_change(Buffer *out, PyObject *change, PyObject *name) {
+  PyObject *key = PyTuple_GetItem(change, KEY), *old = PyTuple_GetItem(change, OLD), *new = PyTuple_GetItem(change, NEW);
+  unsigned char kind = old == Py_None ? INSERT : new == Py_None ? DELETE : UPDATE;
+  out->size = 0;
+  buffer_put(out, &kind, 1);
+  buffer_put(out, PyBytes_AsString(name), (size_t)PyBytes_Size(name));
+  put_zigzag(out, PyLong_Check(key) ? PyLong_AsLongLong(key) : 0);
+  size_t start = out->size;
+  if (old != Py_None && !put_tuple(out, old, NULL, NULL)) return 0;
+  size_t middle = out->size;
+  if ((new != Py_None && !put_tuple(out, new, NULL, NULL)) || out->failed) return 0;
+  if (middle - start == out->size - middle && memcmp(out->data + start, out->data + middle, middle - start) == 0) out->size = 0;
   return 1;
 }
 
-Outcome run_statement(RowWriter *self, sqlite3_stmt *statement, PyObject *parameters) {
-  int pointers = 0, code = SQLITE_OK, bound = bind_all(statement, parameters, &pointers);
-  if (bound && sqlite3_bind_parameter_count(statement) == 0) { /* BEGIN or COMMIT, which may block on locks and I/O */
+static PyObject *encode_row_changes(PyObject *module, PyObject *changes) {
+  (void)module;
+  Buffer out = {0};
+  PyObject *table = NULL, *name = NULL, *encoded = PyList_Size(changes) < 0 ? NULL : PyList_New(0);
+  for (Py_ssize_t i = 0; encoded != NULL && i < PyList_Size(changes); i++) {
+    PyObject *change = change_at(changes, i), *bytes = NULL;
+    if (change != NULL && PyTuple_GetItem(change, TABLE) != table) {
+      table = PyTuple_GetItem(change, TABLE);
+      Py_XDECREF(name);
+      name = PyObject_GetAttrString(table, "encoded_name");
+    }
+    int done = change != NULL && name != NULL && PyBytes_Check(name) && put_change(&out, change, name);
+    if (done && out.size) {
+      bytes = PyBytes_FromStringAndSize((char *)out.data, (Py_ssize_t)out.size);
+      done = bytes != NULL && PyList_Append(encoded, bytes) == 0;
+    }
+    Py_XDECREF(bytes);
+    if (!done) Py_CLEAR(encoded);
+  }
+  if (encoded == NULL && !PyErr_Occurred()) PyErr_SetString(out.failed ? PyExc_MemoryError : PyExc_TypeError, "cannot encode a row");
+  Py_XDECREF(name);
+  buffer_free(&out);
+  return encoded;
+}
+
+/* Hash the first `count` leaves into their root, stored in the first leaf: RFC 9162 §2.1.1. */
+static int hash_leaves(unsigned char (*leaves)[DIGEST_BYTES], Py_ssize_t count) {
+  Py_ssize_t left = 1;
+  if (count == 1) return 1;
+  while (left * 2 < count) left *= 2;
+  return hash_leaves(leaves, left) && hash_leaves(leaves + left, count - left) &&
+         sha256(1, leaves[0], DIGEST_BYTES, leaves[left], DIGEST_BYTES, leaves[0]);
+}
+
+static PyObject *seal_block(PyObject *module, PyObject *arguments) {
+  (void)module;
+  PyObject *changes, *block = NULL;
+  BlockHeader fields;
+  unsigned long long shard, height, time_us, schema;
+  Py_ssize_t previous_size, name_size, user_size;
+  if (!PyArg_ParseTuple(arguments, "O!KKy#Ky#s#K", &PyList_Type, &changes, &shard, &height, &fields.previous, &previous_size,
+                        &time_us, &fields.name, &name_size, &fields.user, &user_size, &schema))
+    return NULL;
+  Py_ssize_t count = PyList_Size(changes);
+  if (count == 0 || previous_size != DIGEST_BYTES) return wrong("a block needs changes and the previous hash");
+  unsigned char hash[DIGEST_BYTES], (*leaves)[DIGEST_BYTES] = PyMem_Malloc((size_t)count * DIGEST_BYTES);
+  if (leaves == NULL) return PyErr_NoMemory();
+  Buffer payload = {0}, header = {0};
+  buffer_put(&payload, "", 1); /* the codec: none */
+  int done = 1;
+  for (Py_ssize_t i = 0; done && i < count; i++) {
+    char *bytes;
+    Py_ssize_t size;
+    done = PyBytes_AsStringAndSize(PyList_GetItem(changes, i), &bytes, &size) == 0 && sha256(0, bytes, (size_t)size, NULL, 0, leaves[i]);
+    if (done) put_varint(&payload, (uint64_t)size), buffer_put(&payload, bytes, (size_t)size);
+  }
+  if (done && hash_leaves(leaves, count)) {
+    fields.shard = shard, fields.height = height, fields.time_us = time_us, fields.schema = schema;
+    fields.changes = (uint64_t)count, fields.root = leaves[0];
+    fields.name_size = (size_t)name_size, fields.user_size = (size_t)user_size;
+    put_block_header(&header, &fields);
+    if (header.failed || payload.failed) PyErr_NoMemory();
+    else if (sha256(0, header.data, header.size, NULL, 0, hash))
+      block = Py_BuildValue("Ky#y#y#", height, header.data, (Py_ssize_t)header.size, payload.data, (Py_ssize_t)payload.size, hash,
+                            (Py_ssize_t)DIGEST_BYTES);
+  }
+  PyMem_Free(leaves);
+  buffer_free(&payload);
+  buffer_free(&header);
+  return block;
+}
+
+/* --- applying ------------------------------------------------------------------------------------------------------- */
+
+static void finalize(PyObject *capsule) { sqlite3_finalize(PyCapsule_GetPointer(capsule, "statement")); }
+
+/* Raise SQLite's error as an apsw exception, unless a Python exception stopped the statement. */
+static PyObject *raise_failure(sqlite3 *database) {
+  if (PyErr_Occurred()) return NULL;
+  int code = sqlite3_extended_errcode(database);
+  PyObject *all = Py_BuildValue("(s)", sqlite3_errmsg(database)), *apsw = all == NULL ? NULL : PyImport_ImportModule("apsw");
+  PyObject *problem = apsw == NULL ? NULL : PyObject_CallMethod(apsw, "exception_for", "i", code);
+  if (problem != NULL && PyObject_SetAttrString(problem, "args", all) == 0) PyErr_SetObject((PyObject *)Py_TYPE(problem), problem);
+  Py_XDECREF(all);
+  Py_XDECREF(problem);
+  Py_XDECREF(apsw);
+  return NULL;
+}
+
+static PyObject *prepare(PyObject *module, PyObject *arguments) {
+  (void)module;
+  PyObject *connection;
+  const char *sql;
+  sqlite3_stmt *statement = NULL;
+  if (!PyArg_ParseTuple(arguments, "Os", &connection, &sql)) return NULL;
+  sqlite3 *database = database_of(connection);
+  if (database == NULL) return NULL;
+  if (sqlite3_prepare_v3(database, sql, -1, SQLITE_PREPARE_PERSISTENT, &statement, NULL) != SQLITE_OK) return raise_failure(database);
+  PyObject *capsule = PyErr_Occurred() ? NULL : PyCapsule_New(statement, "statement", finalize);
+  if (capsule == NULL) sqlite3_finalize(statement);
+  return capsule;
+}
+
+static int is_same(PyObject *one, PyObject *other) {
+  if (one == other) return 1;
+  if (Py_TYPE(one) != Py_TYPE(other)) return 0;
+  if (!PyFloat_CheckExact(one)) return PyObject_RichCompareBool(one, other, Py_EQ) == 1;
+  double values[2] = {PyFloat_AsDouble(one), PyFloat_AsDouble(other)};
+  return memcmp(values, values + 1, sizeof *values) == 0;
+}
+
+/* Choose the statement for a change. An update sets only the columns that differ, which leaves the other indexes alone. */
+static long long statement_code(PyObject *from, PyObject *to, int forced) {
+  if (to == Py_None) return DELETES;
+  if (forced) return PUTS;
+  if (from == Py_None) return INSERTS;
+  Py_ssize_t count = PyTuple_Size(to);
+  if (count > MASK_BITS || PyTuple_Size(from) != count) return SETS_ALL;
+  long long mask = 0;
+  for (Py_ssize_t i = 0; i < count; i++) mask |= (long long)!is_same(PyTuple_GetItem(from, i), PyTuple_GetItem(to, i)) << i;
+  return mask;
+}
+
+/* Run (statement, positions): each parameter is the row's value at that position, or the key for a negative one. */
+static int run(PyObject *prepared, PyObject *key, PyObject *row, int forced) {
+  sqlite3_stmt *statement = PyCapsule_GetPointer(PyTuple_GetItem(prepared, 0), "statement");
+  PyObject *positions = PyTuple_GetItem(prepared, 1);
+  if (statement == NULL || positions == NULL) return 0;
+  sqlite3 *database = sqlite3_db_handle(statement);
+  int pointers = 0, large = 0, done = 1, code;
+  for (Py_ssize_t i = 0; done && i < PyTuple_Size(positions); i++) {
+    Py_ssize_t at = PyLong_AsSsize_t(PyTuple_GetItem(positions, i));
+    PyObject *value = at < 0 ? key : PyTuple_GetItem(row, at);
+    done = value != NULL && bind_value(statement, (int)i + 1, value, &pointers);
+    large |= done && is_large(value);
+  }
+  if (done && large) {
     Py_BEGIN_ALLOW_THREADS
     code = sqlite3_step(statement);
     Py_END_ALLOW_THREADS
-  } else if (bound) code = sqlite3_step(statement);
-  int raised = bound && PyErr_Occurred() != NULL;
-  if (!bound) PyErr_Clear(); /* the Python fallback reports the error */
-  if (!raised) sqlite3_reset(statement);
-  else {
-    PyObject *type, *problem, *trace;
-    PyErr_Fetch(&type, &problem, &trace);
-    sqlite3_reset(statement);
-    PyErr_Restore(type, problem, trace);
-  }
+  } else code = done ? sqlite3_step(statement) : SQLITE_OK;
+  done = code == SQLITE_DONE && !PyErr_Occurred();
+  if (!done) raise_failure(database);
+  else if (!forced && sqlite3_changes64(database) != 1) done = 0, PyErr_SetString(PyExc_LookupError, "a changed row is missing");
+  PyObject *problem = PyErr_GetRaisedException();
+  sqlite3_reset(statement);
   if (pointers) sqlite3_clear_bindings(statement);
-  if (!bound) return LEFT;
-  if (code == SQLITE_DONE && !raised) return DONE;
-  /* The failure may have rolled back the whole transaction. */
-  return raised || sqlite3_get_autocommit(self->database) ? raise_failure(self, code) : LEFT;
+  PyErr_SetRaisedException(problem);
+  return done;
 }
 
-Outcome read_change(RowWriter *self, PyObject *given, PyObject *readers, Change *change) {
-  if (!PyTuple_Check(given) || PyTuple_Size(given) != 6) return LEFT;
-  PyObject *table = PyTuple_GetItem(given, 0), *op = PyTuple_GetItem(given, 1), *sql = PyTuple_GetItem(given, 4);
-  PyObject *reading = PyDict_GetItemWithError(readers, table);
-  if (reading == NULL || !PyUnicode_Check(reading) || !PyUnicode_Check(sql) || !PyUnicode_Check(op)) {
-    return PyErr_Occurred() ? FAILED : LEFT;
+static PyObject *apply_changes(PyObject *module, PyObject *arguments) {
+  (void)module;
+  PyObject *changes, *statements;
+  Py_ssize_t at;
+  int backward, forced;
+  if (!PyArg_ParseTuple(arguments, "O!nppO", &PyList_Type, &changes, &at, &backward, &forced, &statements)) return NULL;
+  for (; at < PyList_Size(changes); at++) {
+    PyObject *change = change_at(changes, at);
+    if (change == NULL) return NULL;
+    PyObject *from = PyTuple_GetItem(change, backward ? NEW : OLD), *to = PyTuple_GetItem(change, backward ? OLD : NEW);
+    long long code = statement_code(from, to, forced);
+    if (code == 0) continue;
+    PyObject *wanted = Py_BuildValue("OL", PyTuple_GetItem(change, TABLE), code);
+    PyObject *prepared = wanted == NULL ? NULL : PyObject_GetItem(statements, wanted);
+    Py_XDECREF(wanted);
+    int is_left = prepared == Py_None;
+    int done = prepared != NULL && (is_left || run(prepared, PyTuple_GetItem(change, KEY), to == Py_None ? from : to, forced));
+    Py_XDECREF(prepared);
+    if (!done) return NULL;
+    if (is_left) break;
   }
-  int64_t rowid = PyLong_AsLongLong(PyTuple_GetItem(given, 2)), moved = PyLong_AsLongLong(PyTuple_GetItem(given, 3));
-  if (PyErr_Occurred() || rowid != moved || PyUnicode_GetLength(op) == 0) return PyErr_Occurred() ? FAILED : LEFT;
-  Py_UCS4 letter = PyUnicode_ReadChar(op, 0);
-  int seen = PyUnicode_GetLength(reading) > 0;
-  change->table = table;
-  change->parameters = PyTuple_GetItem(given, 5);
-  change->key = rowid;
-  change->kind = letter == 'I' ? INSERT : letter == 'U' ? UPDATE : DELETE;
-  change->reader = seen ? statement_of(self, reading) : NULL;
-  change->statement = statement_of(self, sql);
-  if (change->statement == NULL || (seen && change->reader == NULL)) return PyErr_Occurred() ? FAILED : LEFT;
-  return DONE;
+  return PyLong_FromSsize_t(at);
 }
 
-/* Apply a change and append its image, or None if no image is needed. */
-static Outcome write_change(RowWriter *self, PyObject *given, PyObject *readers, PyObject *images) {
-  Change change;
-  make_place(self, 2);
-  Outcome outcome = read_change(self, given, readers, &change);
-  if (outcome != DONE) return outcome;
-  int seen = change.reader != NULL;
-  PyObject *key = PyTuple_GetItem(given, 2);
-  PyObject *before = seen && change.kind != INSERT ? encoded_row(self, change.reader, change.key) : PyBytes_FromStringAndSize("", 0);
-  if (before == NULL) return PyErr_Occurred() ? FAILED : LEFT;
-  outcome = run_statement(self, change.statement, change.parameters);
-  if (outcome == DONE && sqlite3_changes64(self->database) != 1) outcome = LEFT; /* there is no such row */
-  PyObject *after = NULL, *image = NULL, *number = NULL;
-  if (outcome == DONE) {
-    after = seen && change.kind != DELETE ? encoded_row(self, change.reader, change.key) : PyBytes_FromStringAndSize("", 0);
-    number = PyLong_FromLong(change.kind);
-    if (after != NULL && number != NULL)
-      image = seen ? PyTuple_Pack(6, number, change.table, key, key, before, after) : Py_NewRef(Py_None);
-    if (image == NULL || PyList_Append(images, image) < 0) {
-      if (!PyErr_Occurred()) PyErr_SetString(PyExc_RuntimeError, "a row that was written is not there");
-      outcome = FAILED;
-    }
-  }
-  Py_XDECREF(image);
-  Py_XDECREF(number);
-  Py_XDECREF(after);
-  Py_DECREF(before);
-  return outcome;
-}
-
-/* run(sql, parameters): run a statement that returns no rows. Return False, having done nothing, if Python must run it. */
-static PyObject *RowWriter_run(PyObject *object, PyObject *const *given, Py_ssize_t number) {
-  RowWriter *self = (RowWriter *)object;
-  if (number != 2 || !PyUnicode_Check(given[0])) {
-    PyErr_SetString(PyExc_TypeError, "run(sql, parameters)");
-    return NULL;
-  }
-  if (self->busy || self->database == NULL) Py_RETURN_FALSE;
-  make_place(self, 1);
-  self->busy = 1;
-  sqlite3_stmt *statement = statement_of(self, given[0]);
-  if (statement == NULL) PyErr_Clear(); /* the Python fallback reports the error */
-  Outcome outcome = statement == NULL ? LEFT : run_statement(self, statement, given[1]);
-  self->busy = 0;
-  return outcome == FAILED ? NULL : PyBool_FromLong(outcome == DONE);
-}
-
-/* --- reading a row that is going to be changed ---------------------------------------------------------------------- */
-
-static PyObject *value_of(sqlite3_value *value) {
-  switch (sqlite3_value_type(value)) {
-    case SQLITE_INTEGER: return PyLong_FromLongLong(sqlite3_value_int64(value));
-    case SQLITE_FLOAT: return PyFloat_FromDouble(sqlite3_value_double(value));
-    case SQLITE_TEXT: {
-      const char *text = (const char *)sqlite3_value_text(value);
-      return text == NULL ? PyErr_NoMemory() : PyUnicode_DecodeUTF8(text, sqlite3_value_bytes(value), NULL);
-    }
-    case SQLITE_BLOB: {
-      const char *bytes = sqlite3_value_blob(value);
-      return PyBytes_FromStringAndSize(bytes, sqlite3_value_bytes(value));
-    }
-    default: return Py_NewRef(Py_None);
-  }
-}
-
-static int append_row(PyObject *rows, sqlite3_stmt *statement) {
-  int columns = sqlite3_column_count(statement);
-  PyObject *row = PyTuple_New(columns);
-  for (int i = 0; row != NULL && i < columns; i++) {
-    PyObject *value = value_of(sqlite3_column_value(statement, i));
-    if (value == NULL || PyTuple_SetItem(row, i, value) < 0) Py_CLEAR(row);
-  }
-  int appended = row == NULL ? -1 : PyList_Append(rows, row);
-  Py_XDECREF(row);
-  return appended;
-}
-
-/* read(sql, parameters): return the rows of a small query, or None, having done nothing, if Python must run it. */
-static PyObject *RowWriter_read(PyObject *object, PyObject *const *given, Py_ssize_t number) {
-  RowWriter *self = (RowWriter *)object;
-  if (number != 2 || !PyUnicode_Check(given[0])) {
-    PyErr_SetString(PyExc_TypeError, "read(sql, parameters)");
-    return NULL;
-  }
-  if (self->busy || self->database == NULL) Py_RETURN_NONE;
-  make_place(self, 1);
-  self->busy = 1;
-  sqlite3_stmt *statement = statement_of(self, given[0]);
-  int pointers = 0, code = SQLITE_DONE;
-  PyObject *rows = NULL;
-  if (statement != NULL && bind_all(statement, given[1], &pointers)) {
-    rows = PyList_New(0);
-    while (rows != NULL && (code = sqlite3_step(statement)) == SQLITE_ROW) {
-      if (append_row(rows, statement) < 0) Py_CLEAR(rows);
-    }
-    if (rows != NULL && (code != SQLITE_DONE || PyErr_Occurred())) {
-      Py_CLEAR(rows);
-      raise_failure(self, code);
-    }
-  } else {
-    PyErr_Clear(); /* the Python fallback reports the error */
-    rows = Py_NewRef(Py_None);
-  }
-  PyObject *type, *problem, *trace;
-  PyErr_Fetch(&type, &problem, &trace);
-  if (statement != NULL) sqlite3_reset(statement);
-  if (pointers) sqlite3_clear_bindings(statement);
-  PyErr_Restore(type, problem, trace);
-  self->busy = 0;
-  return rows;
-}
-
-/* write(changes, readers): apply a prefix of the changes and return an image for each. Python applies the rest. */
-static PyObject *RowWriter_write(PyObject *object, PyObject *const *given, Py_ssize_t number) {
-  RowWriter *self = (RowWriter *)object;
-  if (number != 2 || !PyList_Check(given[0]) || !PyDict_Check(given[1])) {
-    PyErr_SetString(PyExc_TypeError, "write(changes, readers)");
-    return NULL;
-  }
-  PyObject *images = PyList_New(0);
-  if (images == NULL || self->busy || self->database == NULL) return images;
-  self->busy = 1;
-  Outcome outcome = DONE;
-  for (Py_ssize_t i = 0; outcome == DONE && i < PyList_Size(given[0]); i++) {
-    PyObject *change = Py_NewRef(PyList_GetItem(given[0], i));
-    outcome = write_change(self, change, given[1], images);
-    Py_DECREF(change);
-  }
-  self->busy = 0;
-  if (outcome == FAILED) Py_CLEAR(images);
-  return images;
-}
-
-/* Run an INSERT of one row, and append the row's image. */
-static Outcome insert_row(RowWriter *self, sqlite3_stmt *insert, sqlite3_stmt *reader, PyObject *table, PyObject *row, PyObject *images) {
-  Outcome outcome = run_statement(self, insert, row);
-  if (outcome != DONE) return outcome;
-  if (sqlite3_changes64(self->database) != 1) return LEFT;
-  long long rowid = sqlite3_last_insert_rowid(self->database);
-  PyObject *after = encoded_row(self, reader, rowid);
-  if (after == NULL) return PyErr_Occurred() ? FAILED : LEFT;
-  PyObject *image = Py_BuildValue("iOLLy#N", INSERT, table, rowid, rowid, "", (Py_ssize_t)0, after);
-  outcome = image == NULL || PyList_Append(images, image) < 0 ? FAILED : DONE;
-  Py_XDECREF(image);
-  return outcome;
-}
-
-/* insert(table, sql, rows, reader): run an INSERT that changes nothing else for each row, and return the rows' images. After
-   None the caller must roll back, because some rows may be written. */
-static PyObject *RowWriter_insert(PyObject *object, PyObject *const *given, Py_ssize_t number) {
-  RowWriter *self = (RowWriter *)object;
-  if (number != 4 || !PyUnicode_Check(given[0]) || !PyUnicode_Check(given[1]) || !PyList_Check(given[2]) || !PyUnicode_Check(given[3])) {
-    PyErr_SetString(PyExc_TypeError, "insert(table, sql, rows, reader)");
-    return NULL;
-  }
-  if (self->busy || self->database == NULL) Py_RETURN_NONE;
-  PyObject *images = PyList_New(0);
-  if (images == NULL) return NULL;
-  make_place(self, 2);
-  self->busy = 1;
-  sqlite3_stmt *insert = statement_of(self, given[1]), *reader = insert == NULL ? NULL : statement_of(self, given[3]);
-  Outcome outcome = reader != NULL ? DONE : PyErr_Occurred() ? FAILED : LEFT;
-  for (Py_ssize_t i = 0; outcome == DONE && i < PyList_Size(given[2]); i++) {
-    PyObject *row = Py_NewRef(PyList_GetItem(given[2], i));
-    outcome = insert_row(self, insert, reader, given[0], row, images);
-    Py_DECREF(row);
-  }
-  self->busy = 0;
-  if (outcome == DONE) return images;
-  Py_DECREF(images);
-  return outcome == FAILED ? NULL : Py_NewRef(Py_None);
-}
-
-static PyMethodDef RowWriter_methods[] = {
-    {"insert", (PyCFunction)(void (*)(void))RowWriter_insert, METH_FASTCALL, "Insert rows and return their images."},
-    {"write", (PyCFunction)(void (*)(void))RowWriter_write, METH_FASTCALL, "Apply changes and return the image of each that was applied."},
-    {"commit", (PyCFunction)(void (*)(void))RowWriter_commit, METH_FASTCALL, "Apply changes and commit them with their block."},
-    {"seal", (PyCFunction)(void (*)(void))RowWriter_seal, METH_FASTCALL, "Write the block of captured changes."},
-    {"run", (PyCFunction)(void (*)(void))RowWriter_run, METH_FASTCALL, "Run a statement that returns no rows."},
-    {"read", (PyCFunction)(void (*)(void))RowWriter_read, METH_FASTCALL, "Return the rows of a small query."},
-    {"close", RowWriter_close, METH_NOARGS, "Finalize the statements, so that the connection can be closed."},
+static PyMethodDef functions[] = {
+    {"size_of_changes", size_of_changes, METH_O, "Estimate the bytes of the changes' rows."},
+    {"encode_row_changes", encode_row_changes, METH_O, "Encode changes for a block, except those that leave a row as it was."},
+    {"seal_block", seal_block, METH_VARARGS, "Return the height, header, raw payload and hash of a block of encoded changes."},
+    {"prepare", prepare, METH_VARARGS, "Prepare a statement for `apply_changes`. It must be freed before its connection is closed."},
+    {"apply_changes", apply_changes, METH_VARARGS, "Apply changes from a position on; stop at one that has no statement."},
     {NULL, NULL, 0, NULL},
 };
-static PyType_Slot RowWriter_slots[] = {
-    {Py_tp_init, RowWriter_init},       {Py_tp_dealloc, RowWriter_dealloc}, {Py_tp_new, PyType_GenericNew},
-    {Py_tp_methods, RowWriter_methods}, {0, NULL},
-};
-static PyType_Spec RowWriter_spec = {"fauna.native.library.RowWriter", sizeof(RowWriter), 0, Py_TPFLAGS_DEFAULT, RowWriter_slots};
 
-int add_changes(PyObject *module) { return add_type(module, "RowWriter", &RowWriter_spec); }
+int add_changes(PyObject *module) { return PyModule_AddFunctions(module, functions); }

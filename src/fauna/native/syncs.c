@@ -7,7 +7,7 @@
    A fast disk would sync nearly every commit of a busy loop by itself, which costs more CPU time than the commit. The thread
    therefore pauses briefly after a sync, until as many commits are waiting as the loop's notifier asks for. */
 #define _GNU_SOURCE /* sync_file_range */
-#include "syncs.h"
+#include "module.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -125,15 +125,6 @@ static int due(Syncs *self, int *descriptors) {
     descriptors[count++] = listener->notifier->descriptor;
   }
   return count;
-}
-
-int is_syncs(PyObject *object) {
-  return Py_TYPE(object) == SyncsType;
-}
-
-void begin_to_write(PyObject *syncs) {
-  Syncs *self = (Syncs *)syncs;
-  if (!self->thread.running && !self->busy && !self->closed) sync_file_range(self->descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
 /* Sync the log. Requires the lock, which is released meanwhile, and that no other sync is running. */

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from fauna.ir.dialect import Dialect
 from fauna.ir.expressions import BoundSelect
-from fauna.ir.statements import Statement
-from fauna.plan.fixed_columns import fixed_columns
+from fauna.ir.statements import Statement, Update
 from fauna.plan.key_lookups import KeyStatement, lookup_searches
 from fauna.plan.parameters import Grouping, ShardStatement, parameters
 from fauna.plan.searches import LazySearches
@@ -31,8 +31,12 @@ class Compiler:
         if isinstance(statement, BoundSelect) and (statement.aggregate or statement.group_by):
             grouping = Grouping(statement, tuple(sources))
         searches = LazySearches(dialect, statement, emitted) if emitted.references else tuple
-        fixed = fixed_columns(dialect, statement, sources)
-        return ShardStatement(text, parameters(sources), grouping, tables, searches, is_pure, calls, reads_past, fixed)
+        return ShardStatement(text, parameters(sources), grouping, tables, searches, is_pure, calls, reads_past)
+
+    def among_rowids(self, update: Update) -> ShardStatement:
+        """Compile an UPDATE without its condition, for the rows whose rowids follow its parameters as a JSON list."""
+        statement = self.statement(replace(update, where=None))
+        return replace(statement, sql=f"{statement.sql} AND _rowid_ IN (SELECT value FROM json_each(?))")
 
     def lookup_searches(self, statement: KeyStatement) -> tuple[Search, ...]:
         """Return a search for each key that a row statement looks up.  `places` refer to the statement's parameters."""

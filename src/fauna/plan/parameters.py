@@ -14,7 +14,6 @@ from fauna.errors import SqlError, error
 from fauna.ir.expressions import DIRECT_MAX, BoundSelect, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
 from fauna.plan.context import current
 from fauna.shard.searches import Search
-from fauna.shard.shard import FixedColumns
 from fauna.sqltypes import Stored
 
 # Any: a stored value, or an object that only our SQL functions understand.
@@ -188,7 +187,6 @@ class ShardStatement:
     is_pure: bool = True
     calls: bool = False
     reads_past: bool = False
-    fixed: tuple[FixedColumns, ...] = ()
 
 
 def gathered(values: Sequence[Any]) -> Any:

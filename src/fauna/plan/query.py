@@ -1,4 +1,4 @@
-"""Query plans, and the rows that a run reads."""
+"""Query plans."""
 
 from __future__ import annotations
 
@@ -6,48 +6,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.ir.expressions import ParamSource
 from fauna.plan.distribution import Distribution
-from fauna.plan.parameters import ShardStatement, Supply, value_of
+from fauna.plan.parameters import ShardStatement, Supply
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
-from fauna.shard.shard import TableAccess
 from fauna.sqltypes import ResultColumn, Stored
-
-
-@dataclass(frozen=True, slots=True)
-class AccessRule:
-    """A table a statement reads; low and high bound the rowids, when the statement fixes them.  key: see `TableAccess`."""
-
-    table: str
-    low: ParamSource | None = None
-    high: ParamSource | None = None
-    key: tuple[tuple[str, ParamSource], ...] = ()
-
-
-def accesses(rules: Sequence[AccessRule]) -> Callable[[Sequence[Stored], Supply], list[TableAccess]]:
-    """Return a function that computes the rows read from a run's arguments."""
-    if not any(r.low is not None or r.high is not None or r.key for r in rules):
-        fixed = [TableAccess(r.table) for r in rules]
-        return lambda args, supply: fixed
-    makers = [(r.table, value_of(r.low) if r.low else None, value_of(r.high) if r.high else None, r.low == r.high) for r in rules]
-    keys = [[(column, value_of(source)) for column, source in r.key] for r in rules]
-
-    def build(args: Sequence[Stored], supply: Supply) -> list[TableAccess]:
-        out = []
-        for at, (table, low, high, same) in enumerate(makers):
-            if keys[at]:
-                values = [(column, value(args, supply)) for column, value in keys[at]]
-                out.append(TableAccess(table, None, None, [(column, n) for column, n in values if isinstance(n, int)]))
-                continue
-            first = low(args, supply) if low else None
-            last = first if same else high(args, supply) if high else None
-            if isinstance(first, (int, type(None))) and isinstance(last, (int, type(None))):
-                out.append(TableAccess(table, first, last))
-            else:
-                out.append(TableAccess(table))
-        return out
-
-    return build
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +63,6 @@ class QueryPlan:
 
     locking  for FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or a number of seconds; shared: FOR SHARE
     match    the rows to lock, by table; match_distribution finds those of all tables on several shards
-    searched  with `match_distribution`, the conditions that it leaves behind: see `sql.bind.queries.search_conditions`
     locks    the locks of its subqueries, innermost first; `locking` is `INSIDE` if there are no others
     count    SQL_CALC_FOUND_ROWS
     past     it reads only history, which is the same in every transaction
@@ -109,14 +70,12 @@ class QueryPlan:
     offset   computes its OFFSET, if it has one
     in_c     it may run in the C extension: see `sql.bind.queries.fastpath_eligibility`
     has_from one of its SELECTs has a row source
-    unique_row    for FOR UPDATE of one row by a unique key, `statement` with the rowid as a further column
     all_locked    its `locks` cover every table that it reads
     may_overflow  it computes in 64 bits what may need more; a run then raises NarrowOverflow or Overflow to get a wider plan
     """
 
     statement: ShardStatement
     columns: tuple[ResultColumn, ...]
-    reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     tables: tuple[str, ...]
     locking: str = ""
     match: tuple[LockedRows, ...] = ()
@@ -137,8 +96,6 @@ class QueryPlan:
     has_from: bool = True
     may_overflow: bool = False
     all_locked: bool = False
-    searched: tuple[LockedRows, ...] = ()
-    unique_row: ShardStatement | None = None
 
     @property
     def opens_tables(self) -> bool:

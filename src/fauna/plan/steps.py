@@ -18,7 +18,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.context import current
 from fauna.plan.distribution import Distribution, Gather, Input, Route
 from fauna.plan.parameters import ShardStatement, Supply
-from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
+from fauna.plan.writing import ChangePlan, DeletePlan, UpdatePlan
 from fauna.sqltypes import Stored
 
 
@@ -73,11 +73,8 @@ def to_read(
     return GatherAndFinish(tuple(gathers), distribution.final, distribution.by_row, distribution.inputs)
 
 
-def to_write(plan: InsertPlan | ChangePlan, args: Sequence[Stored], supply: Supply, shards: int) -> WriteOnShards:
-    """Choose the shards that a run may write.  The shard of each inserted row is known only once its values are."""
-    if isinstance(plan, InsertPlan):
-        spread = plan.place is not None or plan.triggered or bool(plan.parents or plan.children or plan.late_keys)
-        return WriteOnShards(range(shards)) if spread else _WRITE_ON_FIRST
+def to_write(plan: ChangePlan, args: Sequence[Stored], supply: Supply, shards: int) -> WriteOnShards:
+    """Choose the shards that a run may write."""
     if not isinstance(plan, (UpdatePlan, DeletePlan)):
         return WriteOnShards(range(shards))
     if plan.spread == "":

@@ -6,17 +6,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from fauna.catalog.schema import Column, Table
-from fauna.catalog.sqlite.columns import ROWID
-from fauna.ir.expressions import ParamSource, Slot, Typed
+from fauna.ir.expressions import Typed
 from fauna.ir.statements import Delete, Update
 from fauna.plan.distribution import Distribution, Route
-from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
+from fauna.plan.parameters import Parameters, ShardStatement
 from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
-from fauna.plan.query import InnerLock, LockedRows
+from fauna.plan.query import InnerLock
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
 from fauna.shard.searches import Search
-from fauna.shard.shard import Into, NewRow, TableAccess
 from fauna.sqltypes import ResultColumn, Stored
 
 
@@ -34,36 +32,8 @@ class RowProgram:
     nodes: tuple[Typed, ...] = ()  # the values, unless a default or a check reads the whole row
 
 
-@dataclass(frozen=True, slots=True)
-class PointWrite:
-    """The plan for writing one row fixed by its rowid, where no trigger, check or other key is affected.
-
-    table     the physical name
-    rowid     computes the rowid; a result that is not an int means that the statement fixes no row after all
-    key       the source of the rowid
-    select    finds the row; for UPDATE it returns whether the row changes, then the new values
-    write     writes the row, given the new values and then (except for INSERT) the rowid
-    required  the positions of the values that may not be NULL
-    shard_of  returns the shard for a tuple of the rowid; None for the first shard
-    given     the arguments that are assigned to columns, if they are used for nothing else
-    """
-
-    table: str
-    rowid: BuildOne
-    key: ParamSource
-    select: ShardStatement
-    write: str
-    required: tuple[int, ...] = ()
-    shard_of: Callable[[Sequence[Stored]], int] | None = None
-    given: tuple[tuple[Slot, Column], ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class KeyedInsert:
-    """A `PointWrite` for an INSERT on the first shard that has unique or foreign keys to check, or needs a rowid."""
-
-    row: NewRow
-    required: tuple[int, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,16 +41,13 @@ class SelectedRows:
     """The rows of INSERT … SELECT: a counter column, followed by the values to write.
 
     reads_target   the query reads the table that is written
-    is_repeatable  it does, and running it twice gives the same rows and has no other effect
     has_effects    running it does more than give rows: it may set a variable, take a named lock or call a stored function
     in_turn        computes that row from one of `statement`, just before it is written
     """
 
     statement: ShardStatement
-    reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     reads_target: bool
     distribution: Distribution | None
-    is_repeatable: bool
     has_effects: bool
     in_turn: InTurn | None = None
 
@@ -130,14 +97,12 @@ class UpsertByRow:
               shards
     target    updates the existing row
     returned  selects RETURNING by rowid; "" if there is no RETURNING
-    reads_target  a subquery of `values` searches the table
     parents   for each of `Upsert.finds`: the foreign keys that the new row must satisfy although it conflicts on that key
     """
 
     values: ShardStatement | RowQuery
     target: TargetUpdate
     returned: str
-    reads_target: bool
     parents: tuple[tuple[ParentCheck, ...], ...]
 
 
@@ -221,7 +186,6 @@ class InsertPlan:
     ignore: bool = False
     auto: int = -1
     returning: tuple[ResultColumn, ...] | None = None
-    point: PointWrite | None = None
     notes: tuple[tuple[str, ...], ...] = ()
     sequences: tuple[int, ...] = ()
     requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
@@ -241,37 +205,23 @@ class InsertPlan:
     policy_check: RowQuery | None = None  # fails for a row that policies refuse as BEFORE triggers have left it
     has_unbounded_cost: bool = False  # writing a row computes a CHECK, a generated column or full-text entries
     echoed: tuple[int, ...] = ()  # RETURNING only repeats the values at these positions; `insert` then returns nothing
-    keyed: KeyedInsert | None = None
 
     @property
     def reads_back(self) -> bool:
         """Return whether RETURNING needs each row from the engine, so that rows cannot be written in batches."""
         return self.returning is not None and not self.echoed
 
-    @property
-    def only_stores_values(self) -> bool:
-        """Return whether the engine's statement stores its parameters as they are, and returns nothing."""
-        if self.upsert is not None or self.reads_back:
-            return False
-        for column in self.columns:  # noqa: SIM110 (a generator takes longer, and this is asked at every write)
-            if column.secret:
-                return False
-        return True
 
     def echo(self, row: Sequence[Stored]) -> tuple[Stored, ...]:
         """Return the RETURNING values of a numbered row, for a plan that has `echoed`."""
         return tuple([row[position] for position in self.echoed])
 
     @property
-    def into(self) -> Into | None:
-        """Return the target of `insert` if it only writes a row and nothing else is written between rows, as a stored
-        function might while the next row is computed.
-        """
-        if self.reads_back or self.requirements.calls or any(column.secret for column in self.columns):
-            return None
-        names = [column.physical for column in self.columns]
-        fillers = tuple([(column.physical, column.filler) for column in self.table.dropped_columns])
-        return Into(self.table.physical, (*names, ROWID) if self.numbers_rows else tuple(names), fillers)
+    def has_independent_rows(self) -> bool:
+        """Return whether `insert` only stores its parameters, and a row can be computed before the earlier ones are written."""
+        if self.reads_back or self.requirements.calls or self.has_unbounded_cost or any(column.secret for column in self.columns):
+            return False
+        return self.selected.in_turn is None if self.selected is not None else not any(row.reads_target for row in self.rows)
 
     @property
     def is_plain(self) -> bool:
@@ -280,17 +230,6 @@ class InsertPlan:
         return not (self.ignore or special) and self.returning is None and self.view_check is None
 
 
-@dataclass(frozen=True, slots=True)
-class UniqueUpdate:
-    """A `PointWrite` for an UPDATE on the first shard that fixes a unique key instead of the rowid.
-
-    It may assign key columns, as an ORM does that saves a whole row, but applies only if their values stay the same.
-    The last column of `select` is the rowid, or NULL if a key changes: only the general path locks such a row.
-    """
-
-    select: ShardStatement
-    write: str
-    required: tuple[int, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -299,28 +238,25 @@ class UpdatePlan:
 
     auto      position of the AUTO_INCREMENT column among the assignments, or -1
     preview   selects rowid and new values of `preview_columns` (lower case), to find what broke a unique key
-    is_row_local  subqueries aside, a row's match depends on that row alone, and the statement has no other effects
+    among_rowids  compiles the statement for batches of the rows that `match` has found; None on a cluster
     typed     on a cluster, the typed form of `statement`, from which the row store may write it for MariaDB
     """
 
     table: Table
     statement: ShardStatement
     match: ShardStatement
-    reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     ignore: bool = False
     auto: int = -1
     preview: ShardStatement | None = None
     preview_columns: tuple[str, ...] = ()
-    point: PointWrite | None = None
     sequences: tuple[int, ...] = ()
     requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     spread: Spread = ""
     route: Route | None = None
     notes: tuple[tuple[str, ...], ...] = ()
     locks: tuple[InnerLock, ...] = ()
-    is_row_local: bool = False
     typed: Update | None = None
-    unique: UniqueUpdate | None = None
+    among_rowids: Callable[[], ShardStatement] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -368,29 +304,19 @@ class TargetDelete:
 class RowwiseUpdatePlan:
     """UPDATE of several tables, or with ORDER BY/LIMIT, subqueries or triggers: rows are found first, then written by rowid.
 
-    match        selects the matching rows of one table, so that only these are locked; with None all rows read are locked,
-                 unless `found_alone`
-    found_alone  only the rows that `select` finds need locks.  With `reads_others` this holds only for a worker, which waits
-                 for no other worker's rows
-    searched     with `found_alone`, the conditions that it leaves behind: see `sql.bind.queries.search_conditions`
-    is_pure      `select` has no effects beyond user variables, so it may run twice
+    reads_others  the search depends on tables that are neither written nor locked by a subquery
     """
 
     select: ShardStatement
     targets: tuple[TargetUpdate, ...]
-    reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     ignore: bool = False
     sequences: tuple[int, ...] = ()
     requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     distribution: Distribution | None = None
     notes: tuple[tuple[str, ...], ...] = ()
-    match: ShardStatement | None = None
-    found_alone: bool = False
     reads_others: bool = False
-    is_pure: bool = False
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
-    searched: tuple[LockedRows, ...] = ()
     joins: bool = False  # it has several tables, in such a list or in a view
 
 
@@ -399,27 +325,20 @@ class DeletePlan:
     table: Table
     statement: ShardStatement
     match: ShardStatement
-    reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     returning: tuple[ResultColumn, ...] | None = None
     ignore: bool = False
-    point: PointWrite | None = None
     sequences: tuple[int, ...] = ()
     requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     spread: Spread = ""
     route: Route | None = None
     locks: tuple[InnerLock, ...] = ()
-    is_row_local: bool = False  # as in `UpdatePlan`
-    reads_others: bool = False  # as in `RowwiseUpdatePlan`
-    has_pure_subquery: bool = False  # the condition has a subquery, and can be evaluated again; only on one shard
     typed: Delete | None = None  # as in `UpdatePlan`
-    unique: str = ""  # deletes by rowid the row that `match` finds by a unique key, as a point write on the first shard
 
 
 @dataclass(frozen=True, slots=True)
 class RowwiseDeletePlan:
     """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
 
-    match, found_alone, reads_others, searched, is_pure   as in `RowwiseUpdatePlan`
     returning    RETURNING of a single-table DELETE; its values start at column `returned_from`
     limit_at     the column with the LIMIT, which counts only rows that IGNORE does not skip; -1 if `select` applies it
     in_turn      tests a row, and computes the values of RETURNING, just before the row is deleted
@@ -427,21 +346,15 @@ class RowwiseDeletePlan:
 
     select: ShardStatement
     targets: tuple[TargetDelete, ...]
-    reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     ignore: bool = False
     sequences: tuple[int, ...] = ()
     requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     distribution: Distribution | None = None
-    match: ShardStatement | None = None
     returning: tuple[ResultColumn, ...] | None = None
     returned_from: int = 0
     limit_at: int = -1
-    found_alone: bool = False
-    reads_others: bool = False
-    is_pure: bool = False
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
-    searched: tuple[LockedRows, ...] = ()
     in_turn: InTurn | None = None
 
 

@@ -1,7 +1,7 @@
 """Candidate rows for a move: a shard's rows in departing slots, found by one scan of each table and then from its changes.
 
-The set may include rows that have been deleted or have changed slot. After `catch_up` under the shard's write lock, only the
-writes of open transactions are missing.
+The set may include rows that have been deleted or have changed slot. After `catch_up` with the slots
+locked, none is missing.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class Candidates:
                 self._tables[move.table] = move
 
     def read_small(self, catalog: Catalog) -> bool:
-        """Scan the remaining tables under the shard's write lock; return False if they are too large for that."""
+        """Scan the remaining tables while the slots are locked; return False if they are too large for that."""
         for move in _moves(catalog):
             if not self._has_read(move):
                 rows = self._shard.autocommit_query(move.keys, (), inline=False)
@@ -115,11 +115,7 @@ class Candidates:
 
     def catch_up(self) -> None:
         """Add the rows committed since the last call."""
-        new_changes = self._watch.new_changes()
-        if new_changes is None:
-            self._tables.clear()  # too many changes: scan again
-            return
-        for table, rowids in new_changes.items():
+        for table, rowids in self._watch.new_changes().items():
             move = self._tables.get(table)
             if move is None:
                 continue

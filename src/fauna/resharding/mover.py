@@ -1,12 +1,12 @@
 """The resharding thread, which moves slots towards the goal in small batches.
 
-    1  lock the first shard (which has the catalog), the source shard and the target shard
-    2  find and lock the rows in these slots; if a transaction has written one, wait for it and restart the batch
-    3  insert the rows on the target, delete them on the source and write the new slot map, in one cross-shard transaction
-    4  under the commit gate, make the new map visible and then the rows
+    1  lock the catalog against DDL, and the slots on the source shard; if a transaction has written there, restart the batch
+    2  find and lock the rows in these slots
+    3  insert the rows on the target, delete them on the source and write the new slot map, in one transaction
+    4  its commit makes the new map and the rows visible in one step
     5  sleep for as long as that took, so that clients get at least half of the time; size the next batch by BATCH_S
 
-Only writers to these shards wait for a batch, for some tens of milliseconds.
+Only writers to these slots wait for a batch, for some tens of milliseconds.
 """
 
 from __future__ import annotations
@@ -18,10 +18,11 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final, NamedTuple, Protocol
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.schema import Table
 from fauna.catalog.slot_map import SLOTS, SlotMap
 from fauna.catalog.sqlite.store import save_statements
 from fauna.errors import FaunaError, SqlError, error
@@ -32,18 +33,18 @@ from fauna.plan.placement import CrossShardKey, RowsMove
 from fauna.resharding import goal as goals
 from fauna.resharding.candidates import Candidates
 from fauna.resharding.goal import Goal
-from fauna.resharding.new_shards import add_shards, begin_move, may_have_shards
+from fauna.resharding.new_shards import add_shards, may_have_shards
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.shard import MatchCheck, lock_now
+from fauna.shard.shard import READ_COMMITTED, TransactionOptions
+from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.sql.distribute.place import rows_move, spread_keys, spread_tables
-from fauna.sqltypes import MustWait
-from fauna.txn.distributed_transaction import DistributedTransaction
+from fauna.sqltypes import MustWait, Row
 from fauna.txn.storage import Storage
 
 _LOG = logging.getLogger(__name__)
 NAME: Final = "resharding"
 BATCH_S: Final = 0.05
-"""The target duration of a batch, which is how long writers to its shards wait."""
+"""The target duration of a batch, which is how long writers to its slots wait."""
 _BATCH_ROWS: Final = 100  # the size of the first batch
 _BATCH_ROWS_MIN: Final = 16  # a commit alone may take longer than BATCH_S, and smaller batches do not shorten that
 _BATCH_ROWS_MAX: Final = 2_000
@@ -279,13 +280,11 @@ class Mover:
 
         Raise _Busy or _Redefined if the batch was rolled back.
         """
-        transaction = begin_move(self._storage, LOCK_WAIT_S)
+        self._stopping.wait(max(self._storage.moves_rest_until_s - time.monotonic(), 0.0))
+        transaction = self._storage.engine.begin(TransactionOptions(READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S))
         try:
-            for shard in sorted({SINGLE_SHARD, source, target}):
-                lock_now(transaction.writer(shard).branch)
             begun = time.monotonic()
-            with self._storage.slots_may_move():
-                rows = self._locked_batch(transaction, _Move(source, target, frozenset(slots)), candidates)
+            rows = self._move(transaction, _Move(source, target, frozenset(slots)), candidates)
             return rows, time.monotonic() - begun
         except MustWait as waiting:
             with suppress(FaunaError):  # a timeout or a deadlock
@@ -300,44 +299,42 @@ class Mover:
         finally:
             transaction.rollback()
 
-    def _locked_batch(self, transaction: DistributedTransaction, moving: _Move, candidates: Candidates) -> int:
-        catalog = self._storage.catalog
+
+
+
+    def _move(self, transaction: Transaction, moving: _Move, candidates: Candidates) -> int:
+        storage, first = self._storage, transaction.writer(SINGLE_SHARD)
+        first.lock_tables(("catalog_meta",))
+        catalog = storage.catalog
+        for table in spread_tables(catalog):
+            move = rows_move(COMPILER, table)
+            is_moving = partial(_is_in, moving.slots, move)
+            transaction.writer(moving.source).lock_where(move.table, ("_rowid_", *move.key_columns), is_moving)
         candidates.catch_up()
         if not candidates.read_small(catalog):
             raise _Redefined
-        self._none_is_prepared(catalog, moving)
-        # Any key waits for a table lock, which would not cover the slots on their new shard.
-        transaction.writer(moving.source).claim([(table.physical, "slots") for table in spread_tables(catalog)])
         moved = 0
         for table, move, rowids in candidates.rows_of(catalog, moving.slots):
             moved += _move_rows(transaction, moving, spread_keys(COMPILER, catalog, table), table, move, rowids)
         after = catalog.with_slots(catalog.slots.moved(moving.slots, moving.target))
-        first = transaction.writer(SINGLE_SHARD)
         for sql, params in save_statements(catalog, after):
             first.write(sql, params)
-        transaction.show(lambda: self._show(after.slots))
-        transaction.commit().wait()
+
+        def show() -> None:
+            storage.change_catalog(lambda latest: latest.with_slots(after.slots))
+            storage.engine.rows_have_moved(moving.source, moving.target, transaction)
+
+        transaction.leave()
+        storage.engine.commit(transaction, shown=show).wait()
         return moved
 
-    def _show(self, slots: SlotMap) -> Callable[[], None]:
-        """Install the new slot map and return a function that undoes that. Both run under the commit gate."""
-        storage, before = self._storage, self._storage.catalog
-        storage.move_slots(before.with_slots(slots))
-        return lambda: storage.move_slots(before)
 
-    def _none_is_prepared(self, catalog: Catalog, moving: _Move) -> None:
-        """Check that no prepared transaction, which is not visible yet, may leave a row in these slots."""
-        moves = {table.physical: rows_move(COMPILER, table) for table in spread_tables(catalog)}
-        for table, row in self._storage.shards[moving.source].prepared.rows():
-            move = moves.get(table)
-            if move is not None:
-                key = [row.get(name) for name in ("_rowid_", *move.key_columns)]
-                if any(name not in row for name in move.key_columns) or move.slot_of(key) in moving.slots:
-                    raise _Busy
+def _is_in(slots: frozenset[int], move: RowsMove, key: Row) -> bool:
+    return move.slot_of(key) in slots
 
 
 def _move_rows(
-    transaction: DistributedTransaction,
+    transaction: Transaction,
     moving: _Move,
     keys: Sequence[CrossShardKey],
     table: Table,
@@ -346,18 +343,17 @@ def _move_rows(
 ) -> int:
     here, there = transaction.writer(moving.source), transaction.writer(moving.target)
     asked = json.dumps(rowids)
-    match = MatchCheck(move.match, (asked,), move.table)
-    found = here.lock_query(move.rows_of, (asked,), (), match=match, inline=False)
-    rows = [row for row in found if move.slot_of(row) in moving.slots]
+    rows = [row for row in here.lookup(move.rows_of, (asked,)) if move.slot_of(row) in moving.slots]
     if not rows:
         return 0
     asked = json.dumps([row[0] for row in rows])
+    here.claim(move.table, [row[0] for row in rows])
     for key in keys:
         # A lookup of the key on that shard then finds either the lock or the row.
         columns = tuple([table.by_name[name].physical for name in key.columns])
-        selected = here.query(COMPILER.row_statement(ReadRows(table, columns)), (asked,), (), inline=False)
+        selected = here.lookup(COMPILER.row_statement(ReadRows(table, columns)), (asked,))
         values = [each for each in selected if None not in each]
-        there.claim([lock_key(table, key, each) for each in values])
+        there.claim(move.table, [lock_key(key, each) for each in values])
     there.write_many(move.insert, [row[move.width :] for row in rows])
     here.write(move.delete, (asked,))
     return len(rows)

@@ -1,6 +1,6 @@
 """Creation of a new shard's file, with the same tables as the others, all empty except the broadcast tables.
 
-The file is built under the write locks of all shards, and belongs to the database once the catalog says so. A file that a
+The file is built in an exclusive transaction, and belongs to the database once the catalog says so. A file that a
 crash left before that is recreated.
 """
 
@@ -17,10 +17,9 @@ from fauna.errors import error, unsupported
 from fauna.execute.engine import COMPILER
 from fauna.shard import atomic_ddl
 from fauna.shard.chained import ChainedShard
-from fauna.shard.shard import Isolation, Shard, lock_now, locked
+from fauna.shard.shard import Isolation, Shard, TransactionOptions, locked
 from fauna.sql.distribute.place import rows_move
 from fauna.sqltypes import MustWait
-from fauna.txn.distributed_transaction import DistributedTransaction
 from fauna.txn.storage import Storage
 
 _ROWS: Final = 500
@@ -54,13 +53,6 @@ def may_have_shards(catalog: Catalog, shards: int) -> None:
     single_shard_triggers(catalog, catalog.with_slots(catalog.slots.grown(shards)))
 
 
-def begin_move(storage: Storage, lock_wait_timeout_s: float) -> DistributedTransaction:
-    """Begin a transaction for moving rows between shards."""
-    transaction = storage.begin(
-        Isolation.READ_COMMITTED, read_only=False, lock_wait_timeout_s=lock_wait_timeout_s, watch=None
-    )  # fmt: skip
-    assert isinstance(transaction, DistributedTransaction)
-    return transaction
 
 
 def add_shards(storage: Storage, shards: int, lock_wait_timeout_s: float) -> None:
@@ -69,15 +61,11 @@ def add_shards(storage: Storage, shards: int, lock_wait_timeout_s: float) -> Non
     Raise error 1205 or 1213 if open transactions have written a broadcast table or, with only one shard, any table.
     """
     alone = len(storage.shards) == 1
-    transaction = storage.begin(
-        Isolation.READ_COMMITTED, read_only=False, lock_wait_timeout_s=lock_wait_timeout_s, watch=None, alone=alone
-    )
+    transaction = storage.engine.begin_exclusive(TransactionOptions(Isolation.READ_COMMITTED, False, lock_wait_timeout_s))
     new: list[ChainedShard] = []
     try:
         try:
             writers = [transaction.writer(number) for number in range(len(storage.shards))]
-            for writer in writers:
-                lock_now(writer.branch)
             before = storage.catalog  # no DDL can run now
             written = [table.physical for table in (before.tables() if alone else broadcast_tables(before))]
             for writer in writers:

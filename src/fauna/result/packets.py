@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
 from fauna.sqltypes import ResultColumn
@@ -38,21 +37,17 @@ class PacketQuery:
     types  the parameter types, two bytes each, as in the packet
     codes  one letter per parameter that says how its value is bound (`query.c` in `fauna.native`)
     sql    the SQLite text to run
-    reads  derives from the packet which rows an execution reads
     """
 
-    __slots__ = ("codes", "form", "reads", "sql", "types")
+    __slots__ = ("codes", "form", "sql", "types")
 
     def __init__(self, types: bytes, codes: bytes, form: PacketForm) -> None:
         self.types = types
         self.codes = codes
         self.form = form
         self.sql = ""
-        self.reads: Callable[[bytes], Sequence[Any]] = _nothing
 
 
-def _nothing(packet: bytes) -> Sequence[Any]:
-    return ()
 
 
 class Packets:

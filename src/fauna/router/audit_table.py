@@ -74,7 +74,7 @@ class ClusterAuditTable:
             for shard in store.shards_of(found) if limit else ():
                 while True:
                     with store.reading(None, (shard,)) as reading:
-                        ids = list(reading.reader(shard).query(table.expired(found), (limit,), (), inline=False))
+                        ids = list(reading.reader(shard).lookup(table.expired(found), (limit,)))
                     if not ids:
                         break
                     _change(session, shard, table.deletion(found), ids)

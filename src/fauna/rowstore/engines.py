@@ -16,7 +16,7 @@ from fauna.rowstore.table_names import TABLE_NAME
 from fauna.rowstore.tables import RemoteTable, RowAccess
 from fauna.shard.shard import Params
 from fauna.shard.sqlite.connection import Configure, Guard
-from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
+from fauna.shard.sqlite.skip_locked import FreeRows
 from fauna.shard.sqlite_files import connect_to_scratch
 
 _IN_QUERY: Final = re.compile(r"\bIN [( ]*(?:SELECT|WITH|VALUES)\b")

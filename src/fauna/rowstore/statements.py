@@ -5,9 +5,8 @@ from __future__ import annotations
 import math
 import re
 import time
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence, Set
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
-from itertools import islice
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
 from typing import Any, Final, Protocol
 
 import apsw
@@ -16,7 +15,7 @@ from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Column, Table, is_reserved
 from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.errors import SqlError, error, unsupported
-from fauna.execute.row_buffer import RowBuffer
+from fauna.execute.row_buffer import buffered
 from fauna.execute.run import UniqueProbes
 from fauna.ir.expressions import BoundSelect, Typed
 from fauna.plan.context import current
@@ -31,7 +30,6 @@ from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
 from fauna.rowstore.server import CannotPeek, Effect, Evicted, RawRow, Reply
 from fauna.rowstore.server_warnings import SHOW_WARNINGS, WARNINGS_MAX
-from fauna.rowstore.table_names import TABLE_NAME
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
 from fauna.rowstore.values import IRREGULAR_DATE
@@ -39,7 +37,16 @@ from fauna.rowstore.violations import OVERFLOW, engine_error
 from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject, RaisedByTrigger
 from fauna.shard.interrupt import Watch
 from fauna.shard.memory_rows import MemoryRows
-from fauna.shard.shard import LATEST, FixedColumns, Into, Isolation, MatchCheck, Params, Rows, TableAccess, Written
+from fauna.shard.shard import (
+    LATEST,
+    Isolation,
+    Lookup,
+    MatchCheck,
+    Params,
+    Planned,
+    Rows,
+    Written,
+)
 from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import translate
@@ -49,7 +56,6 @@ EXCLUSIVE: Final = " FOR UPDATE"
 EXCLUSIVE_IF_FREE: Final = f"{EXCLUSIVE} SKIP LOCKED"
 SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 LOCKING_CLAUSES: Final = (SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")  # the endings of a locking read
-_READY_ROWS: Final = 256
 _PEEKED_MAX: Final = 100_000
 _FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
 # MariaDB evaluates a table's expressions, for all sessions, with these settings of the session that opened the table.
@@ -98,7 +104,7 @@ class Host(Owner, Protocol):
 
 
 class Transaction(RemoteTransaction):
-    """A `shard.Transaction` that is also its only branch and that branch's snapshot."""
+    """A `shard.Transaction` on one MariaDB server."""
 
     def __init__(self, host: Host, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
         super().__init__(host, isolation, lock_wait_timeout_s, alone=alone)
@@ -112,9 +118,6 @@ class Transaction(RemoteTransaction):
         self._always_locks_sources = False
         self._has_source_snapshot = False
 
-    @property
-    def snapshot(self) -> Transaction:
-        return self
 
     @property
     def unique_probes(self) -> UniqueProbes | None:
@@ -308,11 +311,11 @@ class Transaction(RemoteTransaction):
                 self._check_hidden_deadlock(replies[-1].error)
                 return replies
 
-    def lock_definitions(self, sql: str) -> None:
+    def lock_definitions(self, names: Collection[str]) -> None:
         """Take the metadata locks of a query's tables before its first read opens the snapshot, as MariaDB does.
 
         InnoDB serves a snapshot from during an online rebuild with the rebuilt table, which lacks the old row versions."""
-        tables = [self.host.table(number) for number in sorted({int(each) for each in TABLE_NAME.findall(sql)} - self._pinned)]
+        tables = [self.host.table(number) for number in sorted({int(name[1:]) for name in names} - self._pinned)]
         stored = [each for each in tables if each is not None and not (each.temporary or is_reserved(each.schema))]
         stored = [each for each in stored if each.physical not in self.targets]  # raising a read's lock later can deadlock
         if len(stored) > 1:
@@ -543,8 +546,16 @@ class RemoteStatements:
         self._host = transaction.host
         self._latest = latest
 
-    def query(self, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> Rows:
-        return self._read(sql, params, _Locks(self.branch, LATEST, takes=self._latest, of_query=True), inline)
+    def query(self, statement: Planned, params: Params, *, inline: bool, snapshot: object = None) -> Rows:
+        return self._read(statement.sql, params, _Locks(self.branch, LATEST, takes=self._latest, of_query=True), inline)
+
+    def lookup(self, sql: str, params: Params = ()) -> Rows:
+        return self.query(Lookup(sql), params, inline=False)
+
+    def lock_first(self, lookup: Planned, params: Params, *, inline: bool) -> bool:
+        match = MatchCheck(lookup.sql, params, lookup.tables[0])
+        with closing(self.lock_query(lookup, params, match=match, inline=inline, shared=True)) as rows:
+            return bool(rows.fetch(1))
 
     def groups(self, grouping: Grouping, params: Params, *, shared: bool = False) -> Rows | None:
         """Have MariaDB compute a grouping query, from the snapshot or with shared locks. Return None if it cannot."""
@@ -579,7 +590,7 @@ class RemoteStatements:
         listed, count = len(context.warnings), context.warnings_count
         try:
             with suppress(SqlError, EngineError):
-                ((value,),) = self.query(sql, params, (), inline=False)
+                ((value,),) = self.lookup(sql, params)
                 if context.warnings_count == count:
                     return value
             raise NotPushable
@@ -595,10 +606,10 @@ class RemoteStatements:
             return engine.layout(table)
 
     def lock_query(
-        self, sql: str, params: Params, reads: Sequence[TableAccess], *, match: MatchCheck | None = None, inline: bool,
-        shared: bool = False,
+        self, statement: Planned, params: Params, *, match: MatchCheck | None = None, inline: bool, shared: bool = False,
+        refreshes: bool = False,
     ) -> Rows:  # fmt: skip
-        return self._read(sql, params, _Locks(self.branch, match, shared=shared, of_query=True), inline)
+        return self._read(statement.sql, params, _Locks(self.branch, match, shared=shared, of_query=True), inline)
 
     def _read(self, sql: str, params: Params, locks: _Locks, inline: bool) -> Rows:
         """Read all rows at once, so that no scan is open while the session runs its next statement."""
@@ -607,7 +618,7 @@ class RemoteStatements:
         with self._running(sql, params, _Execution(self.branch, sql, locks), Mode.READ) as (cursor, text):
             return buffered(cursor.execute(text, params))
 
-    def write(self, sql: str, params: Params, *, match: MatchCheck | None = None, inline: bool = False) -> Written:
+    def write(self, sql: str, params: Params, *, inline: bool = False, **embedded: object) -> Written:
         if inline:
             raise MustMove
         execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST))
@@ -620,7 +631,7 @@ class RemoteStatements:
             rows = [(writer.inserted,)]
         return Written(changes if writer.deleted is None else writer.deleted, rowid, rows)
 
-    def write_many(self, sql: str, rows: Iterable[Params], into: Into | None = None) -> Written:
+    def write_many(self, sql: str, rows: Iterable[Params], **embedded: object) -> Written:
         execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST), batches_inserts=self.branch.batches_inserts)
         count = 0
         try:
@@ -637,8 +648,6 @@ class RemoteStatements:
             raise
         return Written(count, 0)
 
-    def define_autonomously(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
-        return False  # temporary tables are in the session's own connection, where nobody waits for them
 
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
         """Run the script of DDL on temporary tables."""
@@ -681,48 +690,22 @@ class RemoteStatements:
                 engine.running.pop()
                 guard.start(self._host.watch if engine.running else None, inline=False, mode=outer_mode)
 
-    def claim(self, keys: Sequence[tuple[Hashable, ...]]) -> None:
+    def claim(self, table: str, keys: Sequence[Hashable], *, inline: bool = False) -> None:
         """Do nothing: MariaDB has locked the rows, and the gaps of missing ones, as they were read."""
 
-    def lock_tables(self, tables: Set[str]) -> None:
+    def lock_searches(self, searches: object, params: Params, *, inline: bool = False) -> None:
+        """Do nothing: MariaDB locks what the write reads."""
+
+    def raise_counter(self, table_id: int, next_value: int) -> None:
+        """Do nothing: MariaDB keeps the counters, and that of a temporary table is in memory."""
+
+    def lock_tables(self, tables: Collection[str], *, inline: bool = False) -> None:
         """Do nothing: on a cluster, a write takes no table locks."""
 
-    def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
-        """Do nothing: MariaDB's locking reads wait for uncommitted rows."""
 
-    def await_matching(self, match: MatchCheck, *, inline: bool) -> None:
-        """Do nothing: a write locks its rows before it computes their new values."""
 
     def has_written_to(self, tables: Collection[str]) -> bool:
         return True
 
-    def release_rows(self) -> None:
-        pass
 
 
-def buffered(rows: Iterator[Row]) -> Rows:
-    """Read a result to its end."""
-    buffer = RowBuffer(lambda count: list(islice(rows, count)))
-    held = buffer.in_memory()
-    return MemoryRows(held) if held is not None and len(held) < _READY_ROWS else _BufferedRows(buffer)
-
-
-class _BufferedRows:
-    """A long result, which waits in memory or in a file. Implements `shard.Rows`."""
-
-    ready = False
-
-    def __init__(self, buffer: RowBuffer) -> None:
-        self._rows: Iterator[Row] = iter(buffer)
-
-    def __iter__(self) -> Iterator[Row]:
-        return self
-
-    def __next__(self) -> Row:
-        return next(self._rows)
-
-    def fetch(self, rows_max: int) -> list[Row]:
-        return list(islice(self._rows, rows_max))
-
-    def close(self) -> None:
-        self._rows = iter(())

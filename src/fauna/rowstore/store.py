@@ -73,7 +73,7 @@ class StoreTransaction(Protocol):
         ...
 
     def end_query(self) -> None: ...
-    def lock_definitions(self, sql: str) -> None: ...
+    def lock_definitions(self, names: Collection[str]) -> None: ...
 
     def missing_barrier(self, shards: Collection[int]) -> AbstractContextManager[None] | None:
         """See `query_snapshot.Barrier`."""
@@ -250,12 +250,12 @@ class RowStore:
         shards = self.shards_of(table)
         with self.reading(None, shards) as reading:
             for shard in shards:
-                yield from reading.reader(shard).query(sql, params, (), inline=False)
+                yield from reading.reader(shard).lookup(sql, params)
 
     def query_plan(self, sql: str, params: Params) -> Iterator[Row]:
         """Return SQLite's plan for a query."""
         with self.reading(None, (0,)) as reading:
-            return reading.reader(0).query(f"EXPLAIN QUERY PLAN {sql}", params, (), inline=False)
+            return reading.reader(0).lookup(f"EXPLAIN QUERY PLAN {sql}", params)
 
     def shards_of(self, table: Table) -> Sequence[int]:
         """Return the shards that together have each row of the table once."""

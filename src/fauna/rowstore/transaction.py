@@ -64,10 +64,9 @@ class RemoteTransaction:
     """
 
     holds_lock = False
-    snapshots = ()
-    spans_shards = True
+    lock_wait = None
+    locks_count = 0
     slots = None
-    is_worker = reads_lock = is_binding = False
     releases_tables = True  # ROLLBACK TO may release the metadata locks of reads
 
     def __init__(self, owner: Owner, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
@@ -114,9 +113,6 @@ class RemoteTransaction:
     def reads_latest(self) -> bool:
         return self.isolation < Isolation.REPEATABLE_READ
 
-    @property
-    def lock_owner(self) -> object:
-        return self
 
     # ── requests ──
 
@@ -294,8 +290,4 @@ class RemoteTransaction:
     def stop_waiting(self) -> None:
         pass
 
-    def keep_snapshot(self) -> None:
-        pass
 
-    def restarting(self) -> AbstractContextManager[None]:
-        return nullcontext()

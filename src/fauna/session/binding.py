@@ -97,7 +97,7 @@ def _constant_value(session: State, expr: ast.Expr) -> Stored:
     query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1)))
     plan = bind(session, ast.QueryStatement(query, is_value=True), wide=True)
     assert isinstance(plan, QueryPlan)
-    rows = list(reading.read(session, None, plan.statement, plan.distribution, (), plan.reads((), session.supply)))
+    rows = list(reading.read(session, None, plan.statement, plan.distribution, ()))
     return rows[0][0]
 
 

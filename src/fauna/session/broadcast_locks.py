@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
-from fauna.rowstore.table_names import TABLE_NAME
-from fauna.shard.shard import MatchCheck, Transaction
+from fauna.shard.searches import Search
+from fauna.shard.shard import Lookup, MatchCheck, Transaction
 from fauna.sql.distribute.place import spread_of
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ def broadcast_tables(session: State, plan: QueryPlan) -> Sequence[str]:
     if session.scope.slots.shards == 1 or session.remote is not None:
         return ()
     catalog = session.scope.catalog
-    tables = [catalog.table_by_id(int(found[1])) for name in plan.tables if (found := TABLE_NAME.fullmatch(name))]
+    tables = [catalog.table_by_id(int(name[1:])) for name in plan.tables]
     return [table.physical for table in tables if table is not None and spread_of(catalog, table) == "BROADCAST"]
 
 
@@ -42,12 +42,12 @@ def lock_copies(
         if check.table in tables:
             chosen = MatchCheck("", (), check.table, check.skips_locked, _rowids(transaction, check))
             for writer in writers:
-                writer.lock_query("SELECT 1", (), (), match=chosen, inline=False, shared=shared).close()
+                writer.lock_query(Lookup("SELECT 1"), (), match=chosen, inline=False, shared=shared).close()
 
 
 def _rowids(transaction: Transaction, check: MatchCheck) -> frozenset[int]:
     if check.chosen is not None:
         return check.chosen
     looking = replace(check, looks=True, also=())
-    with closing(transaction.writer(SINGLE_SHARD).lock_query(check.sql, check.params, (), match=looking, inline=False)) as rows:
+    with closing(transaction.writer(SINGLE_SHARD).lock_query(Lookup(check.sql, Search(check.table, frozenset())), check.params, match=looking, inline=False)) as rows:
         return frozenset([row[0] for row in rows if isinstance(row[0], int)])

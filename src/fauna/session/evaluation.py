@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 from fauna.catalog.charsets import string_codec
 from fauna.catalog.values import text_of, to_python
 from fauna.errors import error
-from fauna.execute.executor import RowsMoved
 from fauna.parser import ast
 from fauna.parser.raw_text import of_statement
 from fauna.plan.context import NO_CONDITIONS
@@ -19,7 +18,7 @@ from fauna.session.audit import hooks
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls, one_snapshot
 from fauna.session.routines.replans import must_be_repeatable
-from fauna.shard.postponed import Postponed
+from fauna.shard.engine_errors import PlanOutdated
 from fauna.sqltypes import FLOATS, INT64_MAX, INTEGERS, Kind, MustMove, MustWait, Row, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -50,9 +49,7 @@ def _replanned[Found](session: State, attempt: Callable[[], Found]) -> Found:
         for _ in range(_REPLANS_MAX):
             try:
                 return attempt()
-            except Postponed as postponed:
-                postponed.release_for_wait()
-            except RowsMoved:
+            except PlanOutdated:
                 session.scope_changed()  # slots have moved since the statement began
             must_be_repeatable(session)
             session.variables.restore(saved)
@@ -126,16 +123,14 @@ def _all_rows(session: State, plan: QueryPlan, args: Sequence[Stored]) -> list[R
     if plan.past:
         return list(reading.read_past(session, plan.statement, plan.distribution, args))
     transaction = session.transactions.for_reading() if plan.tables else None
-    reads, inline = plan.reads(args, session.supply), session.statement.inline
-    with reading.leaving_snapshot_provisional(session, transaction):
-        return list(reading.read_for_value(session, transaction, plan.statement, plan.distribution, args, reads, inline))
+    return list(reading.read_for_value(session, transaction, plan.statement, plan.distribution, args, session.statement.inline))
 
 
 def batches(session: State, plan: QueryPlan) -> Iterator[Sequence[Row]]:
     """Yield the rows of a non-locking query without arguments, for a statement that consumes all of them itself."""
     begin_query(session, plan)
-    transaction, reads = session.transactions.for_reading(), plan.reads((), session.supply)
-    with closing(reading.read(session, transaction, plan.statement, plan.distribution, (), reads)) as rows:
+    transaction = session.transactions.for_reading()
+    with closing(reading.read(session, transaction, plan.statement, plan.distribution, ())) as rows:
         while batch := rows.fetch(_BATCH_ROWS):
             yield batch
     end_query(session, plan)

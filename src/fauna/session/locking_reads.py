@@ -9,20 +9,16 @@ from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import error
 from fauna.execute.executor import Locking
 from fauna.execute.run import Run
-from fauna.execute.searches import note_search
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import INSIDE, SKIP_LOCKED, TAKEN, InnerLock, QueryPlan
 from fauna.session import reading
 from fauna.session.broadcast_locks import broadcast_tables, lock_copies
-from fauna.session.missed_conflicts import check_found_rows
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow
-from fauna.shard.memory_rows import MemoryRows
-from fauna.shard.shard import LATEST, MatchCheck, Rows, Statements, TableAccess, Transaction
+from fauna.shard.shard import LATEST, MatchCheck, Rows, Transaction
 from fauna.sqltypes import MustMove, Row, Stored
 
 if TYPE_CHECKING:
@@ -41,7 +37,7 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
     if plan.locks:
         lock_parts(session, transaction, plan.locks, args)
     if not _reads_latest(session, plan):
-        return reading.read(session, transaction, plan.statement, plan.distribution, args, plan.reads(args, session.supply))
+        return reading.read(session, transaction, plan.statement, plan.distribution, args)
     if plan.locking == "NOWAIT":
         transaction.lock_wait_timeout_s = 0.0
     elif plan.locking.isdigit():
@@ -50,39 +46,21 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
     if copied:
         if session.statement.inline:
             raise MustMove
-        transaction.lock()  # all shards, in order, so that the rows stay as they are found
+        transaction.lock()
         session.must_be_current()
-    if plan.unique_row is not None and session.statement.inline:
-        rows = _unique_row(session, transaction.writer(SINGLE_SHARD), plan.match[0].table, plan.unique_row, args)
-        if rows is not None:
-            return rows
     match = LATEST if plan.locking == INSIDE else _match(session, transaction, plan, args) if plan.match else None
     if copied:
         lock_copies(session, transaction, copied, match, shared=plan.shared)
-    locking, reads = Locking(match, plan.shared, session.statement.inline), plan.reads(args, session.supply)
-    return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, reads, locking)
+    locking = Locking(match, plan.shared, session.statement.inline, refreshes=True)
+    return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, locking)
 
 
-def _unique_row(session: State, writer: Statements, table: str, statement: ShardStatement, args: Args) -> Rows | None:
-    """Lock and read one row without the write lock.  Return None if the read needs the general path, as any warning does."""
-    if not writer.defers_rows():
-        return None
-    context = session.diagnostics.context
-    warnings = context.warnings_count
-    row = writer.lock_unique_row(table, statement.sql, statement.params.build(args, session.supply), inline=True)
-    if row is None or context.warnings_count != warnings:
-        context.discard_warnings(warnings)
-        return None
-    session.must_be_current()
-    writer.check_locked_row(table, row[-1])
-    return MemoryRows([row[:-1]])
 
 
 def _reads_latest(session: State, plan: QueryPlan) -> bool:
     """Tell whether a query reads the latest rows, and so does not fix the snapshot."""
     if plan.locking != INSIDE:
         return bool(plan.locking)
-    # Without conflict checks, a row that a part has locked may be newer than the snapshot.
     return plan.all_locked or _pass_over(plan.locks) or session.transactions.overwrites()
 
 
@@ -96,7 +74,7 @@ def all_rows(session: State, plan: QueryPlan, args: Args) -> list[Row]:
     session.must_be_writable()
     transactions = session.transactions
     transaction = transactions.for_locking()
-    with reading.leaving_snapshot_provisional(session, transaction), closing(read(session, transaction, plan, args)) as rows:
+    with closing(read(session, transaction, plan, args)) as rows:
         found = list(rows)
     durable = transactions.end_statement()
     if durable is not None:
@@ -132,10 +110,9 @@ def with_parts_locked(session: State, run: Run, locks: Sequence[InnerLock], args
     lock_parts(session, run.transaction, locks, args)
 
     def read_latest(
-        statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess],
-        lock: bool | MatchCheck, inline: bool = False,
-    ) -> Rows:  # fmt: skip
-        return run.read(statement, distribution, args, reads, lock or LATEST, inline)
+        statement: ShardStatement, distribution: Distribution | None, args: Args, latest: bool, inline: bool = False
+    ) -> Rows:
+        return run.read(statement, distribution, args, True, inline)
 
     return replace(run, read=read_latest) if _pass_over(locks) else run
 
@@ -159,13 +136,9 @@ def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args
     # Each shard would lock as many rows as the whole query may, so find the rows first.
     looking = _together([MatchCheck("", (), each.table, skips, looks=True) for each in plan.match])
     locking = Locking(looking, plan.shared, session.statement.inline)
-    rows = reading.lock_and_read(session, transaction, plan.match[0].find, plan.match_distribution, args, (), locking)
+    rows = reading.lock_and_read(session, transaction, plan.match[0].find, plan.match_distribution, args, locking)
     with closing(rows):
         numbers = [row[: len(plan.match)] for row in islice(rows, LOCKED_ROWS_MAX + 1)]
-    if not skips:
-        targets, reads = [(each.table, at) for at, each in enumerate(plan.match)], plan.reads(args, session.supply)
-        check_found_rows(session, transaction, targets, numbers, (plan.match[0].find, plan.match_distribution, args, reads))
-        note_search(transaction, session.diagnostics.context, plan.searched, args, session.supply)
     if len(numbers) > LOCKED_ROWS_MAX:
         return None
     return _together([

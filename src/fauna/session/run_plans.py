@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
-from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from itertools import islice
@@ -16,16 +15,14 @@ from fauna.catalog.schema import MASK, Catalog, Column, Table
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
-from fauna.execute.autocommit_writes import ROWS_MAX, is_few_rows, is_one_statement
 from fauna.execute.executor import Locking
-from fauna.execute.inserting import rows_of_values
 from fauna.execute.run import Counts, Run
 from fauna.metrics.engine_counters import SORTED
 from fauna.plan.context import StatementContext, this_thread
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan, ShortSort
-from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, WriteOnShards, to_read, to_write
+from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, to_read, to_write
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDeletePlan, RowwisePlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.result import Result
 from fauna.result.packets import PacketForms, Packets
@@ -35,10 +32,8 @@ from fauna.session.audit import hooks
 from fauna.session.ddl import lost_temporary_tables
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.failures import located, without_hidden_tables
-from fauna.session.fastpath.guard import is_alone
 from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
-from fauna.session.missed_conflicts import check_written_rows
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of
@@ -56,9 +51,8 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 BATCH_ROWS: Final = 512
-INLINE_ROWS_MAX: Final = 16  # of an INSERT that the general path runs on the event loop
+INLINE_ROWS_MAX: Final = 16  # of an INSERT that runs on the event loop
 _BULK_ROWS_MIN: Final = 100  # smaller writes are too slow to outrun the sampling of statistics
-_NO_CONTEXT: Final = nullcontext()
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]
 
@@ -73,11 +67,7 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
         return result
     if isinstance(plan, InsertPlan):
         return insert(session, [(plan, (args,))])
-    try:
-        return change(session, plan, args)
-    except MustMove:
-        session.transactions.moved = plan
-        raise
+    return change(session, plan, args)
 
 
 def update_statistics(session: State) -> None:
@@ -212,7 +202,7 @@ def _past_query(session: State, plan: QueryPlan, statement: ShardStatement, args
 def _in_autocommit(session: State, statement: ShardStatement, step: ReadStep, args: Args) -> Rows:
     """Start a query that consumes SET TRANSACTION, unless the attempt is abandoned and will be repeated."""
     try:
-        rows = session.executor.read(None, step, statement, args, (), inline=session.statement.inline)
+        rows = session.executor.read(None, step, statement, args, inline=session.statement.inline)
     except SqlError:
         session.transactions.end_autocommit_read()
         raise
@@ -226,8 +216,7 @@ def _in_transaction(
     try:
         if plan.locking:
             return locking_reads.read(session, transaction, plan, args)
-        reads = plan.reads(args, session.supply)
-        return session.executor.read(transaction, step, statement, args, reads, inline=session.statement.inline)
+        return session.executor.read(transaction, step, statement, args, inline=session.statement.inline)
     except EngineError as problem:
         if isinstance(problem, (NoSuchObject, Overflow)):
             raise
@@ -237,11 +226,10 @@ def _in_transaction(
 def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPlan, args: Args) -> int:
     """Return the value of FOUND_ROWS() under SQL_CALC_FOUND_ROWS."""
     assert plan.count is not None
-    reads = plan.reads(args, session.supply)
     if transaction is not None and locking_reads.counts_latest(session, plan):
-        rows = reading.lock_and_read(session, transaction, plan.count, plan.count_distribution, args, reads, Locking(LATEST))
+        rows = reading.lock_and_read(session, transaction, plan.count, plan.count_distribution, args, Locking(LATEST))
     else:
-        rows = reading.read(session, transaction, plan.count, plan.count_distribution, args, reads)
+        rows = reading.read(session, transaction, plan.count, plan.count_distribution, args)
     return int(list(rows)[0][0])  # type: ignore[arg-type]
 
 
@@ -371,8 +359,6 @@ def writable(session: State, plan: Plan) -> Transaction:
     transaction = transactions.for_writing(read_only_ok=bool(session.temporaries.by_name) and _writes_temporary(plan))
     if session.temporaries.may_be_lost:
         lost_temporary_tables.before_write(session, transaction)
-    if not session.statement.inline and transactions.explicit:
-        transactions.heavy = True
     return transaction
 
 
@@ -383,10 +369,12 @@ def _writes_temporary(plan: Plan) -> bool:
     return not isinstance(plan, QueryPlan) and plan.table.temporary
 
 
-def locked(session: State, plan: InsertPlan) -> Transaction:
-    """Return the transaction to write in, with the plan's shards locked.  The plan must match the current catalog."""
+def locked(session: State, plan: InsertPlan | ChangePlan) -> Transaction:
+    """Begin a write, and return its transaction.  The plan must match the current catalog."""
     transaction = writable(session, plan)
-    _lock(session, transaction, plan, ())
+    if plan.sequences:
+        session.sequences_ready(plan.sequences)
+    session.executor.lock(transaction)
     return transaction
 
 
@@ -416,13 +404,13 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     listed = plan.selected is not None or len(plans) > 1 or len(plan.rows) > 1
     many = listed or not isinstance(first, (list, tuple)) or len(first) > 1
     tail = first[0] if isinstance(first, (list, tuple)) else ()
-    counts = None
-    if _may_write_alone(session) and is_few_rows(plans, rows_of_values(plans)):
-        counts = session.executor.insert_alone(insert_context(session, plan, many=many), plans, tail)
-    if counts is None:
-        if many and session.statement.inline and isinstance(first, Sized) and len(first) > INLINE_ROWS_MAX:
-            raise MustMove
-        counts = _insert_in_transaction(session, plans, tail, many=many)
+    if many and session.statement.inline and isinstance(first, Sized) and len(first) > INLINE_ROWS_MAX:
+        raise MustMove
+    transaction = locked(session, plan)
+    run = run_of(session, transaction, insert_context(session, plan, many=many))
+    if plan.locks:
+        run = locking_reads.with_parts_locked(session, run, plan.locks, tail)
+    counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
     return inserted(session, plan, session.diagnostics.context, counts, many)
 
 
@@ -451,15 +439,11 @@ def inserted(session: State, plan: InsertPlan, context: StatementContext, counts
 
 
 def must_fit_event_loop(session: State, rows: int) -> None:
-    """Leave the event loop before planning an INSERT of so many rows, unless the autocommit fast path may write them."""
-    if session.statement.inline and rows > INLINE_ROWS_MAX and not (rows <= ROWS_MAX and _may_write_alone(session)):
+    """Leave the event loop before planning an INSERT of so many rows."""
+    if session.statement.inline and rows > INLINE_ROWS_MAX:
         raise MustMove
 
 
-def _may_write_alone(session: State) -> bool:
-    """Tell whether the session may try the autocommit fast path, which needs no transaction."""
-    is_ready = session.storage.gate is None and session.remote is None and not session.temporaries.may_be_lost
-    return is_ready and is_alone(session)
 
 
 def insert_context(session: State, plan: InsertPlan, *, many: bool) -> StatementContext:
@@ -473,30 +457,6 @@ def insert_context(session: State, plan: InsertPlan, *, many: bool) -> Statement
     return context
 
 
-def _insert_in_transaction(
-    session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args, *, many: bool
-) -> Counts:
-    plan = plans[0][0]
-    transaction = writable(session, plan)
-    if plan.sequences:  # before the write lock, so that the reservation is no part of the transaction
-        session.sequences_ready(plan.sequences)
-    named = not many and (plan.point is not None or plan.keyed is not None) and session.transactions.explicit
-    # A single row's shard is locked once the row is known.  A statement that needs other shards locks all, in order.
-    others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
-    spreads = bool(many or plan.triggered or plan.requirements.calls)  # what these write may be on any shard
-    if not named and (spreads or plan.place is None or others or not plan.is_plain):
-        _lock(session, transaction, plan, ())
-    context = insert_context(session, plan, many=many)
-    counts = session.executor.write_row(transaction, context, plan, tail) if named else None
-    if counts is None:
-        if named:
-            _lock(session, transaction, plan, ())
-        run = run_of(session, transaction, context)
-        if plan.locks:
-            run = locking_reads.with_parts_locked(session, run, plan.locks, tail)
-        with reading.leaving_snapshot_provisional(session, transaction) if plan.selected is not None else _NO_CONTEXT:
-            counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
-    return counts
 
 
 def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]) -> Counts:
@@ -515,13 +475,12 @@ def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]
 def change(session: State, plan: ChangePlan, args: Args) -> Result:
     """Run an UPDATE or DELETE."""
     admit(session, plan)
-    counts = None
-    if session.transactions.moved is not None:
-        plan = _after_move(session, plan, args)
-    elif isinstance(plan, (UpdatePlan, DeletePlan)) and _may_write_alone(session) and is_one_statement(plan):
-        counts = session.executor.change_alone(change_context(session, plan), plan, args)
-    if counts is None:
-        counts = _change_in_transaction(session, plan, args)
+    transaction = locked(session, plan)
+    run = run_of(session, transaction, change_context(session, plan))  # the context's modes decide the value of a shard key
+    step = to_write(plan, args, session.supply, run.shards)
+    if plan.locks:
+        run = locking_reads.with_parts_locked(session, run, plan.locks, args)
+    counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, step))
     return changed(session, plan, session.diagnostics.context, counts)
 
 
@@ -551,45 +510,12 @@ def change_context(session: State, plan: ChangePlan) -> StatementContext:
     return context
 
 
-def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Counts:
-    transaction = writable(session, plan)
-    if plan.sequences:
-        session.sequences_ready(plan.sequences)
-    named = session.transactions.explicit and _names_one_row(plan)
-    context = change_context(session, plan)  # its modes decide the value of a shard key
-    step = None if named else _lock(session, transaction, plan, args)
-    counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
-    if counts is None:
-        step = step or _lock(session, transaction, plan, args)
-        run, on_shards = run_of(session, transaction, context), step
-        if plan.locks:
-            run = locking_reads.with_parts_locked(session, run, plan.locks, args)
-        counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
-    return counts
 
 
-def _names_one_row(plan: ChangePlan) -> bool:
-    if isinstance(plan, UpdatePlan):
-        return plan.point is not None or plan.unique is not None
-    return isinstance(plan, DeletePlan) and (plan.point is not None or bool(plan.unique))
 
 
-def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:
-    """Return the plan to run for a statement that may have left the event loop because its search is long."""
-    moved, session.transactions.moved = session.transactions.moved, None
-    if moved is not plan or session.statement.inline or not isinstance(plan, (UpdatePlan, DeletePlan)) or plan.point is not None:
-        return plan
-    from fauna.session.unlocked_search import narrowed
-
-    change_context(session, plan)  # the search converts shard keys under this session's modes
-    return narrowed(session, plan, args, lambda: _lock(session, writable(session, plan), plan, args))
 
 
-def _lock(session: State, transaction: Transaction, plan: InsertPlan | ChangePlan, args: Args) -> WriteOnShards:
-    """Lock the shards that a run of the plan may write."""
-    step = to_write(plan, args, session.supply, session.scope.slots.shards)
-    session.executor.lock(transaction, step)
-    return step
 
 
 def run_of(session: State, transaction: Transaction, context: StatementContext) -> Run:
@@ -611,9 +537,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         values["auto_increment_increment"],
         values["auto_increment_offset"],
         values["insert_id"] if _owns_insert_id(session) else 0,
-        session.transactions.guards_reads,
         session.watch.stop_reason,
-        check_found=partial(check_written_rows, session, transaction),
     )
 
 
@@ -632,11 +556,7 @@ def finished(session: State, counts: Counts, info: str, returning: tuple[ResultC
         session.sequences_moved()
     if session.statement.note is not None:
         hooks.sealed(session)
-    durable = counts.durable
-    if durable is None:
-        durable = session.transactions.end_statement()
-    else:
-        session.transactions.end_autocommit_write(durable)
+    durable = session.transactions.end_statement()
     if returning is not None:
         result = Result(returning, iter(counts.rows), warnings, session.status, durable, ready=True)
         return result.after(counts.affected, counts.insert_id)

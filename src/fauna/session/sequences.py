@@ -1,6 +1,6 @@
 """Sequences. Values come from memory and are reserved on disk a thousand at a time, so a crash leaves gaps but no repeats.
 
-Reserving needs the write lock, which no function inside a running query can wait for: the session reserves before a
+Reserving is a commit, which no function inside a running query can wait for: the session reserves before a
 statement starts, and again (`NoValuesLeft`) when it turns out to take more than there are.
 """
 
@@ -15,7 +15,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Sequence
 from fauna.errors import FaunaError, SqlError, error
 from fauna.rowstore.sequences import RemoteSequences
-from fauna.shard.shard import Isolation, Shard, Statements, Transaction, TransactionOptions, lock_now, locked, waited
+from fauna.shard.shard import Isolation, Shard, Statements, Transaction, TransactionOptions, waited
 from fauna.sqltypes import INT64_MAX, MustWait
 
 RESERVED_MIN: Final = 1000  # values reserved at a time, unless the sequence's CACHE is larger
@@ -44,6 +44,7 @@ class _Pool:
     left      the number of values left before the file must be updated
     uncached  the first value after those that CACHE holds, as a SELECT from the sequence shows it
     cycles    the number of times that the sequence has wrapped around
+    sets      counts its SETVALs
     returned  the number of values that a transaction has given back; `ready` moves them to `left` if the file reserves them
     """
 
@@ -52,6 +53,7 @@ class _Pool:
     uncached: int
     cycles: int = 0
     returned: int = 0
+    sets: int = 0
 
 
 class _Index:
@@ -63,13 +65,13 @@ class _Index:
 
 
 class Sequences:
-    """The instance's pools.  Values that a transaction reserves under its own lock stay private until it commits."""
+    """The instance's pools.  Values that DDL reserves in its own transaction stay private until it commits."""
 
     def __init__(self, shard: Shard, catalog: Callable[[], Catalog]) -> None:
         self._shard = shard
         self._catalog = catalog
         self._index = _Index(None, {})
-        self._lock = threading.Lock()
+        self._lock, self._reserving = threading.Lock(), threading.Lock()
         self._pools: dict[int, _Pool] = {}
 
     def ready(self, number: int) -> bool:
@@ -83,31 +85,36 @@ class Sequences:
             return pool is not None and pool.left >= READY_MIN
 
     def reserve(self, number: int, wanted: int = 0) -> None:
-        """Reserve values in a separate transaction.  This may wait for the write lock, so the caller must not hold it."""
-        branch = locked(self._shard)
+        """Reserve values in a separate transaction, which blocks."""
+        with self._reserving:
+            self._reserve(number, wanted)
+
+    def _reserve(self, number: int, wanted: int) -> None:
+        transaction = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
+        writer = transaction.writer(SINGLE_SHARD)
         try:
-            waited(lambda: self._lock_row(number, branch.statements))
-            with self._lock:
-                pool = self._advance(number, branch.statements, wanted)
-                branch.commit().wait()
-                pool.left = pool.left + max(wanted, self._chunk(number))
-        except BaseException:
-            branch.rollback()
-            raise
+            waited(lambda: writer.claim(self.must_get(number).physical, (_ROWID,)))
+            pool, sets = waited(lambda: self._advance(number, writer, wanted))
+            transaction.commit().wait()
+        finally:
+            transaction.rollback()
+        with self._lock:
+            if pool.sets == sets:  # otherwise the session of that SETVAL reserves again
+                pool.left += max(wanted, self._chunk(number))
 
     def reserve_privately(self, number: int, writer: Statements, wanted: int, previous: _Pool | None) -> _Pool:
         """Return a private pool that the transaction of `writer` has recorded.  previous: its pool so far.
 
         A failed statement or ROLLBACK TO may have undone the record of `previous`."""
-        self._lock_row(number, writer)
+        writer.claim(self.must_get(number).physical, (_ROWID,))
         if previous is not None:
-            ((recorded, _),) = writer.query(_READ.format(self.must_get(number).physical), (), (), inline=False)
+            ((recorded, _),) = writer.lookup(_READ.format(self.must_get(number).physical))
             if previous.left >= max(READY_MIN, wanted) and recorded == self._after(number, previous.next, previous.left):
                 return previous
             self.give_back(number, previous)  # its values come first, so that the sequence has no gap
             previous.left = 0
+        pool, _ = self._advance(number, writer, wanted)
         with self._lock:
-            pool = self._advance(number, writer, wanted)
             count = pool.left + max(wanted, self._chunk(number))
             private = _Pool(pool.next, count, pool.uncached, pool.cycles)
             pool.next, pool.left = self._after(number, pool.next, count), 0
@@ -164,6 +171,7 @@ class Sequences:
             shared, end = self._pools[number], self._after(number, pool.next, pool.left)
             pool.left = max(pool.left + (pool.next - following) // step, 0)
             pool.next = pool.uncached = following
+            pool.sets += 1
             # The shared pool continues after the private one, unless another SETVAL has moved it further.
             if pool is not shared and (shared.next == end and not shared.left or (following - shared.next) * step > 0):
                 shared.next = shared.uncached = self._after(number, following, pool.left)
@@ -173,7 +181,7 @@ class Sequences:
     def release(self, number: int) -> list[tuple[str, tuple[int, int]]]:
         """Stop using the reserved values, and return the script that returns those beyond CACHE to the file.
 
-        The caller holds the write lock, so nothing is reserved again before the script has run."""
+        The caller keeps other writers out, so nothing is reserved again before the script has run."""
         with self._lock:
             pool = self._pools.get(number)
             if pool is None:
@@ -186,9 +194,9 @@ class Sequences:
         numbers = [each.id for each in self._all() if each.id in self._pools]
         if not numbers:
             return
-        branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=_CLOSE_WAIT_S, alone=True))
+        branch = self._shard.begin_exclusive(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=_CLOSE_WAIT_S))
         try:
-            lock_now(branch)
+            waited(branch.lock)
             for sql, params in [line for number in numbers for line in self.release(number)]:
                 branch.statements.write(sql, params)
             branch.commit().wait()
@@ -214,9 +222,6 @@ class Sequences:
                 if isinstance(relation, Sequence):
                     yield relation
 
-    def _lock_row(self, number: int, writer: Statements) -> None:
-        """Wait for a transaction with a private pool.  Waiting under `_lock` would keep it from taking values and from ending."""
-        writer.claim([(self.must_get(number).physical, _ROWID)])
 
     def _chunk(self, number: int) -> int:
         return max(self.must_get(number).cache, RESERVED_MIN)
@@ -224,17 +229,19 @@ class Sequences:
     def _after(self, number: int, start: int, count: int) -> int:
         return max(min(start + count * (self.must_get(number).increment or 1), INT64_MAX), -INT64_MAX)
 
-    def _advance(self, number: int, writer: Statements, wanted: int) -> _Pool:
-        """Record a further reservation in the file.  A pool in memory, if any, takes precedence over the file."""
+
+    def _advance(self, number: int, writer: Statements, wanted: int) -> tuple[_Pool, int]:
+        """Record a further reservation, and return the pool with its `sets`.  A pool takes precedence over the file.
+
+        A writing statement takes values, so `_lock` must not be held while `writer` waits for one."""
         physical = self.must_get(number).physical
-        pool = self._pools.get(number)
-        if pool is None:
-            ((following, cycles),) = writer.query(_READ.format(physical), (), (), inline=False)
-            pool = self._pools[number] = _Pool(int(following), 0, int(following), int(cycles))  # type: ignore[arg-type]
-        pool.returned = 0
-        end = self._after(number, pool.next, pool.left + max(wanted, self._chunk(number)))
+        ((following, cycles),) = writer.lookup(_READ.format(physical))
+        with self._lock:
+            pool = self._pools.setdefault(number, _Pool(int(following), 0, int(following), int(cycles)))  # type: ignore[arg-type]
+            pool.returned = 0
+            end, sets = self._after(number, pool.next, pool.left + max(wanted, self._chunk(number))), pool.sets
         writer.write(_WRITE.format(physical), (end, pool.cycles))
-        return pool
+        return pool, sets
 
 
 class SessionSequences:
@@ -243,7 +250,6 @@ class SessionSequences:
     def __init__(self, shared: Sequences, last: dict[tuple[int, str, str], int]) -> None:
         self._shared = shared
         self._private: dict[int, _Pool] = {}
-        self._claimed: set[int] = set()  # sequences whose row the transaction holds or has waited for
         self._last = last
         self.moved: list[int] = []  # sequences whose SETVAL must be persisted
         self.remote: RemoteSequences | None = None
@@ -288,10 +294,8 @@ class SessionSequences:
 
     def reserve(self, number: int, transaction: Transaction | None, wanted: int = 0) -> None:
         """Reserve values, inside the session's `transaction` if a separate one would have to wait for it."""
-        claimed = number in self._claimed
-        writer = transaction.writer(SINGLE_SHARD) if transaction is not None and (claimed or transaction.holds_lock) else None
-        if writer is not None and (claimed or writer.branch.holds_lock):
-            self._claimed.add(number)
+        if transaction is not None and transaction.holds_lock:
+            writer = transaction.writer(SINGLE_SHARD)
             self._private[number] = self._shared.reserve_privately(number, writer, wanted, self._private.get(number))
         else:
             self._shared.reserve(number, wanted)
@@ -301,5 +305,3 @@ class SessionSequences:
             for number, private in self._private.items():
                 self._shared.give_back(number, private)
             self._private.clear()
-        if self._claimed:
-            self._claimed.clear()

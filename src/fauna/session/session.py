@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import HashesPending
 from fauna.errors import SqlError, error
-from fauna.execute.executor import RowsMoved
 from fauna.metrics.engine_counters import StatementStats
 from fauna.parser import Parsed, ast, parse
 from fauna.parser.long_literals import Charset, LongText, extract_long_literals
@@ -59,8 +58,7 @@ from fauna.session.statements import set as set_statement
 from fauna.session.statements.hash_wait import awaited
 from fauna.session.status import statement_timing
 from fauna.session.variables import Saved
-from fauna.shard.engine_errors import InterruptedByDdl, NoSuchObject, Overflow
-from fauna.shard.postponed import Postponed
+from fauna.shard.engine_errors import InterruptedByDdl, NoSuchObject, Overflow, PlanOutdated
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
 from fauna.sql.bind.writes.target_table import SystemTableWritten
 from fauna.sql.functions import user_locks
@@ -190,11 +188,6 @@ class Session(State):
 
     def _begin(self, text: str, params: Params, inline: bool) -> Statement:
         """Admit a statement and start it. A worker thread in C serves one only if `guard.may_run` rules all this out."""
-        held = self.storage.starts.ticket
-        if held is not None and self.transactions.is_about_to_begin:
-            raise MustWait(held)
-        if not self.transactions.resumes_quickly() and inline:
-            raise MustMove
         if self.security.restricted:
             again, self.called_again = self.called_again, False
             check_restrictions(self, text, again=again)
@@ -343,11 +336,10 @@ class Session(State):
                 if self.temporaries.missed:
                     lost_temporary_tables.restore(self)
                 return attempt()
-            except Postponed as postponed:
-                postponed.release_for_wait()
             except RestartCaller as restart:
                 prepare_restart(self, restart, wanted)
-            except RowsMoved, InterruptedByDdl:
+            except PlanOutdated, InterruptedByDdl:
+                self.storage.moves_rest_until_s = monotonic() + 2 * (time() - statement.started_s)
                 self.transactions.statement_failed()
                 self.scope_is_old = True
             except NoSuchObject:

@@ -27,7 +27,6 @@ from fauna.result.packets import PacketForms
 from fauna.rowstore.store import RowStore
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
-from fauna.session.ddl.transaction_pause import RowWaits
 from fauna.session.diagnostics import Diagnostics, known
 from fauna.session.instance.table_locks import TableLocks
 from fauna.session.named_locks import SessionLocks
@@ -41,7 +40,6 @@ from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
 from fauna.session.status.digests import Digests
 from fauna.session.status.session_counters import StatusCounters
-from fauna.session.swapped_tables import refuse_swapped_tables
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
@@ -129,7 +127,6 @@ class State:
         self.packet_forms: PacketForms | None = None
         self.buffers_rows = False
         self.killed = False
-        self.ddl_waits: RowWaits | None = None  # of a DDL statement that will be tried again
         self.with_ddl: Callable[[Statements, Catalog], None] | None = None
         self.database: str | None = None
         self.temporaries = TemporaryTables()
@@ -220,11 +217,6 @@ class State:
             settings = replace(settings, subject=self.security.subject())
         self.watch.counts_stats = settings.subject is None or settings.subject.holds_everything
         transaction = self.transactions.current
-        if transaction is not None and not transaction.spans_shards and self.storage.gate is not None:
-            self._left_alone()
-            transaction = None
-        if transaction is not None and self.scope.catalog is not catalog:
-            refuse_swapped_tables(transaction, self.scope.catalog, catalog)
         slots = transaction.slots if transaction is not None else None
         slots = slots if slots is not None else catalog.slots
         own = self.temporaries.version if self.temporaries.by_name else 0
@@ -248,15 +240,6 @@ class State:
         )
         return self.scope
 
-    def _left_alone(self) -> None:
-        """Roll back a transaction that began before one shard became several; raise error 1213 unless it is a single
-        statement.
-        """
-        explicit = self.transactions.explicit
-        self.transactions.rollback()
-        if explicit:
-            self.scope_is_old = True
-            raise error("LOCK_DEADLOCK")
 
     def zone(self) -> str:
         """Return the session's time zone, normalizing every spelling of UTC to "UTC"."""

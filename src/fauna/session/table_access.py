@@ -10,8 +10,6 @@ from fauna.errors import error
 from fauna.parser import ast
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.instance.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
-from fauna.shard.postponed import Postponed
-from fauna.shard.row_locks import RowTicket
 from fauna.sqltypes import MustWait
 from fauna.ticket import TimedWait
 
@@ -97,7 +95,7 @@ def in_turn[T](session: State, run: Callable[[], T]) -> T:
     try:
         return run()
     except MustWait as waiting:
-        keeps = not isinstance(waiting.ticket, RowTicket)
+        keeps = isinstance(waiting.ticket, TimedWait)
         raise
     finally:
         if not keeps:
@@ -179,10 +177,7 @@ def request(
 
 
 def _wait(session: State, wait: TimedWait) -> NoReturn:
-    if session.transactions.within:
-        raise Postponed(lambda: _wait(session, wait))
     session.transactions.statement_failed()
-    session.transactions.yield_write_lock()  # the holder of the table lock needs it
     session.watch.stop_waiting = wait.interrupt
     if session.watch.interrupted:
         wait.interrupt()

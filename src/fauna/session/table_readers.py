@@ -50,7 +50,7 @@ def readers_of(session: State, table: Table) -> list[Read]:
     transaction = session.transactions.current
     if table.temporary and transaction is not None and transaction.is_open:
         reader = transaction.reader(SINGLE_SHARD)
-        return [lambda sql, params: list(reader.query(sql, params, (), inline=False))]
+        return [lambda sql, params: list(reader.lookup(sql, params))]
     remote = session.remote
     if remote is not None:
         return [partial(remote.query, table)]

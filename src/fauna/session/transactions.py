@@ -14,7 +14,7 @@ from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Transaction
+from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, ExclusiveTransaction, Isolation, Transaction, TransactionOptions
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import Stored, Ticket
 from fauna.ticket import OneShot
@@ -58,10 +58,8 @@ class CommitAttachments:
 
     def write(self, transaction: Transaction) -> None:
         """Write the pending statements; after MustWait, the repeated call writes the rest.
-
-        No further shard is locked for this, because that could deadlock with other transactions.
-        """
-        shards = transaction.written if transaction.spans_shards else (SINGLE_SHARD,)
+"""
+        shards = transaction.written or (SINGLE_SHARD,)
         for sql, params in self.lines[self._written :]:
             found = self.placed(params, shards) if shards else None
             if found is None:
@@ -133,13 +131,11 @@ class Transactions:
 
     explicit          a transaction is open until COMMIT or ROLLBACK
     current           the open transaction, or that of an autocommit write which waits for its lock
-    two_phase         the transaction may be prepared (XA)
     within            the number of running function and trigger bodies, whose statements are parts of one statement
     part              that enclosing statement has begun
     body_writes       the number of writes that such bodies have begun
     gathering         several evaluations form one statement; see `begin_gathering`
     attachments       extra statements that commit with the transaction
-    moved             the plan of an UPDATE or DELETE that has just proved too long for the event loop
     snapshot          the snapshot that the reads of an autocommit statement share
     remote            on a query node, the row store that begins the transactions
     """
@@ -149,7 +145,6 @@ class Transactions:
         "_end_is_due",
         "_gathered",
         "_storage",
-        "_two_phase",
         "_user",
         "_variables",
         "_watch",
@@ -158,9 +153,7 @@ class Transactions:
         "current",
         "explicit",
         "gathering",
-        "heavy",
         "last_commit",
-        "moved",
         "next",
         "opened",
         "part",
@@ -185,10 +178,8 @@ class Transactions:
         self.explicit = False
         self.read_only = False
         self.reads_latest = False  # queries bypass the transaction, as a row policy's do when it is applied to history
-        self.heavy = False  # a statement that was too long for the event loop has written in it
         self.savepoints: list[str] = []
         self.next = NextTransaction(variables)
-        self._two_phase = False
         self.attachments: CommitAttachments = CommitAttachments()
         self.last_commit = LastCommit()
         self._ended = ended  # called after every commit or rollback
@@ -199,16 +190,12 @@ class Transactions:
         self.gathering = False
         self._gathered = 0  # parts that are complete but still open, so that they can be undone
         self._end_is_due = False
-        self.moved: object = None
 
     @property
     def takes_long(self) -> bool:
         """Return whether ending the transaction is too slow for the event loop."""
-        return self.heavy or self.current is not None and self.current.is_large
+        return self.current is not None and self.current.is_large
 
-    def resumes_quickly(self) -> bool:
-        """Prepare the open transaction for a statement. Return False if that statement may have to replay a large write set."""
-        return self.current is None or self.remote is not None or self.current.reclaim_write_lock()
 
     def set_next(self, isolation: str | None, read_only: bool | None) -> None:
         """Apply SET TRANSACTION without a scope."""
@@ -246,21 +233,10 @@ class Transactions:
             level = self.next.level if alone else isolation  # it decides about a single statement's locks on gaps and sources
             transaction = cast(Transaction, self.remote.begin(level, self._lock_wait_timeout_s(), alone=alone))
         else:
-            transaction = self._storage.begin(
-                isolation,
-                read_only=False,
-                lock_wait_timeout_s=self._lock_wait_timeout_s(),
-                watch=self._watch,
-                alone=alone,
-                two_phase=self._two_phase,
-                user=self._user,
-                gated=not alone,
-                overwrites=self.overwrites if isolation is REPEATABLE_READ else None,
-            )
+            terms = TransactionOptions(isolation, False, self._lock_wait_timeout_s(), self._watch, alone, self._user, self._checks)
+            transaction = self._storage.engine.begin(terms)
         if consistent_snapshot and isolation >= REPEATABLE_READ:
             transaction.open_snapshot()
-            if isolation is REPEATABLE_READ:
-                transaction.keep_snapshot()
         return transaction
 
     @property
@@ -270,10 +246,13 @@ class Transactions:
 
     @property
     def guards_reads(self) -> bool:
-        """Whether a write must lock a table that it both reads and writes, in place of InnoDB's gap locks."""
+        """Whether a write locks the searches of all tables that it reads, as it does from REPEATABLE READ on."""
         if self.explicit or self.remote is not None:
-            return self.opened.isolation is REPEATABLE_READ
+            return self.opened.isolation >= REPEATABLE_READ
         return self.next.level >= REPEATABLE_READ
+
+    def _checks(self) -> bool:
+        return bool(self._variables.values["innodb_snapshot_isolation"])
 
     def overwrites(self) -> bool:
         """Tell whether writes and locking reads use the latest version of a row that has changed since the snapshot."""
@@ -313,11 +292,6 @@ class Transactions:
         if self.for_reading() is None and not self.within:
             self.end_autocommit_read()
 
-    def end_autocommit_write(self, ticket: Ticket | None) -> None:
-        """Report the commit of an autocommit write that opened no transaction here."""
-        self.next.clear()
-        self.last_commit.note(ticket)
-        self._ended(committed=True)
 
     @property
     def is_read_only(self) -> bool:
@@ -342,7 +316,7 @@ class Transactions:
             return transaction
         self.body_writes += 1
         if not self.part:
-            transaction.lock()  # all shards: a later wait would not undo what is written by then
+            transaction.lock()
             transaction.begin_statement()
             self.part = True
         return transaction
@@ -402,6 +376,14 @@ class Transactions:
             self.current = self._open(READ_COMMITTED, alone=True)
         return self.current
 
+    def for_definition(self) -> ExclusiveTransaction:
+        """Return the transaction of a DDL statement, as `for_statement` does."""
+        if self.current is None and self.remote is None:
+            self.opened = Opened(next(_numbers), time.time(), READ_COMMITTED)
+            terms = TransactionOptions(READ_COMMITTED, False, self._lock_wait_timeout_s(), self._watch, True, self._user)
+            self.current = self._storage.engine.begin_exclusive(terms)
+        return cast(ExclusiveTransaction, self.for_statement())
+
     @contextmanager
     def keeping_next(self) -> Iterator[None]:
         """Run a statement in an internal transaction, which leaves the client's SET TRANSACTION in force."""
@@ -430,27 +412,24 @@ class Transactions:
         return self._watch.capped(float(timeout_s))
 
     def pause(self, *, retried: bool = False) -> None:
-        """End a statement in an open transaction, allowing others to write meanwhile.
+        """End a statement in an open transaction.
 
-        retried: the statement will run again, so its pending lock requests stay.  Otherwise they are withdrawn.
+        retried: the statement will run again, so its writes are undone and its lock request stays.
         """
         if self.within:
             return
+        if self.part and retried:
+            self._end_part(keep=False)
         if self.gathering:
             self._gather()
             return
         if self.part:
             self._end_part(keep=True)
-        if self.explicit and self.current is not None:
+        if self.current is not None:
             if not retried:
                 self.current.stop_waiting()
             self.current.pause()
 
-    def yield_write_lock(self) -> None:
-        """Let others write while an undone statement waits for a table lock, even if an earlier attempt was granted the lock."""
-        if self.explicit and self.current is not None and not self._gathered:
-            self.current.stop_waiting()
-            self.current.pause()
 
     def end_statement(self) -> Ticket | None:
         """End a write, committing it in autocommit mode."""
@@ -521,8 +500,6 @@ class Transactions:
     def must_open_tables(self) -> None:
         """Check a statement that reads a table outside the transaction; the state of an XA transaction may forbid it."""
 
-    def must_repeat(self) -> None:
-        """Check a statement that changes something other than rows; an XA transaction refuses, since it may be prepared."""
 
     def leave(self) -> Transactions:
         """Roll back on disconnect or reset, and return the `Transactions` that the session uses from now on."""
@@ -540,7 +517,7 @@ class Transactions:
         self.current = None
         self.explicit = False
         self.read_only = False
-        self.heavy = self.part = False
+        self.part = False
         self._gathered = 0
         self.savepoints = []
 

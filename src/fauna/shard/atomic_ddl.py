@@ -18,6 +18,7 @@ from fauna.catalog.schema import TEMPORARY_IDS, ScriptLine
 from fauna.chain.digest import with_digest, without_digest
 from fauna.errors import StartError
 from fauna.shard.shard import Shard, locked
+from fauna.shard.stamp import Stamp
 from fauna.sqltypes import Stored
 
 NO_SCRIPT: Final = with_digest("{}")
@@ -83,7 +84,7 @@ def recover(shards: Sequence[Shard], time_of: Callable[[int], int] = lambda numb
 def _run(shard: Shard, script: Sequence[ScriptLine], at_us: int) -> None:
     branch = locked(shard)
     branch.statements.execute_ddl(script, ())
-    branch.commit(at_us).wait()
+    branch.commit(Stamp(at_us, "")).wait()
 
 
 def _read_one(shard: Shard, sql: str) -> Any:

@@ -12,26 +12,18 @@ from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
-from fauna.shard.shard import RowOwnership, Shard, TransactionOptions
-from fauna.shard.start_gate import StartGate
+from fauna.shard.shard import Shard, TransactionOptions
 from fauna.shard.statistics import Statistics
-from fauna.shard.write_lock import WriteQueue
 
 
 class ChainedShard(Shard, Protocol):
     """A shard with a file, a chain and history.
 
-    homes     the row ownership; set when there are several shards
     path      the shard's file
-    queue     the write lock
-    starts    the gate at which new transactions may have to wait; shared by all shards of an instance
     """
 
     number: int
     path: Path
-    homes: RowOwnership | None
-    queue: WriteQueue
-    starts: StartGate
 
     def offload_socket(
         self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
@@ -59,7 +51,7 @@ class ChainedShard(Shard, Protocol):
 
     @property
     def position(self) -> int:
-        """Return the position of the latest commit, for `changes`."""
+        """Return the position of the latest visible commit, on any shard."""
         ...
 
     @property
@@ -70,9 +62,6 @@ class ChainedShard(Shard, Protocol):
     def pruning(self) -> Pruning: ...
     @property
     def statistics(self) -> Statistics: ...
-    def sync(self) -> None:
-        """Put everything committed so far on disk."""
-        ...
 
     def shadow(self, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> Shadow:
         """Begin a shadow table. `terms` are those of its batches; `has_warned` tells whether a conversion has warned."""
@@ -80,6 +69,10 @@ class ChainedShard(Shard, Protocol):
 
     def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions) -> FilledShadow:
         """Begin a shadow table without a source. `terms` are those of its batches."""
+        ...
+
+    def is_in_use(self, name: str) -> bool:
+        """Return whether a transaction has locks or changes in this table."""
         ...
 
     def meta_or_default(self, key: str, value: str) -> str:

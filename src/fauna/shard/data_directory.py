@@ -14,6 +14,7 @@ from fauna.directories.staging import must_not_be_restoring
 from fauna.encryption import keyring
 from fauna.errors import InUse, StartError
 
+COMMIT_LOG: Final = "commits.log"
 LOCK_FILE: Final = "LOCK"
 _PID_BYTES_MAX: Final = 32
 FOLLOWER_FILE: Final = "follower.db"

@@ -6,16 +6,20 @@ timeouts) are raised directly as `SqlError`. `sql_error()` gives the fallback er
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Any
+
 from fauna.errors import FaunaError, SqlError, error
 
 
 class EngineError(FaunaError):
-    """The base class of engine errors. `row` is the 1-based failed row of a `write_many`, or 0."""
+    """The base class of engine errors. `row` is the 1-based failed row of a `write_many`, or 0, and `values` are its own."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
         self.text = text
         self.row = 0
+        self.values: Sequence[Any] = ()
 
     def sql_error(self) -> SqlError:
         return error("UNKNOWN_ERROR", self.text)
@@ -103,3 +107,10 @@ class NoSuchObject(EngineError):
 
 class InterruptedByDdl(NoSuchObject):
     """DDL interrupted the wait for a table. The statement starts again, even if its plan is still current."""
+
+
+class PlanOutdated(NoSuchObject):
+    """The signal that a table was redefined, or rows have moved to other shards, so the statement must be planned again."""
+
+    def __init__(self) -> None:
+        super().__init__("the statement's plan is out of date")

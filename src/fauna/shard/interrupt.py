@@ -19,7 +19,6 @@ _COPIES_OF_LISTED: Final = 4  # of a value in a select list or an argument list,
 class Watch:
     """A session's cancellation token, passed to every call that may run long.
 
-    functions     the number of stored functions in progress; see `Postponed`
     waited        called with the seconds spent waiting for a row lock
     stats         those of the running or latest statement; passed to `worked` when the next one starts
     counts_stats  false if the statistics would reveal rows that the session may not see
@@ -28,7 +27,7 @@ class Watch:
     """
 
     __slots__ = (
-        "_adding", "counts_stats", "deadline_s", "stats", "functions", "interrupted", "stop_waiting", "waited", "worked",
+        "_adding", "counts_stats", "deadline_s", "stats", "interrupted", "stop_waiting", "waited", "worked",
         "_held", "_lists", "_unmeasured", "_used", "memory_max", "must_yield",
     )  # fmt: skip
 
@@ -40,7 +39,6 @@ class Watch:
         self._used = 0  # process memory at the last measurement; 0: none in this statement
         self.interrupted = False
         self.must_yield: Callable[[], bool] | None = None
-        self.functions = 0
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
         self.waited: Callable[[float], None] | None = None
@@ -48,6 +46,13 @@ class Watch:
         self.counts_stats = True
         self.stats: StatementStats | None = None
         self.worked: Callable[[StatementStats], None] | None = None
+
+    @staticmethod
+    def ending_in(seconds: float) -> Watch:
+        """Return a watch that stops a wait after that time, with error 1969."""
+        watch = Watch()
+        watch.deadline_s = time.monotonic() + seconds
+        return watch
 
     def capped(self, wait_s: float) -> float:
         """Return a timeout, shortened to the time that max_statement_time leaves the statement."""

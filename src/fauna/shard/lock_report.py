@@ -10,7 +10,7 @@ from dataclasses import dataclass
 class LockWait:
     """A wait for a lock.
 
-    key      a row or a value of a unique key (see `row_locks`); None for the write lock, which a large transaction keeps
+    key      (table, rowid) for a row and (table,) for a search or a whole table; None for an exclusive transaction
     shared   a shared lock is requested
     since_s  the start of the wait, on the monotonic clock
     holders  the current blockers
@@ -20,3 +20,4 @@ class LockWait:
     shared: bool
     since_s: float
     holders: frozenset[Hashable]
+    shard: int

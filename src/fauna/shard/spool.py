@@ -41,11 +41,6 @@ class Spool:
         if len(tail) >= _PIECE_BYTES:
             self._store()
 
-    def add_all(self, changes: bytes) -> None:
-        """Add several changes that are already length-prefixed."""
-        self._tail += changes
-        if len(self._tail) >= _PIECE_BYTES:
-            self._store()
 
     def add_pieces(self, pieces: Sequence[bytes]) -> None:
         """Add a large change without joining its pieces."""

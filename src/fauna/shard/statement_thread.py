@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Final
@@ -29,3 +29,13 @@ def leniently() -> Iterator[None]:
             del this_thread.context
         else:
             this_thread.context = before
+
+
+def outside_statement[Found](work: Callable[..., Found], *arguments: Any) -> Found:
+    """Evaluate what needs no session, so that the running statement gets neither errors nor warnings for bad values."""
+    before = getattr(this_thread, "context", None)
+    this_thread.context = None
+    try:
+        return work(*arguments)
+    finally:
+        this_thread.context = before

@@ -30,8 +30,8 @@ class Statistics(Protocol):
 
     Tables are given by their physical names.  Only `publish` takes the write lock."""
 
-    def changed_rows(self, from_position: int) -> dict[str, int]:
-        """Estimate how many rows of each table have changed since a position of the shard."""
+    def changed_rows(self) -> dict[str, int]:
+        """Estimate how many rows of each table have changed since the last call."""
         ...
 
     def extent(self, table: str) -> int:

@@ -21,8 +21,8 @@ from fauna.catalog.sqlite.row_versions import CURRENT, Layout
 from fauna.clock import HybridClock, shown
 from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
+from fauna.shard.commit_gate import CommitGate
 from fauna.shard.full_disk import means_full
-from fauna.txn.commit_gate import CommitGate
 from fauna.txn.history_gaps import Gaps
 
 _LOG = logging.getLogger(__name__)
@@ -275,7 +275,7 @@ class Indexer:
         while not self._stopping.wait(_REST_S):
             for shard in self._shards():
                 height = shard.height
-                if seen.get(shard.number) == height and shard.past.is_asked and not shard.queue.held:
+                if seen.get(shard.number) == height and shard.past.is_asked:
                     try:
                         shard.past.know_at_rest(height, self._stopping.is_set)
                     except Exception as problem:  # noqa: BLE001 (it is asked again when somebody wants to read)

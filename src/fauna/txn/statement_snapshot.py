@@ -4,19 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
-from typing import Any, Final, cast
+from typing import Any, cast
 
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import REPEATABLE_READ, Transaction
+from fauna.shard.shard import REPEATABLE_READ, Transaction, TransactionOptions
 from fauna.txn.storage import Storage
-
-_WAIT_S: Final = 1.0  # a read-only snapshot holds no locks
 
 
 @contextmanager
 def reading_shards(storage: Storage, watch: Watch) -> Iterator[Transaction]:
     """Provide a read-only transaction with a snapshot of all embedded shards."""
-    transaction = storage.begin(REPEATABLE_READ, read_only=True, lock_wait_timeout_s=_WAIT_S, watch=watch)
+    transaction = storage.engine.begin(TransactionOptions(REPEATABLE_READ, read_only=True, watch=watch))
     try:
         transaction.open_snapshot()
         yield transaction

@@ -22,8 +22,7 @@ LARGE_ROWS: Final = 1_000
 the planner takes a table without statistics for a huge one."""
 _INTERVAL_S: Final = 0.5
 _SWEEP_S: Final = 0.02
-"""The time between passes over all tables, per table. The passes find growth that the sample of commits has missed, and
-growth on a follower, whose commits do not list their rows.
+"""The time between passes over all tables, per table. The passes find growth through DDL, and on a follower.
 """
 _ROUND_S: Final = 0.1  # after this much work on one shard, no further table is started
 _REST_FACTOR: Final = 10  # the pause, as a multiple of the last round's duration
@@ -137,12 +136,12 @@ class StatisticsGatherer:
             for shard in list(self._shards()):
                 try:
                     self._refresh(shard, self._states.setdefault(shard.number, _ShardState()), self._catalog(), lock_wait_s)
-                except FaunaError as problem:  # a busy write lock, a full disk: the next round tries again
+                except FaunaError as problem:  # DDL, a full disk: the next round tries again
                     _LOG.debug("Statistics of shard %d were not updated: %s", shard.number, problem)
 
     def _refresh(self, shard: ChainedShard, state: _ShardState, catalog: Catalog, lock_wait_s: float) -> None:
         position, now_s = shard.position, time.monotonic()
-        changed = shard.statistics.changed_rows(state.position) if position != state.position else {}
+        changed = shard.statistics.changed_rows() if position != state.position else {}
         state.position = position
         for name, count in changed.items():
             if name in state.measured:

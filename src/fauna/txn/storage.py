@@ -3,31 +3,27 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from fauna import native
 from fauna.access.accounts import CREATE as CREATE_ACCOUNTS
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.catalog.sqlite import store
-from fauna.clock import HybridClock
 from fauna.errors import StartError
 from fauna.shard import atomic_ddl
 from fauna.shard.chained import ChainedShard
+from fauna.shard.commit_gate import CommitGate
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.identity import decide_chain, identify, name_database
-from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, Transaction, TransactionOptions, locked
+from fauna.shard.shard import locked
+from fauna.shard.sqlite.transactions.engine import Engine
+from fauna.shard.sqlite.transactions.locks import Reference
 from fauna.sqltypes import MustMove
 from fauna.txn.clock_readings import ClockReadings
-from fauna.txn.commit_gate import CommitGate
 from fauna.txn.commit_notifier import CommitNotifier
-from fauna.txn.committer import Committer
 from fauna.txn.decision_log.log import LocalCoordinator
-from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
-from fauna.txn.row_ownership import CatalogRowOwnership
 
 
 class Storage:
@@ -39,11 +35,12 @@ class Storage:
     publishing  held from the commit of DDL until `catalog` has its result
     database   the name by which followers, backups and checkpoints identify the database
     readings   the system times of commits that are dated ahead of the clock; None on a follower
+    moves_rest_until_s  until then no slots move, so that a statement which a move has outdated can finish
     read_only  True on a follower, whose shards only the applier writes
     """
 
     def __init__(
-        self, directory: DataDirectory, open_shard: Callable[[int], ChainedShard], clock: HybridClock, growth: CommitNotifier, *,
+        self, directory: DataDirectory, open_shard: Callable[[int], ChainedShard], engine: Engine, growth: CommitNotifier, *,
         wanted: int, chain: bool, read_only: bool,
     ) -> None:  # fmt: skip
         """Open the shards and run crash recovery. On failure, close everything and raise StartError.
@@ -51,30 +48,30 @@ class Storage:
         `wanted` is the number of shards, or 0 for as many as exist. `chain` says whether they have chains.
         """
         self.directory: Final = directory
-        self.clock: Final = clock
+        self.engine: Final = engine
+        self.clock: Final = engine.clock
         self.growth: Final = growth
         self.read_only = read_only
         self.catalogs: Final = native.generation()
+        self.moves_rest_until_s = 0.0
         self._changing = threading.Lock()
         self.gate: CommitGate | None = None
         self.publishing: Final = threading.RLock()
-        self.committer: Committer | None = None
         self._coordinator: LocalCoordinator | None = None
-        self._parts: SharedParts | None = None  # shared by distributed transactions
-        self._homes = CatalogRowOwnership(lambda: self.catalog)
         self._open = open_shard
-        self.shards: list[ChainedShard] = [open_shard(0)]
-        self.starts: Final = self.shards[0].starts
+        self.shards: list[ChainedShard] = []
         try:
+            self.shards.append(open_shard(0))
             decide_chain(self.shards[0], chain)
             self.database = name_database(self.shards[0])  # before the first block, whose genesis depends on it
             identify(self.shards[0], self.database, 0)
             _make_system_tables(self.shards[0])
             self._catalog = self._load_catalog()
+            engine.slots, engine.references = lambda: self._catalog.slots, self._references
             self._open_others(wanted)
             self.readings: Final = None if read_only else ClockReadings(directory.path)
-            clock.record = self.readings.add if self.readings is not None else None
-            clock.is_far_behind()
+            self.clock.record = self.readings.add if self.readings is not None else None
+            self.clock.is_far_behind()
         except BaseException:
             self.close()
             raise
@@ -87,6 +84,23 @@ class Storage:
     def catalog(self, catalog: Catalog) -> None:
         self._catalog = catalog
         self.catalogs.rise()
+
+    def visible_slots(self) -> SlotMap:
+        """Return the slot map, which changes in one step with the commit that moves rows."""
+        with self.engine.mutex:
+            return self._catalog.slots
+
+    def _references(self, name: str) -> tuple[list[Reference], list[Reference]]:
+        """Return the foreign keys of a table, and those that refer to it."""
+        catalog = self._catalog
+        table = catalog.table_by_id(int(name[1:])) if name[1:].isdigit() else None
+        if table is None:
+            return [], []
+        parents = [(catalog.referenced_by(key), key) for key in table.foreign_keys]
+        return (
+            [_reference(table, key.columns, parent, key.ref_columns) for parent, key in parents if isinstance(parent, Table)],
+            [_reference(table, key.ref_columns, child, key.columns) for child, key in catalog.children_of(table)],
+        )
 
     def await_catalog(self, *, inline: bool) -> None:
         """Wait until `catalog` has the DDL that is being committed, if any. Raise MustMove in place of an `inline` wait."""
@@ -101,7 +115,7 @@ class Storage:
             self.gate.pass_through(inline=False)
 
     def change_catalog(self, change: Callable[[Catalog], Catalog]) -> None:
-        """Replace the catalog by one derived from it, for callers that the write locks do not keep apart."""
+        """Replace the catalog by one derived from it, for callers that no exclusive transaction keeps apart."""
         with self._changing:
             self.catalog = change(self._catalog)
 
@@ -126,17 +140,12 @@ class Storage:
             identify(shard, self.database, number)
             _make_system_tables(shard)
         if count == 1:
-            if self.has_coordinator:
-                self.coordinator()
             return
-        for shard in self.shards:
-            shard.homes = self._homes
-        committer = self._have_committer()
+        self.gate = self.engine.gate
         if self.read_only:
-            return  # a follower leaves unfinished transactions to its source
-        committer.recover(self.shards)
+            return  # a follower leaves unfinished DDL to its source
         atomic_ddl.recover(self.shards, self._ddl_time)
-        self.catalog = self._load_catalog()  # recovery may have completed a slot move
+        self.catalog = self._load_catalog()
         if new:
             branch = locked(self.shards[0])
             before, self.catalog = self.catalog, self.catalog.with_slots(SlotMap.even(count))
@@ -158,23 +167,8 @@ class Storage:
         entries = list(self.shards[0].autocommit_query(store.LOAD_ENTRIES, (), inline=False))
         return store.load(meta[0], entries)  # type: ignore[arg-type]
 
-    def _have_committer(self) -> Committer:
-        """Create the commit gate and the committer, now that there are several shards."""
-        self.gate = gate = CommitGate()
-        self.committer = committer = Committer(self.coordinator(), gate, self.clock)
-        self._parts = SharedParts(lambda: self.shards, gate, committer, self.clock, lambda: self.catalog.slots)
-        return committer
 
-    # ── transactions ──
 
-    def begin(
-        self, isolation: Isolation, *, read_only: bool, lock_wait_timeout_s: float, watch: Watch | None, alone: bool = False,
-        two_phase: bool = False, user: str = "", gated: bool = False, overwrites: Callable[[], bool] | None = None,
-    ) -> Transaction:  # fmt: skip
-        """Begin a transaction; see `TransactionOptions`."""
-        read_only = read_only or self.read_only
-        terms = TransactionOptions(isolation, read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated, overwrites)
-        return self.shards[0].begin(terms) if self._parts is None else DistributedTransaction(self._parts, terms)
 
     def coordinator(self) -> LocalCoordinator:
         """Return the coordinator, creating it on first use."""
@@ -204,34 +198,23 @@ class Storage:
 
     def add_shards(self, new: Sequence[ChainedShard], catalog: Catalog) -> None:
         """Add new shards to the database, together with the catalog that lists them."""
-        for shard in (self.shards[0], *new):
-            shard.homes = self._homes
         self.shards.extend(new)
-        if self.committer is None:
-            self._have_committer()
+        self.gate = self.engine.gate
         self.catalog = catalog
 
-    @contextmanager
-    def slots_may_move(self) -> Iterator[None]:
-        """Mark slots as moving while the rows to move are selected and moved."""
-        self._homes.are_moving = True
-        try:
-            yield
-        finally:
-            self._homes.are_moving = False
 
-    def move_slots(self, catalog: Catalog) -> None:
-        """Install a catalog with a new slot map."""
-        self.catalog = catalog
-        self._homes.moved()
 
     def close(self) -> None:
-        if self.committer is not None:
-            self.committer.close()
-        for shard in self.shards:
-            shard.close()
+        self.engine.close()
         if self._coordinator is not None:
             self._coordinator.close()
+
+
+def _reference(table: Table, names: Sequence[str], other: Table, other_names: Sequence[str]) -> Reference:
+    pairs = [(table.column(name), other.column(other_name)) for name, other_name in zip(names, other_names, strict=True)]
+    alike = [(one.physical, two.physical) for one, two in pairs if one and two and not (one.secret or two.secret)]
+    columns, other_columns = zip(*alike, strict=True) if len(alike) == len(pairs) else ((), ())
+    return Reference(columns, other.physical, other_columns)
 
 
 def _make_system_tables(shard: ChainedShard) -> None:

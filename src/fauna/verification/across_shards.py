@@ -15,7 +15,7 @@ from fauna.errors import FaunaError
 from fauna.shard.atomic_ddl import NO_SCRIPT
 from fauna.shard.data_directory import FOLLOWER_FILE
 from fauna.shard.sqlite.chain.blocks import HEADERS_OF, BlockReader
-from fauna.shard.sqlite.two_phase.prepared_records import is_part
+from fauna.shard.sqlite.prepared_records import is_part
 from fauna.txn.decision_log.log import FILE_NAME as COORDINATOR_FILE
 from fauna.verification.decisions import CoordinatorFile, Shards, contradictions
 from fauna.verification.fold import BUCKETS

@@ -24,8 +24,8 @@ from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import FaunaError
 from fauna.shard.sqlite.chain.blocks import HEADERS_OF
 from fauna.shard.sqlite.connection import Configure
-from fauna.shard.sqlite.two_phase.prepared_records import SELECT as SELECT_PREPARED
-from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
+from fauna.shard.sqlite.prepared_records import SELECT as SELECT_PREPARED
+from fauna.shard.sqlite.prepared_records import PreparedRecord
 from fauna.txn.decision_log import local_rows
 from fauna.verification import wal_check
 from fauna.verification.files import log_of, open_to_read

@@ -8,7 +8,7 @@ from typing import Final
 from fauna.chain.encoding import decode_header
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.file_format import FORMAT_VERSION
-from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
+from fauna.shard.sqlite.prepared_records import PreparedRecord
 from fauna.verification import schema_objects
 from fauna.verification.findings import CannotVerify, Stopped
 from fauna.verification.scope import Scope

@@ -13,7 +13,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
-from fauna.txn.commit_gate import CommitGate
+from fauna.shard.commit_gate import CommitGate
 from tests.unit.session.running import run_on
 
 pytestmark = pytest.mark.configurations("rows")

@@ -23,7 +23,7 @@ from fauna.session.statements import xa_states
 from fauna.session.statements.xa_states import Ending, Own, XaState
 from fauna.settings import Settings
 from fauna.shard.shard import Isolation, TransactionOptions
-from fauna.shard.sqlite.two_phase.prepared_records import DELETE
+from fauna.shard.sqlite.prepared_records import DELETE
 from fauna.txn.xid import read_name
 from tests.unit.session.running import run_on
 

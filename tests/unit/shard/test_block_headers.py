@@ -7,9 +7,10 @@ import pytest
 from fauna import native
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.shard import locked
-from fauna.shard.sqlite.chain.block_sealer import Sealer, Stamp
+from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.shard import SqliteShard
+from fauna.shard.stamp import Stamp
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="there is no compiled module")
 STAMPS = (

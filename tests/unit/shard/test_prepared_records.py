@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from fauna.shard.sqlite.recorded_texts import read_recorded, recorded_text
 
-from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
-from fauna.shard.sqlite.two_phase.recorded_texts import read_recorded, recorded_text
+from fauna.shard.sqlite.prepared_records import PreparedRecord
 
 
 def test_round_trip() -> None:

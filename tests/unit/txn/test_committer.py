@@ -10,23 +10,23 @@ from typing import Any
 
 import apsw
 import pytest
+from fauna.shard.deadlocks import WaitGraph
+from fauna.txn.committer import Committer
+from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
+from fauna.txn.recorded_commits import RecordedCommit
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import HybridClock
 from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError, StartError
 from fauna.shard import atomic_ddl
+from fauna.shard.commit_gate import CommitGate
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, MatchCheck, TableAccess, TransactionOptions
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.sqltypes import MustWait, Ticket
-from fauna.txn.commit_gate import CommitGate
-from fauna.txn.committer import Committer
 from fauna.txn.decision_log.log import LocalCoordinator
-from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
-from fauna.txn.recorded_commits import RecordedCommit
 
 SHARDS = 2
 SLOTS = SlotMap.even(SHARDS)

@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, cast
 
-from fauna.clock import HybridClock
-from fauna.shard.shard import Isolation, Shard, TransactionOptions
-from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
 from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
+
+from fauna.clock import HybridClock
+from fauna.shard.commit_gate import CommitGate
+from fauna.shard.shard import Isolation, Shard, TransactionOptions
 
 
 class OneBranch:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, closing, contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from typing import Any, Final, Protocol
 
@@ -28,7 +28,7 @@ from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
 from fauna.rowstore.statements import EXCLUSIVE, EXCLUSIVE_IF_FREE, LOCKING_CLAUSES, SHARED_LOCK, RemoteStatements, Transaction
 from fauna.rowstore.steps import Steps
-from fauna.shard.shard import Isolation, MatchCheck, Params
+from fauna.shard.shard import Isolation, Lookup, Params, Planned
 
 _SET: Final = "SET STATEMENT "
 _LOCKS_BY_KEY: Final = tuple([f" LIMIT {UNPAGED}{lock}" for lock in (SHARED_LOCK, EXCLUSIVE)])
@@ -393,22 +393,19 @@ class BranchStatements(RemoteStatements):
 
     branch: Branch
 
-    def finds(self, locks: Sequence[tuple[Hashable, ...]], sql: str, params: Params, *, inline: bool) -> bool:
+    def finds(self, lookup: Planned, params: Params, claims: Sequence[Hashable] = (), *, inline: bool) -> bool:
         """Tell whether this shard has a unique value. If not, the statement checks again after it has written the value."""
-        found = self.has_value(sql, params)
+        found = self.has_value(lookup.sql, params)
         if not found:
-            self.branch.whole.check_again(self.branch.shard, sql, params)
+            self.branch.whole.check_again(self.branch.shard, lookup.sql, params)
         return found
 
-    def lock_violator(self, match: MatchCheck, *, inline: bool) -> bool:
-        with closing(self.lock_query(match.sql, match.params, (), match=match, inline=inline, shared=True)) as rows:
-            return bool(rows.fetch(1))
 
-    def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
+    def check_vacated(self, lookup: Planned, params: Params) -> None:
         """Read the snapshot with the own changes. `finds` has found no row, so any row there has been removed by others."""
         whole = self.branch.whole
         if whole.has_snapshot and not self.branch.alone:
-            if RemoteStatements(self.branch, latest=False).query(match.sql, match.params, (), inline=False).fetch(1):
+            if RemoteStatements(self.branch, latest=False).query(lookup, params, inline=False).fetch(1):
                 raise whole.abort(error("SNAPSHOT_CONFLICT"))
 
     def has_value(self, sql: str, params: Params) -> bool:
@@ -416,7 +413,7 @@ class BranchStatements(RemoteStatements):
 
         The branch's own locking read would lock the gap of a missing value, and so deadlock with every writer that inserts on
         this shard and looks on the branch's. It is used only after a probe has met a row or a lock."""
-        return not self.are_free([(sql, params)]) and bool(self.lock_query(sql, params, (), inline=False, shared=True).fetch(1))
+        return not self.are_free([(sql, params)]) and bool(self.lock_query(Lookup(sql), params, inline=False, shared=True).fetch(1))
 
     def are_free(self, lookups: Sequence[tuple[str, Params]]) -> bool:
         """Probe for several values, in as few requests as their size allows."""
@@ -425,7 +422,7 @@ class BranchStatements(RemoteStatements):
         try:
             for sql, params in lookups:
                 known = len(probes)
-                self.query(sql, params, (), inline=False)
+                self.lookup(sql, params)
                 characters += sum(map(len, probes[known:]))
                 if characters > _PROBE_CHARACTERS:
                     if not branch.finds_nothing(probes):

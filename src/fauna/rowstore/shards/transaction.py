@@ -46,8 +46,8 @@ class ShardedTransaction:
     """
 
     holds_lock = False
-    snapshots = ()
-    spans_shards = True
+    lock_wait = None
+    locks_count = 0
     slots = None
 
     def __init__(self, store: ShardConnections, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
@@ -146,9 +146,6 @@ class ShardedTransaction:
     def reads_latest(self) -> bool:
         return self.isolation < Isolation.REPEATABLE_READ
 
-    @property
-    def lock_owner(self) -> object:
-        return self
 
     # ── snapshots ──
 
@@ -222,7 +219,7 @@ class ShardedTransaction:
             return nullcontext()
         return self.parallel.also_on([self._branch(shard) for shard in shards[: SHARDS_AT_ONCE - 1]])
 
-    def lock_definitions(self, sql: str) -> None:
+    def lock_definitions(self, names: Collection[str]) -> None:
         """Do nothing: on several shards, no table is rebuilt beside writers."""
 
     def end_query(self) -> None:
@@ -490,8 +487,6 @@ class ShardedTransaction:
         for each in self.numbers:
             each.clear()
 
-    def restarting(self) -> AbstractContextManager[None]:
-        return nullcontext()
 
     def nested_statements(self) -> AbstractContextManager[None]:
         return nullcontext()
@@ -499,4 +494,4 @@ class ShardedTransaction:
     def lock(self) -> None:
         pass
 
-    stop_waiting = keep_snapshot = lock
+    stop_waiting = lock

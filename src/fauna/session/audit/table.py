@@ -13,7 +13,7 @@ from fauna.ddl.planned import DdlContext
 from fauna.parser import parse
 from fauna.session.audit.record import Record
 from fauna.session.ddl.on_shards import run_on_shards
-from fauna.shard.shard import Isolation, Transaction, waited
+from fauna.shard.shard import Isolation, TransactionOptions, waited
 from fauna.sql import fauna_schema
 from fauna.sql.distribute.place import shard_of, spread_of
 from fauna.sqltypes import Stored
@@ -133,32 +133,33 @@ class LocalAuditTable:
 
 
 def _run(storage: Storage, text: str, wait_s: float) -> None:
-    transaction = _begun(storage, wait_s)
-    try:
-        waited(transaction.lock)
+    transaction = storage.engine.begin_exclusive(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=wait_s))
+
+    def define() -> None:
+        transaction.lock()
         plan = plan_ddl(parse(text), storage.catalog, server_context())
         transaction.published = lambda: setattr(storage, "catalog", plan.catalog)
         run_on_shards(storage, transaction, plan, range(len(storage.shards)))
-        waited(transaction.commit).wait()
+
+    try:
+        waited(define)
+        transaction.commit().wait()
     except BaseException:
         transaction.rollback()
         raise
 
 
 def _change(storage: Storage, shard: int, sql: str, rows: Sequence[Sequence[Any]]) -> None:
-    transaction = _begun(storage)
+    transaction = storage.engine.begin(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S))
     try:
         writer = transaction.writer(shard)
-        waited(writer.branch.lock)
         waited(lambda: writer.write_many(sql, rows))
-        waited(transaction.commit).wait()
+        transaction.commit().wait()
     except BaseException:
         transaction.rollback()
         raise
 
 
-def _begun(storage: Storage, wait_s: float = LOCK_WAIT_S) -> Transaction:
-    return storage.begin(Isolation.READ_COMMITTED, read_only=False, lock_wait_timeout_s=wait_s, watch=None, alone=True)
 
 
 def server_context() -> DdlContext:

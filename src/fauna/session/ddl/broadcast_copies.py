@@ -25,7 +25,7 @@ def corrections(before: Catalog, after: Catalog, transaction: Transaction, shard
             continue
         select = f"{COMPILER.row_statement(ReadTable(new, (*names, '_rowid_')))} ORDER BY _rowid_"
         update = f"UPDATE {new.physical} SET {', '.join([f'{name} = ?' for name in names])} WHERE _rowid_ = ?"
-        first, own = (transaction.writer(each).query(select, (), (), inline=False) for each in (SINGLE_SHARD, shard))
+        first, own = (transaction.writer(each).lookup(select) for each in (SINGLE_SHARD, shard))
         script += [(update, tuple(wanted)) for wanted, found in zip(first, own, strict=False) if wanted != found]
         if len(script) > ROWS_MAX:
             raise unsupported(f"ALTER TABLE that generates random values for more than {ROWS_MAX} rows of a BROADCAST table")

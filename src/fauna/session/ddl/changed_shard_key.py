@@ -42,7 +42,7 @@ def moves(
         move = row_move(COMPILER, after, new, ())
         select = COMPILER.row_statement(ReadTable(new, ("_rowid_", *written_names(new))))
         for shard in range(shards):
-            for rowid, *row in list(transaction.writer(shard).query(select, (), (), inline=False)):
+            for rowid, *row in list(transaction.writer(shard).lookup(select)):
                 key = [row[position] for position in move.positions] or [rowid]
                 target_shard = move.shard_of(key)
                 if target_shard != shard:
@@ -58,4 +58,4 @@ def moves(
 
 def has_rows(transaction: Transaction, table: Table, shards: int) -> bool:
     sql = f"SELECT 1 FROM {table.physical} LIMIT 1"
-    return any(transaction.writer(shard).query(sql, (), (), inline=False).fetch(1) for shard in range(shards))
+    return any(transaction.writer(shard).lookup(sql).fetch(1) for shard in range(shards))

@@ -136,6 +136,6 @@ def _fetch(
     has_ids = session.remote is None or table.rowid_column is not None  # a row store numbers each shard's rows from 1
     given = ", ".join(["_rowid_" if has_ids else "NULL", *[column.physical for column in chosen]])
     for shard in range(session.storage.catalog.slots.shards if spread_of(session.storage.catalog, table) == "HASH" else 1):
-        rows = transaction.writer(shard).query(f"SELECT {given} FROM {table.physical}", (), (), inline=False)
+        rows = transaction.writer(shard).lookup(f"SELECT {given} FROM {table.physical}")
         while batch := rows.fetch(_BATCH_ROWS):
             scratch.add(name, batch)

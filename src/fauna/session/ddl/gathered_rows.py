@@ -44,12 +44,12 @@ def gathering(before: Catalog, plan: DdlPlan, transaction: Transaction, shards: 
         )
     names = written_names(old)
     select, insert = COMPILER.row_statement(ReadTable(old, names)), COMPILER.row_statement(AddRow(old, names))
-    rows = [row for shard in range(1, shards) for row in transaction.writer(shard).query(select, (), (), inline=False)]
+    rows = [row for shard in range(1, shards) for row in transaction.writer(shard).lookup(select)]
     return Gathering([(insert, tuple(row)) for row in rows], [(f"DELETE FROM {old.physical} WHERE 1", ())], ordered.copy)
 
 
 def _count(transaction: Transaction, shard: int, table: Table, condition: str) -> int:
     sql = f"SELECT count(*) FROM {table.physical} WHERE {condition}"
-    ((count,),) = transaction.writer(shard).query(sql, (), (), inline=False)
+    ((count,),) = transaction.writer(shard).lookup(sql)
     assert isinstance(count, int)
     return count

@@ -1,6 +1,6 @@
-"""Temporary tables after ROLLBACK, which undoes their rows but must not undo their creation.
+"""The temporary tables of a query node after ROLLBACK, which undoes their rows but must not undo their creation.
 
-The engine table is created inside the transaction, on the first shard.  After a rollback it is recreated, empty, before the
+The engine table is created inside the transaction.  After a rollback it is recreated, empty, before the
 next write or when a query finds it missing.
 """
 
@@ -18,26 +18,18 @@ if TYPE_CHECKING:
 
 
 def restore(session: State) -> bool:
-    """Recreate the session's missing temporary tables; return False if none is missing.
-
-    MustWait may be raised before anything is done.  The retried statement then calls this first, because it would otherwise
-    release the lock that it waited for.
-    """
-    if not session.temporaries.by_name:
+    """Recreate the session's missing temporary tables; return False if none is missing."""
+    if not session.temporaries.by_name or session.remote is None:
         return False
-    session.temporaries.missed = True
     writer = session.transactions.for_writing(read_only_ok=True).writer(SINGLE_SHARD)
-    writer.branch.lock()
     found = make_missing(session, writer)
     session.transactions.end_statement()
-    session.temporaries.missed = False
     return found
 
 
 def before_write(session: State, transaction: Transaction) -> None:
     """Recreate missing tables now. A write that found one missing would already have used up ids and sequence values."""
     writer = transaction.writer(SINGLE_SHARD)
-    writer.branch.lock()
     make_missing(session, writer)
     session.temporaries.may_be_lost = False
 
@@ -50,14 +42,14 @@ def keep_counters(session: State, plan: DdlPlan, transaction: Transaction) -> No
 
 
 def make_missing(session: State, writer: Statements) -> bool:
-    """Recreate missing temporary tables inside a transaction that holds the write lock."""
+    """Recreate missing temporary tables."""
     if not session.temporaries.by_name:
         return False
     from fauna.session.ddl.ddl_context import ddl_context
 
     names = ", ".join(f"'{table.physical}'" for table in session.temporaries.by_name.values())
     query = f"SELECT name FROM sqlite_schema WHERE name IN ({names})"
-    present_names = {name for (name,) in writer.query(query, (), (), inline=False)}
+    present_names = {name for (name,) in writer.lookup(query)}
     missing = [table for table in session.temporaries.by_name.values() if table.physical not in present_names]
     context = ddl_context(session)
     for table in missing:

@@ -20,24 +20,24 @@ from fauna.session.ddl.broadcast_copies import corrections
 from fauna.session.ddl.gathered_rows import gathering
 from fauna.shard import atomic_ddl
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import Statements, Transaction
+from fauna.shard.shard import ExclusiveTransaction, Statements
 from fauna.sqltypes import Row
 from fauna.txn.storage import Storage
 
 
 def run_on_shards(
-    storage: Storage, transaction: Transaction, plan: DdlPlan, shards: Sequence[int], seen: Catalog | None = None
+    storage: Storage, transaction: ExclusiveTransaction, plan: DdlPlan, shards: Sequence[int], seen: Catalog | None = None
 ) -> None:
     """Run the script in `transaction`, which has locked these shards.  `seen` is the catalog including temporary tables."""
     before, after = storage.catalog, plan.catalog
     named = (seen or before, after.with_temporaries(plan.temporaries)) if plan.temporaries else (before, after)  # for errors
     changed = _changed_tables(before, after)
+    if plan.commits:
+        transaction.lock_tables({"catalog_meta", *changed, *_parents(before, after)}, _replaced(before, after))
     if len(storage.shards) == 1 or not plan.commits:
-        _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *save_statements(before, after)], changed, *named)
+        saved = save_statements(before, after) if plan.commits else ()
+        _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *saved], changed, *named)
         return
-    # A shard that has run its script keeps its write lock, which the holder of a row on another shard may need.
-    for shard in shards:
-        transaction.writer(shard).await_rows(plan.script, changed | _new_parents(before, after))
     first, elsewhere = list(plan.script), atomic_ddl.of_other_shards(plan.script)
     gathered = gathering(before, plan, transaction, len(shards))
     if gathered is not None:
@@ -67,7 +67,7 @@ def _changed_tables(before: Catalog, after: Catalog) -> set[str]:
     return lost | {table.physical for table in difference.made_tables(before, after)} if lost else lost
 
 
-def _new_parents(before: Catalog, after: Catalog) -> set[str]:
+def _parents(before: Catalog, after: Catalog) -> set[str]:
     """Return the physical tables that gain a foreign key's children. An uncommitted deletion there has not seen that key."""
     lost, made = difference.lost_tables(before, after), difference.made_tables(before, after)
     known = {(table.origin or table.id, key.number) for table in lost for key in table.foreign_keys}
@@ -76,14 +76,16 @@ def _new_parents(before: Catalog, after: Catalog) -> set[str]:
     return {parent.physical for parent in parents if isinstance(parent, Table)}
 
 
+def _replaced(before: Catalog, after: Catalog) -> set[str]:
+    """Return the physical tables that a transaction which has read them could not read again."""
+    pairs = [(old, after.table_by_id(old.id)) for old in difference.lost_tables(before, after)]
+    return {old.physical for old, new in pairs if new is None or (old.schema, old.name, old.columns) != (new.schema, new.name, new.columns)}
+
+
 def _make_indexes(
     writers: Sequence[Statements], script: Sequence[ScriptLine], changed: set[str], before: Catalog, after: Catalog
 ) -> None:
-    """Build indexes on all shards in parallel (SQLite sorts without the GIL); raise the first error after all have finished.
-
-    Waiting for row locks involves all branches, so it happens first, in this thread.  No key is unique, since a duplicate
-    would be another reason to wait.
-    """
+    """Build indexes on all shards in parallel (SQLite sorts without the GIL); raise the first error after all have finished."""
     context = current()
 
     def make(writer: Statements) -> None:
@@ -97,7 +99,7 @@ def _make_indexes(
 
 
 def _run_script(writer: Statements, script: Sequence[ScriptLine], changed: set[str], before: Catalog, after: Catalog) -> None:
-    with as_ddl_errors(lambda sql: writer.query(sql, (), (), inline=False), before, after):
+    with as_ddl_errors(lambda sql: writer.lookup(sql), before, after):
         writer.execute_ddl(script, changed)
 
 

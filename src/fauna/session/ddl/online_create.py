@@ -1,7 +1,7 @@
 """Online CREATE TABLE … SELECT: the query reads a snapshot without locks, and its rows go into a shadow table in batches.
 
 This applies on one shard, to a query that has no effects and need not lock what it reads.  If the table refuses a row or warns
-of it, the statement runs again under the write lock, which reports the row's number and the duplicate entry.
+of it, the statement runs again with writers blocked, which reports the row's number and the duplicate entry.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
         selected, context = insert.selected, current()
         assert selected is not None
         if self._plan is None:
-            if self._starts and self._sources != self._sources_of(selected):
+            if self._starts and self._sources != set(selected.statement.tables):
                 raise error("TABLE_DEF_CHANGED")  # another start would copy what TRUNCATE or RENAME has left
             if self._starts < STARTS_MAX and self._needs_no_lock(insert, selected):
                 self._start(plan, insert, selected, transaction)
@@ -83,19 +83,13 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
         locks_reads = level is Isolation.REPEATABLE_READ and not session.variables.values["innodb_snapshot_isolation"]
         if level is Isolation.SERIALIZABLE or locks_reads or session.statement.past_states:
             return False
-        is_plain = insert.into is not None and not insert.ignore and insert.replacement is None and insert.auto < 0
+        is_plain = not (insert.reads_back or insert.requirements.calls or any(each.secret for each in insert.columns))
+        is_plain = is_plain and not insert.ignore and insert.replacement is None and insert.auto < 0
         return is_plain and not selected.has_effects
 
-    def _sources_of(self, selected: SelectedRows) -> set[str]:
-        context = current()
-        muted, context.muted = context.muted, True  # the query converts the same constants
-        try:
-            return {access.table for access in selected.reads((), self._session.supply)}
-        finally:
-            context.muted = muted
 
     def _start(self, plan: DdlPlan, insert: InsertPlan, selected: SelectedRows, transaction: Transaction) -> None:
-        session, sources = self._session, self._sources_of(selected)
+        session, sources = self._session, set(selected.statement.tables)
         if not any(self._is_large(table, 1, transaction) for table in sources):
             return
         shadow = of_new_table(ddl_context(session), insert.table, insert.insert, shadow_id())

@@ -7,7 +7,6 @@ transaction is the cutover; otherwise the attempt releases the locks and fills t
 from __future__ import annotations
 
 import logging
-import math
 import secrets
 from abc import ABC, abstractmethod
 from collections.abc import Callable
@@ -21,8 +20,6 @@ from fauna.errors import SqlError
 from fauna.plan.writing import InsertPlan
 from fauna.result import Result
 from fauna.session import table_access
-from fauna.session.ddl.transaction_pause import RowWaits
-from fauna.shard.row_locks import RowTicket
 from fauna.shard.shadow import AnyShadow, RowRejected, ShadowOutdated, ShadowPlan
 from fauna.shard.shard import Isolation, Transaction, TransactionOptions
 from fauna.sqltypes import MustWait
@@ -31,8 +28,6 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _LOG: Final = logging.getLogger(__name__)
-_DEADLOCK: Final = 1213
-_DEADLOCKS_MAX: Final = 100
 STARTS_MAX: Final = 3
 
 
@@ -56,8 +51,6 @@ class OnlineDdl[ShadowType: AnyShadow](ABC):
         self._plan: ShadowPlan | None = None
         self._shadows: list[ShadowType] = []
         self._starts = 0
-        self._deadlocks = 0
-        self._row_waits = RowWaits(session.storage.starts, session.statement.text)
         self.copy_id = 0
 
     @abstractmethod
@@ -115,21 +108,14 @@ class OnlineDdl[ShadowType: AnyShadow](ABC):
                 session.transactions.rollback()
                 self._copy()
                 for shard in session.storage.shards:
-                    shard.sync_pending()  # otherwise the cutover would wait for these pages
+                    shard.sync()  # otherwise the cutover would wait for these pages
                 self._show("Rename result table", 100.0)
             except MustWait as waiting:
                 if not self._starts:
                     raise
                 session.transactions.pause(retried=True)
-                if isinstance(waiting.ticket, RowTicket):
-                    self._row_waits.add(math.inf)  # giving up would discard the copy
                 with suppress(SqlError):  # the next attempt raises it
                     waiting.ticket.wait()
-            except SqlError as problem:
-                self._deadlocks += 1
-                if problem.errno != _DEADLOCK or not self._shadows or self._deadlocks > _DEADLOCKS_MAX:
-                    raise
-                session.transactions.rollback()  # the shadows are still good
 
     def _begin(self, shadow: ShadowPlan, plan: DdlPlan, transaction: Transaction) -> TransactionOptions:
         """Start a copy, and return the terms of its batches."""
@@ -146,7 +132,7 @@ class OnlineDdl[ShadowType: AnyShadow](ABC):
     def _is_large(self, table: str, shards: int, transaction: Transaction) -> bool:
         least = self._session.instance.settings.online_ddl_min_rows
         sql = f"SELECT count(*) FROM (SELECT 1 FROM {table} LIMIT {least})"
-        rows = [row for shard in range(shards) for row in transaction.writer(shard).query(sql, (), (), inline=False)]
+        rows = [row for shard in range(shards) for row in transaction.writer(shard).lookup(sql)]
         return sum([int(count or 0) for (count,) in rows]) >= least
 
     def _check_cancelled(self) -> None:
@@ -165,7 +151,6 @@ class OnlineDdl[ShadowType: AnyShadow](ABC):
         _LOG.info("%s of connection %d %s: %s", self._verb, self._session.client.connection_id, action, reason)
 
     def _close(self) -> None:
-        self._row_waits.end()
         shadows, self._shadows, self._plan, self.copy_id = self._shadows, [], None, 0
         self._session.instance.sessions.progress.pop(self._session.client.connection_id, None)
         for shadow in shadows:

@@ -1,4 +1,4 @@
-"""DDL execution: a statement is planned under every shard's lock and runs in one transaction with the catalog rows."""
+"""DDL execution: a statement is planned and run in an exclusive transaction, which also writes the catalog rows."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.secrets.hashes import HashesPending
 from fauna.catalog import difference
@@ -15,7 +15,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.schema import Sequence as SqlSequence
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
-from fauna.errors import SqlError, error
+from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.parser.ast.triggers import CreateTrigger
@@ -27,26 +27,22 @@ from fauna.result import Result
 from fauna.session import locking_reads, run_plans, table_access
 from fauna.session.audit import hooks
 from fauna.session.binding import bind, bind_context
-from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
+from fauna.session.ddl import cross_shard_keys, lost_temporary_tables, temporary_files
 from fauna.session.ddl.cluster_catalog import Claim
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.early_errors import is_early
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.session.ddl.stored_expressions import independent_of_session
-from fauna.session.ddl.transaction_pause import RowWaits
 from fauna.session.privileges.check import hide_values, must_hold, must_keep_masks
 from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.statements.hash_wait import awaited
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.postponed import Postponed
-from fauna.shard.row_locks import RowTicket
-from fauna.shard.shard import Transaction, waited
+from fauna.shard.shard import ExclusiveTransaction, Transaction, waited
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.expressions.functions import is_built_in
 from fauna.sql.bind.secrets.messages import checks_plaintext
 from fauna.sql.distribute.place import is_spread, spread_of
 from fauna.sqltypes import MustMove, MustWait
-from fauna.ticket import done_ticket
 
 if TYPE_CHECKING:
     from fauna.session.ddl.online_ddl import OnlineDdl
@@ -54,7 +50,6 @@ if TYPE_CHECKING:
 
 # With this many tables, adding a column copies the table: SQLite's reload of the schema would take longer than the copy.
 _MANY_TABLES = 50
-_DEADLOCK = 1213
 _ROWS_COPIED_MAX = 100
 _OF_EVENTS = (CreateEvent, AlterEvent, DropEvent, ast.DropDatabase)
 _CHILDREN_COPIED_MAX = 8  # child tables whose foreign key triggers are recreated
@@ -111,19 +106,50 @@ def _run(
         _plan_without_rows(session, statement, session.storage.catalog)
         return session.done()
     if temporary:
-        session.transactions.must_repeat()
+        session.transactions.must_open_tables()
+        if session.transactions.is_xa and session.remote is not None:
+            raise unsupported("CREATE and DROP TEMPORARY TABLE in an XA transaction on a cluster")
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
     if temporary:
         is_outside = _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
         try:
             with session.transactions.keeping_next() if is_outside else nullcontext():
+                if session.remote is None and isinstance(statement, (ast.CreateTable, ast.DropTable)):
+                    return _define_temporary(session, statement, joins=not (is_outside or ends_transaction))
                 return attempt(None)
         except SqlError, EngineError:
             if ends_transaction and session.transactions.explicit and not session.transactions.within:
                 session.transactions.rollback()  # with autocommit off, the statement has begun this one itself
             raise
     online = _online(session, statement)
-    return _counting_waits(session, partial(attempt, None) if online is None else partial(online.run, attempt))
+    return attempt(None) if online is None else online.run(attempt)
+
+
+def _define_temporary(session: State, statement: ast.CreateTable | ast.DropTable, *, joins: bool) -> Result:
+    """Run CREATE or DROP TEMPORARY TABLE, which no rollback undoes.  Only the rows of a SELECT belong to the transaction."""
+    transactions = session.transactions
+    transaction = transactions.for_writing() if joins else None
+    context = session.new_context(storing=True)
+    plan = _plan(session, statement, session.storage.catalog, context, lambda table: False)
+    new = [table for name, table in plan.temporaries.items() if session.temporaries.by_name.get(name) is not table]
+    dropped = [table for name, table in session.temporaries.by_name.items() if plan.temporaries.get(name) is not table]
+    temporary_files.create(session, plan.script if new else (), dropped)
+    affected = insert_id = 0
+    try:
+        if plan.fill is not None and transaction is not None:
+            session.executor.lock(transaction)
+            affected, insert_id = _fill(session, transaction, plan)
+    except BaseException:
+        temporary_files.leave(session, new)
+        raise
+    durable = transactions.end_statement()
+    _take_over(session, plan)
+    temporary_files.leave(session, dropped)
+    temporary_files.remove_left(session)
+    info = f"Records: {affected}  Duplicates: 0  Warnings: {context.warnings_count}"
+    result = session.done(affected=affected, insert_id=insert_id, info=info if _counts_records(statement) else "")
+    result.durable = durable
+    return result
 
 
 def _is_outside_transactions(session: State, statement: ast.Statement, *, ends_transaction: bool) -> bool:
@@ -148,21 +174,6 @@ def _online(session: State, statement: ast.Statement) -> OnlineDdl[Any] | None:
     return None
 
 
-def _counting_waits(session: State, attempt: Callable[[], Result]) -> Result:
-    """Make one attempt.  If it has to wait for rows again and again, pause new transactions so that the open ones can end."""
-    waits, session.ddl_waits = session.ddl_waits, None
-    if waits is None or waits.text != session.statement.text:
-        waits = RowWaits(session.storage.starts, session.statement.text)
-    try:
-        return attempt()
-    except MustWait as waiting:
-        if isinstance(waiting.ticket, RowTicket):
-            waits.add(session.variables.values["lock_wait_timeout"])
-        session.ddl_waits = waits
-        raise
-    finally:
-        if session.ddl_waits is None:
-            waits.end()
 
 
 def commits_first(session: State, statement: ast.Statement) -> bool:
@@ -176,21 +187,17 @@ def _run_locked(
     session: State, statement: ast.Statement, online: OnlineDdl[Any] | None, *, temporary: bool, ends_transaction: bool
 ) -> Result:
     """Lock the shards, then plan, run and commit the statement."""
-    from fauna.session.ddl import temporaries_apart  # on first use, which keeps it out of an idle server's memory
-
-    joins = temporary and not _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
-    transaction = session.transactions.for_writing() if joins else session.transactions.for_statement()
+    joins = temporary and session.remote is not None and not _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
+    transaction = cast(ExclusiveTransaction, session.transactions.for_writing()) if joins else session.transactions.for_definition()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
-    may_be_reading = session.transactions.within > 0 and (transaction.holds_lock or session.remote is not None)
-    _lock_shards(session, transaction, temporary=temporary)
-    lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
+    transaction.lock()
+    if session.remote is not None:
+        lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
     is_cheap = partial(_is_cheap_to_copy, session, transaction)
     plan = _plan(session, statement, session.storage.catalog, context, is_cheap, online.copy_id if online is not None else 0)
-    in_transaction = not plan.commits and session.transactions.explicit
-    is_apart = in_transaction and not ends_transaction and temporaries_apart.define(session, statement, plan, transaction)
-    if in_transaction or not plan.commits and may_be_reading:
-        plan = _dropping_later(session, plan, only_empty=may_be_reading)
+    if session.transactions.within and not plan.commits:
+        plan = _emptying(session, plan)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
     sequence = _altered_sequence(session, statement)
     if sequence is not None:
@@ -201,7 +208,7 @@ def _run_locked(
         counters, temporaries = session.instance.numbers.auto_increments, session.temporaries.by_name
         counters.forget(session.storage.catalog, plan.catalog)
         counters.forget_tables([table for name, table in temporaries.items() if plan.temporaries.get(name) is not table])
-        if session.remote is None:  # on a query node only temporary tables get here
+        if plan.commits:
             session.storage.catalog = plan.catalog
         if sequence is not None:
             session.instance.numbers.sequences.forget(sequence.id)
@@ -216,10 +223,8 @@ def _run_locked(
     counted = shards[:1] if any(spread_of(session.storage.catalog, table) == "BROADCAST" for table in lost) else shards
     if plan.ordered_copy is not None and not context.strict:
         read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", counted)
-    if not is_apart:
-        restarting = nullcontext() if in_transaction or session.transactions.within else transaction.restarting()
-        with restarting, online.running_script() if online is not None else nullcontext():
-            _run_script(session, transaction, plan, shards)
+    with online.running_script() if online is not None else nullcontext():
+        _run_script(session, transaction, plan, shards)
     if session.with_ddl is not None:
         session.with_ddl(transaction.writer(SINGLE_SHARD), plan.catalog)
     affected = _count(transaction, plan.count_rows, counted) if plan.count_rows else plan.affected_rows
@@ -229,11 +234,10 @@ def _run_locked(
         return _fill_over_shards(session, statement, plan)
     insert_id = 0
     if plan.fill is not None:
-        with temporaries_apart.dropped_on_failure(session, plan) if is_apart else nullcontext():
-            affected, insert_id = _fill(session, transaction, plan, online)
+        affected, insert_id = _fill(session, transaction, plan, online)
     if not plan.commits:
-        publish()  # only the version changes
-        if not is_apart:
+        publish()
+        if session.remote is not None:
             lost_temporary_tables.keep_counters(session, plan, transaction)
             session.temporaries.uncommitted = True
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
@@ -277,18 +281,6 @@ def _refuse_early(session: State, statement: ast.Statement) -> None:
             raise
 
 
-def _lock_shards(session: State, transaction: Transaction, *, temporary: bool) -> None:
-    try:
-        transaction.lock()
-    except SqlError as problem:
-        if temporary or problem.errno != _DEADLOCK:
-            raise
-        # A commit over several shards needed a write lock that this statement had already; nothing is done yet.
-        session.transactions.rollback()
-        raise MustWait(done_ticket()) from None
-    if not temporary:  # release rows that the statement waited for, or another DDL statement would wait for them
-        for shard in range(len(session.storage.shards)):
-            transaction.writer(shard).release_rows()
 
 
 def _plan_without_rows(session: State, statement: ast.Statement, draft: Catalog) -> DdlPlan:
@@ -312,7 +304,6 @@ def _finish_on_cluster(session: State, statement: ast.Statement, plan: DdlPlan) 
         hooks.committed_on_cluster(session)
         return result
     hooks.committed_on_cluster(session)
-    _dropping_later(session, plan, only_empty=False)
     _take_over(session, plan)
     info = f"Records: {plan.affected_rows}  Duplicates: 0  Warnings: {session.diagnostics.context.warnings_count}"
     return session.done(affected=plan.affected_rows, info=info if _counts_records(statement) else "")
@@ -361,7 +352,7 @@ def _plan(
     return plan
 
 
-def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards: Sequence[int]) -> None:
+def _run_script(session: State, transaction: ExclusiveTransaction, plan: DdlPlan, shards: Sequence[int]) -> None:
     try:
         with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
             run_on_shards(session.storage, transaction, plan, shards, session.catalog)
@@ -375,23 +366,20 @@ def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards:
         hooks.sealed(session)
 
 
-def _dropping_later(session: State, plan: DdlPlan, *, only_empty: bool) -> DdlPlan:
-    """Have `drop_temporaries` remove the temporary tables that the plan drops: ROLLBACK would bring them back without a name.
 
-    only_empty  the script deletes their rows instead.  SQLite drops no table while the statement that called a function is
-                reading on the same connection"""
+
+def _emptying(session: State, plan: DdlPlan) -> DdlPlan:
+    """Have the script delete the rows of the temporary tables that it drops, on a query node.
+
+    SQLite drops no table while the statement that called a function is reading on the same connection."""
     kept = {table.physical for table in plan.temporaries.values()}
-    dropped = [table for table in session.temporaries.by_name.values() if table.physical not in kept]
-    if session.remote is None:  # on a query node they end with the session's connection
-        session.instance.sessions.temporaries_left += dropped
-    if not only_empty:
-        return plan
-    emptying = {f"DROP TABLE {table.physical}": f"DELETE FROM {table.physical} WHERE 1" for table in dropped}
+    dropped = [table.physical for table in session.temporaries.by_name.values() if table.physical not in kept]
+    emptying = {f"DROP TABLE {table}": f"DELETE FROM {table} WHERE 1" for table in dropped}
     return replace(plan, script=tuple([(emptying.get(sql, sql), params) for sql, params in plan.script]))
 
 
 def _count(transaction: Transaction, sql: str, shards: Sequence[int]) -> int:
-    counts = [list(transaction.writer(shard).query(sql, (), (), inline=False)) for shard in shards]
+    counts = [list(transaction.writer(shard).lookup(sql)) for shard in shards]
     return sum([int(rows[0][0]) for rows in counts])  # type: ignore[arg-type, misc]
 
 
@@ -408,20 +396,20 @@ def _is_cheap_to_copy(session: State, transaction: Transaction, table: Table) ->
         return False
     shards = range(len(session.storage.shards)) if is_spread(catalog, table) else (SINGLE_SHARD,)
     more = f"SELECT 1 FROM {table.physical} LIMIT 1 OFFSET {_ROWS_COPIED_MAX}"
-    return not any(transaction.writer(shard).query(more, (), (), inline=False).fetch(1) for shard in shards)
+    return not any(transaction.writer(shard).lookup(more).fetch(1) for shard in shards)
 
 
 def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -> Result:
     """Run CREATE TABLE … SELECT on several shards or a cluster: commit the table, then fill it in a second transaction.
 
-    The table is dropped before any exception leaves, MustWait included, because a retried statement starts with CREATE again.
+    The table is dropped before any exception leaves.
     After a crash between the two transactions, a cluster drops the table, and embedded shards keep it empty."""
     assert isinstance(statement, ast.CreateTable)
     session.table_locks.grant_reservation(session.client.connection_id)
     session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     _follow_database(session, plan)
     try:
-        affected, insert_id = _fill_committed(session, plan)
+        affected, insert_id = waited(partial(_fill_committed, session, plan))
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except BaseException:
         session.transactions.rollback()
@@ -436,23 +424,18 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     return result
 
 
+
+
+
+
 def _fill_committed(session: State, plan: DdlPlan) -> tuple[int, int]:
-    """Fill a committed table.  A stored function's wait for a row ends here, because the caller rolls the transaction back."""
-    try:
-        return _fill(session, waited(partial(_locked_for_filling, session)), plan)
-    except Postponed as postponed:
-        try:
-            postponed.release_for_wait()
-        except MustWait as waiting:
-            waiting.ticket.wait()
-            waiting.ticket.check()
-        raise MustWait(done_ticket()) from None
-
-
-def _locked_for_filling(session: State) -> Transaction:
     transaction = session.transactions.for_writing()
-    _lock_shards(session, transaction, temporary=False)
-    return transaction
+    try:
+        transaction.lock()
+        return _fill(session, transaction, plan)
+    except MustWait:
+        session.transactions.pause(retried=True)
+        raise
 
 
 def _drop_unfilled(session: State, name: ast.TableName, plan: DdlPlan) -> None:
@@ -544,27 +527,12 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: Onlin
 
 
 def drop_temporaries(session: State) -> None:
-    """Drop the temporary tables of a closing session, and those that others have left.
-
-    It never waits for the write lock, because it may run on the event loop: the next session to close tries again.
-    """
-    if session.temporaries.by_name:
-        session.instance.numbers.auto_increments.forget_tables(session.temporaries.by_name.values())
-    if session.remote is not None:
+    """Drop the temporary tables of a closing session."""
+    tables = list(session.temporaries.by_name.values())
+    if tables or session.remote is not None:
         session.temporaries.by_name = {}
+    temporary_files.leave(session, tables)
+    if session.remote is not None:
         session.remote.reset()
-        return
-    sessions = session.instance.sessions
-    if not (session.temporaries.by_name or sessions.temporaries_left) or sessions.closing:
-        return
-    tables, session.temporaries.by_name = list(session.temporaries.by_name.values()), {}
-    try:
-        writer = session.transactions.for_statement().writer(SINGLE_SHARD)
-        writer.branch.lock()
-        left, sessions.temporaries_left = sessions.temporaries_left, []
-        tables += left
-        writer.execute_ddl([(f"DROP TABLE IF EXISTS {t.physical}", ()) for t in tables], [t.physical for t in tables])
-        session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
-    except SqlError, EngineError, MustWait:
-        session.transactions.rollback()
-        sessions.temporaries_left += tables
+    elif not session.instance.sessions.closing:
+        temporary_files.remove_left(session)

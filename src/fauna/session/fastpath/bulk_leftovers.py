@@ -191,7 +191,7 @@ def _computation(plan: InsertPlan, places: tuple[int, ...]) -> Compute:
     query = COMPILER.statement(BoundSelect(tuple([OutputColumn("", f"k{place}", node) for place, node in nodes.items()])))
 
     def evaluate(run: Run, args: Args, values: list[Stored]) -> None:
-        (row,) = run.read(query, None, args, [], False, run.inline)
+        (row,) = run.read(query, None, args, False, run.inline)
         for place, value in zip(places, row, strict=True):
             values[place] = value
 

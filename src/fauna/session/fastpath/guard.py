@@ -31,25 +31,6 @@ def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) ->
         or session.table_locks.active
     ):
         return False
-    if session.storage.starts.ticket is not None and session.transactions.is_about_to_begin:
-        return False
     return not (session.variables.values["max_statement_time"] or session.hashes.used or session.temporaries.missed)
 
 
-def is_alone(session: State) -> bool:
-    """Return whether the statement is a transaction by itself."""
-    transactions, statement = session.transactions, session.statement
-    if (
-        transactions.explicit
-        or transactions.current is not None
-        or transactions.is_xa
-        or transactions.within
-        or transactions.gathering
-    ):
-        return False
-    if transactions.next.is_read_only:
-        return False
-    if session.instance.is_read_only or session.hashes.used or session.sequences.moved or transactions.attachments.lines:
-        return False
-    values = session.variables.values
-    return bool(values["autocommit"]) and not (values["insert_id"] or statement.past_states or statement.note is not None)

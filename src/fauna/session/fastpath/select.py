@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.execute.executor import RowsMoved
 from fauna.plan.query import QueryPlan
 from fauna.result import Result
 from fauna.session import run_plans
+from fauna.shard.engine_errors import PlanOutdated
 from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:
@@ -38,24 +38,24 @@ def select(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Result:
     statement, sort = plan.statement, plan.short_sort
     if form is not None and sort is not None and sort.in_c is not None:
         statement, form.sort = sort.statement, sort.in_c
-    sql, params = statement.sql, statement.params
+    params = statement.params
     values = args if params.as_given == len(args) else params.build(args, session.supply)
     packets = rows = None
     if transaction is None:
         session.transactions.end_autocommit_read()
         shard = storage.shards[SINGLE_SHARD]
         if form is not None:
-            packets = shard.packets(sql, values, form, session.watch)
+            packets = shard.packets(statement, values, form, session.watch)
         else:
-            rows = list(shard.autocommit_query(sql, values, inline=False, watch=session.watch))
+            rows = list(shard.query(statement, values, inline=False, watch=session.watch))
     else:
-        reader, reads = transaction.reader(SINGLE_SHARD), plan.reads(args, session.supply)
+        reader = transaction.reader(SINGLE_SHARD)
         if form is not None:
-            packets = reader.packets(sql, values, reads, form)
+            packets = reader.packets(statement, values, form)
         else:
-            rows = list(reader.query(sql, values, reads, inline=False))
+            rows = list(reader.query(statement, values, inline=False))
     if storage.gate is not None:  # resharding has begun meanwhile
-        raise RowsMoved
+        raise PlanOutdated
     if packets is not None:
         count = packets.count
     elif rows is not None:

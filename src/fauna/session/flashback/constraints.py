@@ -45,5 +45,5 @@ def check_constraints(session: State, transaction: Transaction, tables: Sequence
 def _check_partitions(session: State, transaction: Transaction, table: Table) -> None:
     sql = value_without_partition(table, ddl_context(session))
     for shard in distinct_shards(session, table) if sql else ():
-        for (value,) in transaction.writer(shard).query(sql, (), (), inline=False).fetch(1):
+        for (value,) in transaction.writer(shard).lookup(sql).fetch(1):
             raise error("NO_PARTITION_FOR_GIVEN_VALUE", value)

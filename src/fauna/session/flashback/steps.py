@@ -45,8 +45,7 @@ def own_transaction(session: State, mode: ast.FlashbackMode) -> Iterator[Transac
     """Enclose one attempt of a FLASHBACK.  An error rolls it back."""
     transaction = _begin(session, mode)
     try:
-        with transaction.restarting():
-            yield transaction
+        yield transaction
     except MustWait:
         raise
     except NoSuchObject as changed:  # FLASHBACK has no plan to keep, so it can always start again
@@ -58,7 +57,7 @@ def own_transaction(session: State, mode: ast.FlashbackMode) -> Iterator[Transac
 
 
 def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
-    """Commit the open transaction, as DDL does, and return a new one that holds every shard's write lock."""
+    """Commit the open transaction, as DDL does, and return a new one."""
     if mode.limit is not None and mode.limit > CHANGES_MAX:
         raise unsupported(f"DRY RUN with a LIMIT above {CHANGES_MAX}")
     if session.remote is not None:
@@ -71,12 +70,21 @@ def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
         ended = session.transactions.commit()
         if ended is not None:
             ended.wait()
-    with _on_cluster(session, transaction_isolation="REPEATABLE-READ"):  # there, locks on rows and gaps replace the write lock
+    with _on_cluster(session, transaction_isolation="REPEATABLE-READ"):  # there, it locks rows and gaps
         transaction = session.transactions.for_writing()
     transaction.lock()
-    for shard in range(len(session.storage.shards)):  # keeping a row that it has waited for would deadlock with another FLASHBACK
-        transaction.writer(shard).release_rows()
     return transaction
+
+
+def lock_tables(session: State, transaction: Transaction, tables: Iterable[Table]) -> None:
+    """Keep others from writing these tables, and those that foreign keys relate to them, on every shard."""
+    catalog, tables = session.storage.catalog, list(tables)
+    parents = [catalog.referenced_by(key) for table in tables for key in table.foreign_keys]
+    related = [*[child for table in tables for child, _ in catalog.children_of(table)], *parents]
+    names = {table.physical for table in (*tables, *related) if isinstance(table, Table)}
+    for shard in range(len(session.storage.shards)) if session.remote is None else ():
+        transaction.writer(shard).lock_tables(names)
+    session.must_be_current()
 
 
 def history_of(session: State) -> Past:
@@ -129,7 +137,7 @@ def advance_counters(session: State, transaction: Transaction, tables: Sequence[
 
 
 def highest_row_id(transaction: Transaction, shard: int, table: Table) -> int:
-    [(highest,)] = transaction.writer(shard).query(f"SELECT max(_rowid_) FROM {table.physical}", (), (), inline=False).fetch(1)
+    [(highest,)] = transaction.writer(shard).lookup(f"SELECT max(_rowid_) FROM {table.physical}").fetch(1)
     return highest if isinstance(highest, int) else 0
 
 

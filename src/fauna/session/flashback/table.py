@@ -34,6 +34,7 @@ from fauna.session.flashback.steps import (
     finish,
     generated_columns,
     history_of,
+    lock_tables,
     own_transaction,
     previewed,
 )
@@ -73,6 +74,7 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     if checks_plaintext(now):
         hide_values(session)
     past = history_of(session)
+    lock_tables(session, transaction, [now])
     past.catch_up(time_us)
     catalog = past.catalog_at(time_us)
     then = catalog.relation(schema, name.name)
@@ -108,7 +110,7 @@ def _must_have_been_unique(session: State, transaction: Transaction, table: Tabl
     versions = f"{VERSIONS}.{layout.table} WHERE row_start <= {time_us} AND row_end > {time_us}"
     sql = f"SELECT {_matching(table, layout, time_us)[0]} FROM {versions} GROUP BY 1 HAVING count(*) > 1 LIMIT 1"
     for shard in distinct_shards(session, table):
-        for (value,) in transaction.writer(shard).query(sql, (), (), inline=False).fetch(1):
+        for (value,) in transaction.writer(shard).lookup(sql).fetch(1):
             raise error("DUP_ENTRY", value, "PRIMARY")
 
 
@@ -175,7 +177,7 @@ def _differences(session: State, transaction: Transaction, table: Table, layout:
     at = columns.index(key)
     for shard in distinct_shards(session, table):
         for sql in queries:
-            with closing(transaction.writer(shard).query(sql, (), (), inline=False)) as rows:
+            with closing(transaction.writer(shard).lookup(sql)) as rows:
                 for row in rows:
                     halves = [half if half[at] is not None else None for half in (row[: len(columns)], row[len(columns) :])]
                     row_id = (halves[0] or halves[1] or row)[at]

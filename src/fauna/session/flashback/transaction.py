@@ -31,6 +31,7 @@ from fauna.session.flashback.steps import (
     generated_columns,
     highest_row_id,
     history_of,
+    lock_tables,
     own_transaction,
     previewed,
 )
@@ -62,6 +63,7 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
             hide_values(session)
         if session.instance.audit.rules.on:
             hooks.writes(session, changed)
+        lock_tables(session, own, changed)
         if session.remote is not None:
             undone = _by_key(session, own, undone)
         else:
@@ -105,7 +107,7 @@ def _row_id_of_key(transaction: Transaction, undo: Undo, row: Row) -> int | None
     names = [each.physical for each in key_columns(undo.table)]
     sql = f"SELECT _rowid_ FROM {undo.table.physical} WHERE {' AND '.join([f'{name} = ?' for name in names])}"
     key = tuple([row[undo.columns.index(name)] for name in names])
-    found = transaction.writer(undo.shard).query(sql, key, (), inline=False).fetch(1) if names else ()
+    found = transaction.writer(undo.shard).lookup(sql, key).fetch(1) if names else ()
     return cast(int, found[0][0]) if found else None
 
 
@@ -162,7 +164,7 @@ def _holder(session: State, transaction: Transaction, undo: Undo) -> tuple[int, 
     is_spread = spread_of(session.storage.catalog, table) == "HASH"
     for shard in distinct_shards(session, table) if is_spread else (undo.shard,):
         sql = f"SELECT {names} FROM {table.physical} WHERE _rowid_ = ?1"
-        for row in transaction.writer(shard).query(sql, (undo.key,), (), inline=False).fetch(1):
+        for row in transaction.writer(shard).lookup(sql, (undo.key,)).fetch(1):
             return shard, list(row[1:])
     return None
 
@@ -306,7 +308,7 @@ def _row(transaction: Transaction, undo: Undo) -> bytes:
         return encoded(undo.remote.current(undo.expected or undo.wanted or ()))
     columns = ", ".join(undo.columns)
     sql = f"SELECT {columns} FROM {undo.table.physical} WHERE _rowid_ = ?1"
-    rows = transaction.writer(undo.shard).query(sql, (undo.key,), (), inline=False).fetch(1)
+    rows = transaction.writer(undo.shard).lookup(sql, (undo.key,)).fetch(1)
     return encoded(rows[0]) if rows else b""
 
 

@@ -34,7 +34,7 @@ from fauna.clock import HybridClock, SystemClock
 from fauna.directories.roles import must_not_be_cache
 from fauna.errors import SqlError, StartError
 from fauna.execute.auto_increment import AutoIncrement
-from fauna.execute.engine import configure, open_directory, scratches, shard_opener, without_tables
+from fauna.execute.engine import Engine, configure, open_directory, scratches, shard_opener, without_tables
 from fauna.execute.row_ids import RowIds
 from fauna.execute.scatter_gather import QueryResources
 from fauna.follow import ledger_mark
@@ -61,6 +61,7 @@ from fauna.settings import Settings
 from fauna.settings import variables as settings_variables
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.full_disk import report_full_disk
+from fauna.shard.sqlite.transactions import prepared
 from fauna.sql.runtime.collation import casefold_key
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.history import Past
@@ -114,17 +115,18 @@ class Instance:
         self.node: QueryNode | None = None
         clock, growth = HybridClock(), CommitNotifier()
         self.secrets = ColumnSecrets(directory.path, lambda: master_key_of(settings), casefold_key)
+        engine = Engine(directory.path, clock, growth.happened, self.secrets)
         self.storage: Storage = Storage(
             directory,
-            shard_opener(directory, settings, clock, self.configure, growth.happened, self.secrets),
-            clock, growth,
+            shard_opener(directory, settings, engine, self.configure),
+            engine, growth,
             wanted=settings.shards, chain=settings.chain, read_only=follows,
         )  # fmt: skip
         storage = self.storage
         try:
             if not follows:  # a follower gets them from its source
                 self.secrets.must_exist(storage.catalog)
-            self.xids = Xids(clock, storage.shards, lambda: storage.committer)
+            self.xids = Xids({} if follows else prepared.find(engine))
         except BaseException:
             storage.close()
             self.secrets.close()
@@ -183,7 +185,7 @@ class Instance:
 
     def promote_ledger(self) -> None:
         """Permanently open a ledger for writes. Nothing may apply the binlog any more."""
-        self.storage.shards[0].sync_pending()
+        self.storage.shards[0].sync()
         ledger_mark.unmark_ledger(self.storage.directory.path)
         self.is_ledger = False
         self.variables.set("read_only", False)
@@ -281,7 +283,6 @@ class Instance:
         self.backups.close()
         if self.chain is not None:
             self.chain.close()
-        self.xids.close()
         self.means.hashing.close()
         self.means.workers.shutdown()
         self.means.without_tables.close()

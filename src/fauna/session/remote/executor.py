@@ -11,14 +11,15 @@ from typing import TYPE_CHECKING, Final, cast
 from fauna.errors import SqlError
 from fauna.execute import scatter_gather
 from fauna.execute.bulk_insert import BulkRows
-from fauna.execute.executor import FOR_VALUE, Executor, Locking, RowsMoved
+from fauna.execute.executor import FOR_VALUE, Executor, Locking
+from fauna.execute.row_buffer import buffered
 from fauna.execute.run import Args, Counts, Run
 from fauna.plan.parameters import Grouping, ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.rowstore.store import RowStore, StoreTransaction
-from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Params, Rows, TableAccess, Transaction
+from fauna.shard.engine_errors import NoSuchObject, PlanOutdated
+from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Params, Rows, Transaction
 from fauna.sqltypes import MustMove, Stored
 
 if TYPE_CHECKING:
@@ -42,8 +43,7 @@ class RemoteRows:
         self._shared_reads = 0  # the running queries on the statement's snapshot
 
     def read(
-        self, transaction: Transaction | None, step: ReadStep, statement: ShardStatement, args: Args,
-        reads: Sequence[TableAccess], *, inline: bool,
+        self, transaction: Transaction | None, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool,
     ) -> Rows:  # fmt: skip
         session = self._session
         if inline and _reads_rows(statement):
@@ -51,7 +51,7 @@ class RemoteRows:
         if inline:
             params = statement.params.build(args, session.supply)
             return session.instance.means.without_tables.query(statement.sql, params, inline=True, watch=session.watch)
-        run = partial(self._read, cast("StoreTransaction | None", transaction), step, statement, args, reads)
+        run = partial(self._read, cast("StoreTransaction | None", transaction), step, statement, args)
         with self._planned_catalog():
             if transaction is not None:
                 return run()
@@ -96,7 +96,6 @@ class RemoteRows:
 
     def _read(
         self, transaction: StoreTransaction | None, step: ReadStep, statement: ShardStatement, args: Args,
-        reads: Sequence[TableAccess],
     ) -> Rows:  # fmt: skip
         groupings = _groupings(step, statement)
         expected: dict[tuple[str, tuple[Stored, ...]], set[int]] = {}
@@ -105,12 +104,13 @@ class RemoteRows:
             if not self._session.statement.calls:  # a stored function could write between two reads
                 expected.setdefault((sql, tuple(params)), set()).add(shard)
 
-        def read(shard: int, sql: str, params: Params) -> Rows:
+        def read(shard: int, part: ShardStatement, params: Params) -> Rows:
+            sql = part.sql
             reader, later = reading.reader(shard), expected.get((sql, tuple(params)), set()) if expected else set()
             later.discard(shard)
             with reading.also_reading(sorted(later)):
                 groups = reader.groups(groupings[sql], params) if sql in groupings else None
-                return groups if groups is not None else reader.query(sql, params, reads, inline=False)
+                return groups if groups is not None else reader.query(part, params, inline=False)
 
         def run() -> Rows:
             try:
@@ -122,7 +122,7 @@ class RemoteRows:
         shards = None if statement.calls else _shards_of(step)
         with self._store.reading(transaction, shards, self._query_level) as reading:
             if not self._store.holds_table_locks:
-                reading.lock_definitions(statement.sql)
+                reading.lock_definitions(statement.tables)
             return self._on_one_snapshot(reading, statement, run)
 
     def _on_one_snapshot(self, transaction: StoreTransaction, statement: ShardStatement, run: Callable[[], Rows]) -> Rows:
@@ -149,19 +149,18 @@ class RemoteRows:
             self._store.query_snapshot = None
 
     def lock_and_read(
-        self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args,
-        reads: Sequence[TableAccess], locking: Locking,
+        self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args, locking: Locking,
     ) -> Rows:  # fmt: skip
         if locking.inline:
             raise MustMove
         remote = cast(StoreTransaction, transaction)
         groupings = _groupings(step, statement) if locking is FOR_VALUE else {}
 
-        def read(shard: int, sql: str, params: Params) -> Rows:
-            writer = remote.writer(shard)
+        def read(shard: int, part: ShardStatement, params: Params) -> Rows:
+            writer, sql = remote.writer(shard), part.sql
             if sql in groupings and (groups := writer.groups(groupings[sql], params, shared=True)) is not None:
                 return groups
-            return writer.lock_query(sql, params, reads, match=locking.match, inline=False, shared=locking.shared)
+            return writer.lock_query(part, params, match=locking.match, inline=False, shared=locking.shared)
 
         def one_pass() -> Rows:
             with _searching(remote, step):
@@ -175,11 +174,9 @@ class RemoteRows:
         self, step: ReadStep, statement: ShardStatement, args: Args, read: scatter_gather.Read, expect: _Expect | None = None
     ) -> Rows:
         """Return the whole result.  The shards' statements run in turn, because they share the session's SQLite connection."""
-        from fauna.rowstore.statements import buffered  # a standalone server never needs that module
-
         session = self._session
         if isinstance(step, OnOneShard):
-            return read(step.shard, statement.sql, statement.params.build(args, session.supply))
+            return read(step.shard, statement, statement.params.build(args, session.supply))
         context = session.diagnostics.context
         run = scatter_gather.Run(
             read, args, session.supply, context, session.watch, True, session.statement.fetch_stats, expect=expect
@@ -193,10 +190,10 @@ class RemoteRows:
         shards = None if statement.calls else ()  # sealed rows need no snapshot
         with self._planned_catalog(), self._store.reading(None, shards) as reading:
             return self._rows(
-                step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, (), inline=False)
+                step, statement, args, lambda shard, part, params: reading.reader(shard).query(part, params, inline=False)
             )
 
-    def lock(self, transaction: Transaction, step: WriteOnShards) -> None:
+    def lock(self, transaction: Transaction) -> None:
         if self._session.statement.inline:
             raise MustMove
         self._session.must_be_current()
@@ -253,12 +250,12 @@ class RemoteRows:
             if restarts >= _RESTARTS_MAX or not (is_rolled_back or problem.errno == _REBUILT):
                 raise
             self._restarts = restarts + 1
-            raise RowsMoved from None
+            raise PlanOutdated from None
 
     def _no_fast_path(self, *arguments: object) -> None:
         return None
 
-    packets = packet_source = write_row = change_alone = insert_alone = _no_fast_path
+    packets = packet_source = _no_fast_path
 
 
 def _checked_by_store() -> None:

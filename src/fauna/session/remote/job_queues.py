@@ -31,7 +31,7 @@ def lock_first_free(session: State, transaction: Transaction, plan: QueryPlan, a
 
     def rowids(match: MatchCheck) -> frozenset[int]:
         locking = Locking(match, plan.shared, session.statement.inline)
-        with closing(reading.lock_and_read(session, transaction, find, plan.match_distribution, args, (), locking)) as rows:
+        with closing(reading.lock_and_read(session, transaction, find, plan.match_distribution, args, locking)) as rows:
             return frozenset([row[0] for row in islice(rows, _ROWS_MAX + 1) if isinstance(row[0], int)])
 
     context = session.diagnostics.context

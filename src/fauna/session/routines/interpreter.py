@@ -25,7 +25,6 @@ from fauna.session.routines.replans import RestartCaller
 from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.session.statement import Params
-from fauna.shard.postponed import Postponed
 from fauna.sql.bind.expressions.coerce import without_hex
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines import code
@@ -157,7 +156,7 @@ class Running:
                 instruction = instructions[frame.at]
                 self.suppresses_warnings = False
                 done = _ACTIONS[type(instruction)](self, frame, instruction)
-            except MustWait, MustMove, Postponed, RestartCaller:
+            except MustWait, MustMove, RestartCaller:
                 raise
             except BaseException as problem:  # noqa: BLE001 (raised again unless a handler is for it)
                 frame = self._handled(problem)
@@ -429,7 +428,7 @@ def _run_dynamic(session: State, frame: Frame, statement: ast.Statement, given: 
 def _counted(run: Running, result: Result) -> Result:
     """Account for a statement that has finished, except for reading its rows."""
     session = run.session
-    if result.durable is not None and session.storage.gate is not None:
+    if result.durable is not None:
         result.durable.wait()  # with several shards, the next statement sees the commit only then
     run.durable = result.durable or run.durable
     if result.columns is None:

@@ -41,8 +41,7 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
         raise error("SP_NO_RECURSION")
     running = Running(session, frame, within=kind, label=label)
     session.bodies.running.append(linked)
-    called_back, caller = int(kind == "function"), current()
-    session.watch.functions += called_back
+    caller = current()
     rows_before = rows = session.bodies.function_rows
     writes_before = session.transactions.body_writes
     try:
@@ -60,7 +59,6 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
         session.bodies.function_rows = rows
         if rows != rows_before:
             session.variables.undo_log.add(partial(setattr, session.bodies, "function_rows", rows_before))
-        session.watch.functions -= called_back
         session.bodies.running.pop()
     assert running.last is not None
     return running.last, running.returned

@@ -10,7 +10,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading
 from fauna.session.audit import hooks
 from fauna.session.evaluation import begin_query, end_query
-from fauna.session.function_calls import one_snapshot, shares_table
+from fauna.session.function_calls import one_snapshot
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.routines.fast_expressions import OutOfRange, quick
 from fauna.session.routines.frame import Frame, Value
@@ -127,7 +127,6 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         hooks.planned(session, plan)
     if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
-    of_target = bool(plan.tables) and shares_table(session, plan)
     begin_query(session, plan)
     statement = plan.statement
     if plan.locking:
@@ -136,11 +135,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         found = reading.read_past(session, statement, plan.distribution, args)
     elif plan.tables:
         transaction = session.transactions.for_reading()
-        reads = plan.reads(args, session.supply)
-        with reading.leaving_snapshot_provisional(session, transaction):
-            found = list(
-                reading.read_in_body(session, transaction, statement, plan.distribution, args, reads, of_target=of_target)
-            )
+        found = list(reading.read_in_body(session, transaction, statement, plan.distribution, args))
     else:
         params = statement.params.build(args, session.supply)
         found = session.instance.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)

@@ -20,7 +20,7 @@ from fauna.parser.ast.routines import NoArgument
 from fauna.parser.trees import replaced
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.plan.steps import WriteOnShards, to_write
+from fauna.plan.steps import to_write
 from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan
 from fauna.result import Result
 from fauna.session import locking_reads, run_plans
@@ -171,7 +171,7 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
     for each in plans[1:]:
         must_hold_all(session, each.requirements)
     transaction = run_plans.writable(session, first)
-    session.executor.lock(transaction, WriteOnShards(range(session.scope.slots.shards)))
+    session.executor.lock(transaction)
     if isinstance(first, InsertPlan):
         context = run_plans.insert_context(session, first, many=True)
     else:

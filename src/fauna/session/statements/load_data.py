@@ -28,7 +28,6 @@ from fauna.session.statements.loaded_bytes import ExactBytes
 from fauna.session.statements.loaded_values import INVALID_BYTES, ColumnField, report_invalid_text, variable_reader, variable_type
 from fauna.session.statements.rewindable_file import RewindableFile
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.postponed import Postponed
 from fauna.shard.shard import Transaction
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.expressions.merge import display_length
@@ -228,11 +227,7 @@ class _Load:
             plan, rows = replace(plan, triggered=True), self._with_variables(rows)
         with session.hashes.at_once():
             run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
-            try:
-                counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
-            except Postponed as postponed:
-                postponed.release_for_wait()
-                raise
+            counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
         run_plans.keep_generated_id(session, plan, session.diagnostics.context, counts)
         session.status_counters.count("Innodb_rows_inserted", counts.records - (0 if replacing else counts.duplicates))
         counts.insert_id = 0

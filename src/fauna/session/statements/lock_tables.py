@@ -19,7 +19,6 @@ from fauna.session.privileges.check import may_lock_views
 from fauna.session.remote.table_locks import lock_clauses
 from fauna.session.state import State
 from fauna.session.system_tables import SYSTEM_TABLES
-from fauna.shard.shard import TableAccess
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.queries.query import find_relation
 from fauna.sql.bind.security.row_policies import policies_for
@@ -85,7 +84,7 @@ def _holds_remote_locks(session: State) -> bool:
 
 
 def _commit(session: State) -> None:
-    """Commit and wait: the next lock holder must see the commit, which on several shards is visible only once durable."""
+    """Commit and wait: the next lock holder must see the commit, which is visible only once durable."""
     transactions = session.transactions
     if transactions.current is not None and not transactions.explicit:
         return  # a retry keeps the statement's own transaction, which reports the timeout or KILL of its wait
@@ -174,17 +173,13 @@ def _acquire(session: State, wanted: Accesses, statement: ast.LockTables) -> Non
 
 def _drain(session: State, wanted: Accesses, timeout_s: float) -> None:
     storage = session.storage
-    transaction = session.transactions.for_statement()
+    transaction = session.transactions.for_definition()
     transaction.lock_wait_timeout_s = timeout_s
     transaction.lock()
-    tables = [
-        TableAccess(table.physical) for table in storage.catalog.tables()
-        if EVERYTHING in wanted or (table.schema, table.name) in wanted
-    ]  # fmt: skip
-    with transaction.restarting():
-        for shard in range(len(storage.shards)):
-            transaction.writer(shard).lock_query("SELECT 1", (), tables, inline=False).close()
+    tables = [table.physical for table in storage.catalog.tables() if EVERYTHING in wanted or (table.schema, table.name) in wanted]
+    transaction.lock_tables(tables)
+    transaction.redefined.update(tables)
     session.table_locks.grant(session.client.connection_id)
-    # A writer that has passed its check and waits for the write lock finds another catalog, and is planned and checked again.
+    # A writer that has passed its check finds another catalog, and is planned and checked again.
     storage.change_catalog(replace)
     session.transactions.end_statement()

@@ -75,8 +75,8 @@ def _plan(session: State, table: Table) -> QueryPlan:
 
 
 def _words(session: State, plan: QueryPlan) -> list[str]:
-    transaction, reads = session.transactions.for_reading(), plan.reads((), session.supply)
-    rows = list(reading.read(session, transaction, plan.statement, plan.distribution, (), reads))
+    transaction = session.transactions.for_reading()
+    rows = list(reading.read(session, transaction, plan.statement, plan.distribution, ()))
     if len(rows) > STOP_WORDS_MAX:
         raise unsupported(f"more than {STOP_WORDS_MAX} stop words")
     return [str(word) for (word,) in rows if word]

@@ -29,8 +29,8 @@ def start(session: State, statement: ast.StartTransaction) -> Result:
     ticket = session.transactions.commit()
     if remote is not None:
         remote.unlock_tables()
-    if ticket is not None and not ticket.done() and statement.consistent_snapshot and session.storage.gate is not None:
-        raise MustWait(ticket)  # with several shards, the commit is visible only then
+    if ticket is not None and not ticket.done() and statement.consistent_snapshot:
+        raise MustWait(ticket)  # the commit is visible only then
     if session.table_locks.active:
         _release_table_locks(session, ticket)
     session.transactions.begin(read_only=statement.read_only, consistent_snapshot=statement.consistent_snapshot)

@@ -40,7 +40,6 @@ class XaTransactions(Transactions):
         self.remote = ordinary.remote
         self._claim = claim
         self.own = own
-        self._two_phase = True
         self.next.isolation, ordinary.next.isolation = ordinary.next.isolation, None
         self.read_only = ordinary.next.take_read_only()
         self.explicit = True
@@ -61,9 +60,6 @@ class XaTransactions(Transactions):
     def must_open_tables(self) -> None:
         self._must_be_active()
 
-    def must_repeat(self) -> None:
-        self._must_be_active()
-        raise unsupported("CREATE and DROP TEMPORARY TABLE in an XA transaction")
 
     def begin(self, *, read_only: bool | None = None, consistent_snapshot: bool = False) -> None:
         self.must_be_ordinary()

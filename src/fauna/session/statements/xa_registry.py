@@ -12,7 +12,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import error
 from fauna.parser.ast import Xid
 from fauna.shard.shard import Transaction
-from fauna.sqltypes import MustMove, MustWait, Ticket
+from fauna.sqltypes import MustMove, Ticket
 from fauna.txn.xids import Xids
 
 if TYPE_CHECKING:
@@ -61,10 +61,10 @@ class Registry(Protocol):
 
 
 def registry_of(session: State) -> Registry:
-    if session.remote is None:
-        return _LocalRegistry(session.instance.xids)
     if session.statement.inline:
         raise MustMove
+    if session.remote is None:
+        return _LocalRegistry(session.instance.xids)
     from fauna.rowstore.shards.connections import ShardConnections  # a standalone server never needs these modules
     from fauna.rowstore.xa.claims import ClusterXids
 
@@ -79,7 +79,7 @@ class _LocalRegistry:
     def start(self, xid: Xid) -> Claim:
         return _LocalClaim(self._xids, xid)
 
-    def end(self, xid: Xid, *, commit: bool) -> Ticket:
+    def end(self, xid: Xid, *, commit: bool) -> Ticket | None:
         name = self._xids.take(xid)
         if name.held is None:
             self._xids.forget(name)
@@ -94,25 +94,20 @@ class _LocalClaim:
     def __init__(self, xids: Xids, xid: Xid) -> None:
         self._xids = xids
         self._name = xids.use(xid)
-        self._preparing: Ticket | None = None
 
     @property
     def is_stored(self) -> bool:
-        return self._preparing is not None
+        return self._name.held is not None
 
     def has_written_temporary(self, transaction: Transaction, tables: Sequence[str]) -> bool:
         return transaction.reader(SINGLE_SHARD).has_written_to(tables)
 
     def prepare(self, transaction: Transaction | None) -> None:
-        if transaction is not None and transaction.has_written:
-            self._preparing = self._xids.prepare(self._name, transaction.hold())
-        if self._preparing is not None:  # there is nothing to store after only reading, but the client must still end it
-            if not self._preparing.done():
-                raise MustWait(self._preparing)
-            self._preparing.check()
+        if transaction is not None and transaction.has_written:  # after only reading there is nothing to store
+            self._xids.prepare(self._name, transaction)
         self._name.is_prepared = True
 
-    def end(self, *, commit: bool) -> Ticket:
+    def end(self, *, commit: bool) -> Ticket | None:
         return self._xids.end(self._name, commit=commit)
 
     def leave(self) -> None:

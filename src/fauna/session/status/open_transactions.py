@@ -7,7 +7,7 @@ from collections.abc import Hashable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Table
@@ -31,14 +31,13 @@ def open_transactions(session: State) -> list[OpenTransaction]:
 def _in_this_process(session: State) -> list[OpenTransaction]:
     found = _running(session)
     # Each number is read once, because a session can begin its next transaction at any time.
-    numbers = {transaction.lock_owner: each.transactions.opened.number for each, transaction in found}
+    numbers = {transaction: each.transactions.opened.number for each, transaction in found}
     return [_described(session, each, transaction, numbers) for each, transaction in found]
 
 
 def waiting_count(session: State) -> int:
     """Return the number of transactions that wait for a lock."""
-    shards = session.storage.shards
-    return sum([any(shard.wait_of(each.lock_owner) is not None for shard in shards) for _, each in _running(session)])
+    return sum([each.lock_wait is not None for _, each in _running(session)])
 
 
 def _running(session: State) -> list[tuple[Connected, Transaction]]:
@@ -46,15 +45,14 @@ def _running(session: State) -> list[tuple[Connected, Transaction]]:
     return [(each, transaction) for each, transaction in found if transaction is not None and not each.killed]
 
 
-def _described(session: State, each: Connected, transaction: Transaction, numbers: Mapping[Hashable, int]) -> OpenTransaction:
+def _described(session: State, each: Connected, transaction: Transaction, numbers: Mapping[Any, int]) -> OpenTransaction:
     opened, values, client = each.transactions.opened, each.variables.values, each.client
-    shards, owner = session.storage.shards, transaction.lock_owner
-    waits = ((number, shard.wait_of(owner)) for number, shard in enumerate(shards))
-    wanted = next((_wanted(session, number, wait, numbers) for number, wait in waits if wait is not None), None)
+    wait = transaction.lock_wait
+    wanted = None if wait is None else _wanted(session, wait, numbers)
     runs = each.statement.runs or wanted is not None  # a waiting statement is called again later
     text = shown_text(each, session.storage.catalog) if runs else None
     return OpenTransaction(
-        numbers[owner],
+        numbers[transaction],
         client.connection_id,
         client.user,
         client.host,
@@ -62,7 +60,7 @@ def _described(session: State, each: Connected, transaction: Transaction, number
         int(time.time() - opened.at_s),
         opened.isolation + 1,
         text,
-        sum([shard.locks_count(owner) for shard in shards]),
+        transaction.locks_count,
         transaction.changes_count,
         each.transactions.read_only,
         int(values["unique_checks"]),
@@ -71,11 +69,11 @@ def _described(session: State, each: Connected, transaction: Transaction, number
     )
 
 
-def _wanted(session: State, shard: int, wait: LockWait, numbers: Mapping[Hashable, int]) -> WantedLock:
+def _wanted(session: State, wait: LockWait, numbers: Mapping[Any, int]) -> WantedLock:
     table, index, data = _named(session.storage.catalog, wait.key) if wait.key is not None else ("", "", None)
     waited_s = time.monotonic() - wait.since_s
     holders = tuple(sorted([numbers[holder] for holder in wait.holders if holder in numbers]))
-    return WantedLock(shard, table, index, data, wait.shared, _time(session, time.time() - waited_s), int(waited_s), holders)
+    return WantedLock(wait.shard, table, index, data, wait.shared, _time(session, time.time() - waited_s), int(waited_s), holders)
 
 
 def _named(catalog: Catalog, key: tuple[Hashable, ...]) -> tuple[str, str, str | None]:
@@ -87,9 +85,9 @@ def _named(catalog: Catalog, key: tuple[Hashable, ...]) -> tuple[str, str, str |
     name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
     if len(key) == 1:
         return name, "", None
-    if len(key) == 2:
+    if not isinstance(key[1], tuple):
         return name, "PRIMARY" if table.primary_key is not None else "GEN_CLUST_INDEX", _number(table, key[1])
-    return name, next((index.name for index in table.indexes if index.physical == key[1]), str(key[1])), None
+    return name, next((index.name for index in table.indexes if index.physical == key[1][0]), str(key[1][0])), None
 
 
 def _number(table: Table, rowid: Hashable) -> str | None:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from enum import IntEnum
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
 import apsw
@@ -15,12 +16,13 @@ from fauna import native
 from fauna.catalog.sqlite.row_versions import SCHEMA
 from fauna.errors import error
 from fauna.metrics.engine_counters import StatementStats
+from fauna.native.library import private_view_vfs
 from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.fastpath_reader import PacketReader
-from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite.page_caches import PageCache
 from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.skip_locked import FreeRows
 from fauna.shard.sqlite.statement_stats import report_all_stats
 from fauna.shard.sqlite_files import connect, connect_to_view, spill_to_files
 from fauna.shard.work_meter import WorkMeter, work_meter_of
@@ -58,8 +60,6 @@ class Mode(IntEnum):
     LATER_WRITE = 2  # the transaction
 
 
-class ViewOutgrown(Exception):
-    """A write in a private view has made changes that the write set cannot hold, so it must run again on the writer."""
 
 
 class Guard:
@@ -72,14 +72,13 @@ class Guard:
     in C fails it with SQLITE_NOMEM instead, and a statement that calls `fauna_tick()` is stopped there by an ordinary error.
 
     interrupted  the progress handler has raised
-    outgrown     the running write is in a private view, and its changes are no longer captured
     stop         the reason for stopping the LATER_WRITE
     """
 
     __slots__ = (
         "indexing",
-        "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_checks", "_value_bytes", "inline", "interrupted",
-        "checks_left", "mode", "outgrown", "overran", "pace", "replaying", "stop", "timed", "watch",
+        "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_checks", "_value_bytes", "inline", "interrupted",
+        "checks_left", "mode", "pace", "replaying", "stop", "timed", "watch",
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
@@ -91,7 +90,6 @@ class Guard:
         self.watch: Watch | None = None
         self.checks_left = 0
         self.mode = Mode.READ
-        self.overran = self.outgrown = False
         self.timed = False  # timed checks count; they also fire in the engine's own short statements
         self.replaying = False  # earlier changes are being replayed
         self.indexing = False  # see sorted_index.py
@@ -101,7 +99,6 @@ class Guard:
         self.interrupted = False
         self.stop: Exception | None = None
         self._stop_at_s = 0.0
-        self._fails_writes = False
 
     def start(self, watch: Watch | None, *, inline: bool, mode: Mode = Mode.READ) -> None:
         self.watch = self.pace.watch = watch
@@ -116,31 +113,40 @@ class Guard:
         self._ticked = False
         self._timed_checks = 0
         self._pending = self.stop = None
-        self.interrupted = self.outgrown = False
+        self.interrupted = False
+
+    def save(self) -> tuple[Any, ...]:
+        """Return the state of the running statement, for `restore` after others have run in the middle of it."""
+        return self.watch, self.inline, self.mode, self.checks_left, self.timed, self._ticked, self._pending, self.replaying
+
+    def restore(self, saved: tuple[Any, ...]) -> None:
+        self.start(saved[0], inline=saved[1], mode=saved[2])
+        self.checks_left, self.timed, self._ticked, self._pending, self.replaying = saved[3:]
+
+    @contextmanager
+    def suspended(self) -> Iterator[None]:
+        """Run the block's statements without limits, in the middle of another or between two of its rows."""
+        saved = self.save()
+        self.start(None, inline=False)
+        try:
+            yield
+        finally:
+            self.restore(saved)
 
     def install(self, connection: apsw.Connection, steps: int) -> None:
         """Become the connection's progress handler, which the native module also calls on a timer."""
         on_progress = self.on_progress
         connection.set_progress_handler(on_progress, steps)
-        library = native.library(connection)
-        if library is not None:
-            library.watch_progress(connection, on_progress, steps)
-            self._fails_writes = True
+        native.library(connection).watch_progress(connection, on_progress, steps)
 
     def on_progress(self, by_clock: bool = False) -> bool:
         """Check the statement, as SQLite's progress handler: raising interrupts it, and True fails a write."""
         watch = self.watch
-        if self.outgrown and self.timed and watch is not None and not watch.functions:
-            self.interrupted = True
-            raise ViewOutgrown
         reason: Exception | None = watch.stop_reason() if watch is not None else None
         if by_clock and not self.timed:
             return False
         if reason is None and self.checks_left and self._uses_up_budget(by_clock):
-            if self._ticked or self.mode is not Mode.LATER_WRITE:
-                reason = MustMove()
-            else:
-                self.overran = True  # let it finish; the caller can keep it off the loop next time
+            reason = MustMove()
         if reason is None:
             return False
         if self._ticked and self.mode is not Mode.READ:
@@ -149,10 +155,7 @@ class Guard:
         if self.mode is Mode.LATER_WRITE:
             if self.stop is None:
                 self.stop, self._stop_at_s = reason, time.thread_time() + _WRITE_GRACE_S
-            if time.thread_time() < self._stop_at_s:
-                return False
-            if self._fails_writes:
-                return True
+            return time.thread_time() >= self._stop_at_s
         self.interrupted = True
         raise reason
 
@@ -196,7 +199,7 @@ class Guard:
 class Handle:
     """A connection with its guard and a reusable cursor.
 
-    in_c              the query runner in C, if available
+    in_c              the `PacketReader`, unless it is the connection that commits
     read_transaction  used by `read_transactions.py`, which also explains `reads_at`
     """
 
@@ -209,7 +212,7 @@ class Handle:
         self.connection = connection
         self.guard = guard
         self.cache = PageCache(connection, cache_kib)
-        self.in_c: PacketReader | None = None
+        self.in_c: Any = None
         self.read_transaction: ReadTransaction | None = None
         self.reads_at = NOWHERE
         self._versions = versions
@@ -282,17 +285,17 @@ class Handle:
 
 def open_connection(
     path: Path, configure: Configure, settings: EngineSettings, *, writer: bool, busy: bool = False, versions: Path | None = None,
-    view_vfs: str = "",
+    is_view: bool = False,
 ) -> Handle:  # fmt: skip
     """Open a connection with the standard settings: WAL, no sync at commit, no automatic checkpoint.
 
-    A `busy` connection serves many sessions, so it caches more statements and pages. For `versions`, see Handle. With
-    `view_vfs`, the connection is a private view.
+    A `busy` connection serves many sessions, so it caches more statements and pages. For `versions`, see Handle. A `writer`
+    that `is_view` is a private view.
     """
     flags = apsw.SQLITE_OPEN_READWRITE | (apsw.SQLITE_OPEN_CREATE if writer else 0)
     kept_max = settings.statement_cache if busy else settings.reader_statement_cache
-    if view_vfs:
-        connection = connect_to_view(path, view_vfs, statements=kept_max)
+    if is_view:
+        connection = connect_to_view(path, str(private_view_vfs()), statements=kept_max)
         connection.set_commit_hook(lambda: True)  # refuses: a commit there would be lost
     else:
         connection = connect(path, flags=flags, statements=kept_max)
@@ -301,14 +304,14 @@ def open_connection(
         cache_kib = settings.reader_cache_kib
         if busy:
             cache_kib = settings.writer_cache_kib if writer else settings.inline_cache_kib
-        _set_pragmas(connection, settings, cache_kib, writer=writer and not view_vfs)
+        _set_pragmas(connection, settings, cache_kib, writer=writer and not is_view)
         guard = Guard(connection)
         connection.create_scalar_function("fauna_tick", guard.tick, 0)
         connection.create_scalar_function("fauna_long", guard.meet_long_row, 0)
-        if not writer:  # these functions lock rows; a reader only explains statements that use them
-            connection.create_scalar_function("fauna_hold", _locks_nothing, 2)
-            connection.create_scalar_function("fauna_leave", _locks_nothing, 2)
-            FreeRows(connection)
+        # Only the current image locks rows, and it replaces these functions.
+        connection.create_scalar_function("fauna_hold", lambda *row: 1, 2)
+        connection.create_scalar_function("fauna_leave", lambda *row: 0, 2)
+        FreeRows(connection)
         configure(connection)
         if writer:
             connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
@@ -319,13 +322,14 @@ def open_connection(
         report_all_stats(connection, guard.worked)
         handle = Handle(connection, guard, versions, cache_kib)
         library = native.library(connection)
-        if library is not None and writer:
+        if writer:
             connection.execute("PRAGMA schema_version").fetchall()  # it opens the log
-            if not view_vfs:
-                library.gather_log_writes(connection)
-        elif library is not None:
-            handle.in_c = PacketReader(library, connection, guard, kept_max=kept_max, rows_max=settings.inline_rows)
+        else:
             handle.read_transaction = library.ReadTransaction(connection)
+        if writer and not is_view:
+            library.gather_log_writes(connection)
+        else:
+            handle.in_c = PacketReader(library, connection, guard, kept_max=kept_max, rows_max=settings.inline_rows)
         return handle
     except BaseException:
         connection.close(True)
@@ -346,8 +350,6 @@ def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) ->
         raise
 
 
-def _locks_nothing(*row: object) -> int:
-    return 0
 
 
 def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_kib: int, *, writer: bool) -> None:
@@ -370,3 +372,10 @@ def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_ki
     connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
     connection.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
     connection.config(apsw.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0)
+
+
+def has_large(params: Iterable[object]) -> bool:
+    for value in params:  # noqa: SIM110 (a generator takes three times as long, and this is asked at every write)
+        if isinstance(value, (str, bytes)) and len(value) >= LARGE_BYTES:
+            return True
+    return False

@@ -19,9 +19,9 @@ from fauna.encryption import keyring
 from fauna.operating_system import sync_file
 from fauna.shard.atomic_ddl import NO_SCRIPT
 from fauna.shard.sealed_images import is_image, remove_image, write_image
+from fauna.shard.sqlite import prepared_records
 from fauna.shard.sqlite.connection import Configure, open_connection
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.two_phase import prepared_records
 from fauna.shard.sqlite_files import connect, uri_to_make
 from fauna.sqltypes import INT64_MAX
 

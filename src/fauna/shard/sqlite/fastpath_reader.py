@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 import apsw
 
 from fauna.metrics.engine_counters import SORTED, StatementStats
-from fauna.result.packets import PacketForm, PacketQuery, Packets
+from fauna.result.packets import PacketForm, Packets
 
 if TYPE_CHECKING:
     from fauna.native.library import Query
@@ -46,16 +46,6 @@ class PacketReader:
         data = query.rows(params, form.format, form.sequence, self._rows_max, PACKETS_BYTES_MAX, form.sort)
         return self._answered(data, query, form)
 
-    def answer(self, wanted: PacketQuery, packet: bytes) -> Packets | None:
-        """Return all rows as packets, for the arguments in a client's packet."""
-        query = self._queries.get(wanted.sql) or self._prepared(wanted.sql)
-        if query is None:
-            return None
-        form = wanted.form
-        data = query.answer(
-            packet, wanted.codes, wanted.types, form.format, form.sequence, self._rows_max, PACKETS_BYTES_MAX, form.sort
-        )
-        return self._answered(data, query, form)
 
     def _answered(self, data: bytes | None, query: Query, form: PacketForm) -> Packets | None:
         if data is None:

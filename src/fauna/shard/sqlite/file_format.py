@@ -11,12 +11,14 @@ import apsw
 from fauna.catalog.schema import SHADOW_IDS
 from fauna.catalog.sqlite import store
 from fauna.errors import StartError
+from fauna.shard.sqlite import prepared_records
 from fauna.shard.sqlite.chain import block_sealer
-from fauna.shard.sqlite.two_phase import prepared_records
 from fauna.sqltypes import INT64_MAX
 
-FORMAT_VERSION: Final = 2
-"""The current format. Since format 2 commits are sealed; a file of format 1 has rows that are in no block."""
+FORMAT_VERSION: Final = 3
+"""The current format. Since format 2 commits are sealed; a file of format 1 has rows that are in no block. Since format 3 the
+latest commits may be only in the commit log. A file of format 2 needs no conversion, and gets the new number when it is opened."""
+READABLE_VERSIONS: Final = (2, FORMAT_VERSION)
 CREATE_META: Final = "CREATE TABLE IF NOT EXISTS fauna_meta (key TEXT PRIMARY KEY, value ANY) STRICT, WITHOUT ROWID"
 ENGINE_TABLES: Final = (CREATE_META, prepared_records.CREATE, *block_sealer.CREATE)
 """The engine's own tables."""
@@ -29,7 +31,7 @@ def check_format(connection: apsw.Connection, path: Path) -> None:
         _check_version(connection, path)
         for statement in ENGINE_TABLES:
             connection.execute(statement)
-        connection.execute("INSERT INTO fauna_meta VALUES ('format', ?) ON CONFLICT DO NOTHING", (FORMAT_VERSION,))
+        connection.execute("INSERT INTO fauna_meta VALUES ('format', ?1) ON CONFLICT DO UPDATE SET value = ?1 WHERE value < ?1", (FORMAT_VERSION,))
         connection.execute("COMMIT")
     except BaseException:
         if connection.in_transaction:
@@ -41,7 +43,7 @@ def _check_version(connection: apsw.Connection, path: Path) -> None:
     if not connection.table_exists("main", "fauna_meta"):
         return  # it is new
     version = connection.execute("SELECT value FROM fauna_meta WHERE key = 'format'").get
-    if version == FORMAT_VERSION or version is None:
+    if version in READABLE_VERSIONS or version is None:
         return
     written = f"'{path}' was written by {{}} version of FaunaDB (format {version}; this version supports format {FORMAT_VERSION})"
     if isinstance(version, int) and version < FORMAT_VERSION:

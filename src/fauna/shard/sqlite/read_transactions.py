@@ -13,29 +13,26 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from fauna.shard.sqlite.connection import Handle
-from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.reader_pool import ReaderPool
 from fauna.shard.sqlite.reader_threads import ReaderThreads
+from fauna.shard.sqlite.writer import ShardFile
 
 
 class ReadTransactions:
     """The reused read transactions of a shard. A connection's `reads_at` is the last commit that it is sure to see."""
 
-    __slots__ = ("_inline_reader", "_pool", "_recent_commits", "_threads")
+    __slots__ = ("_file", "_pool", "_threads")
 
-    def __init__(self, recent_commits: RecentCommits, pool: ReaderPool, inline_reader: Handle, threads: ReaderThreads) -> None:
-        """Track the readers. `inline_reader` is read only on the event loop but ended in any thread; `threads` refresh
-        themselves.
-        """
-        self._recent_commits = recent_commits
+    def __init__(self, file: ShardFile, pool: ReaderPool, threads: ReaderThreads) -> None:
+        """Track the readers. `threads` refresh themselves."""
+        self._file = file
         self._pool = pool
-        self._inline_reader = inline_reader
         self._threads = threads
 
     def see_latest(self, handle: Handle) -> None:
         """Ensure that the connection's next read sees the latest commit."""
-        committing = self._recent_commits.committing  # first: a commit that ends now has its position by then
-        position = self._recent_commits.position
+        committing = self._file.committing  # first: a commit that ends now has its position by then
+        position = self._file.version
         if handle.reads_at == position and not committing or handle.read_transaction is None:
             return
         # The previous statement's limits must not interrupt COMMIT or BEGIN.
@@ -47,14 +44,9 @@ class ReadTransactions:
         if self._pool.ends_reading:  # checked last: `none` may begin in another thread at any time
             handle.end_reading()
 
-    def done(self, handle: Handle) -> None:
-        """Finish a read. Otherwise a transaction that was in use when `none` began would stay open."""
-        if self._pool.ends_reading:
-            handle.end_reading()
 
     def end(self) -> None:
         """End all idle read transactions. Those in use end by themselves at the next commit."""
-        self._inline_reader.end_reading()
         self._pool.end_reading()
         self._threads.end_reading()
 

@@ -13,8 +13,8 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Params
 from fauna.shard.sqlite.connection import Configure, Guard, Handle
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_streamed
+from fauna.shard.sqlite.skip_locked import FreeRows
 from fauna.shard.sqlite.statement_stats import report_all_stats
 from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import Row

@@ -16,9 +16,9 @@ import logging
 import re
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from itertools import islice
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -27,20 +27,23 @@ from fauna.chain.encoding import DELETE, INSERT, REWRITE, SCHEMA
 from fauna.errors import FaunaError, SqlError
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.full_disk import means_full
+from fauna.shard.interrupt import Watch
 from fauna.shard.shadow import RowRejected, ShadowOutdated, ShadowPlan
-from fauna.shard.shard import Params, TransactionOptions, lock_now
+from fauna.shard.shard import Params, TransactionOptions
 from fauna.shard.sqlite.chain.block_prefix import BlockPrefix, encode_changes
 from fauna.shard.sqlite.chain.netting import encode_ddl
 from fauna.shard.sqlite.chain.sealed_tables import read_layout
 from fauna.shard.sqlite.connection import Handle, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.schema_edits import writable_schema
-from fauna.shard.sqlite.shard_parts import ShardParts
 from fauna.shard.sqlite.sorted_index import LISTED, SortedIndex
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
 
 _LOG: Final = logging.getLogger(__name__)
 BATCH_S: Final = 0.02
-"""The time for which a batch should hold the write lock."""
+"""The time for which a batch should hold the file."""
 BATCH_ROWS: Final = (16, 8192)
 """The least and the greatest number of rows in a batch."""
 _BATCH_BYTES: Final = 2 << 20
@@ -60,9 +63,9 @@ _Rows = list[tuple[Any, ...]]
 class _Shadow:
     """The parts that all shadows share: batches on the write connection, the block's first changes, the cutover, the cleanup."""
 
-    def __init__(self, shard: ShardParts, plan: ShadowPlan, terms: TransactionOptions) -> None:
+    def __init__(self, shard: SqliteShard, plan: ShadowPlan, terms: TransactionOptions) -> None:
         self._shard = shard
-        self._writer = shard.writer
+        self._writer = shard.file
         self._plan = plan
         self._terms = terms
         self._name = f"t{plan.id}"
@@ -121,7 +124,7 @@ class _Shadow:
     def close(self) -> None:
         if self._prefix is not None:
             self._prefix.close()
-        self._terms = self._terms._replace(watch=None, lock_wait_timeout_s=_DROP_WAIT_S)
+        self._terms = self._terms._replace(watch=Watch.ending_in(_DROP_WAIT_S))
         try:
             ids = (self._plan.id, self._plan.id)
             for (name,) in list(self._shard.autocommit_query(store.FIND_TABLES_BETWEEN, ids, inline=False)):
@@ -132,15 +135,8 @@ class _Shadow:
 
     # -- the write connection
 
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
-        branch = self._shard.begin(self._terms)
-        try:
-            lock_now(branch)
-            yield
-            branch.commit()
-        finally:
-            branch.rollback()
+    def _transaction(self) -> AbstractContextManager[None]:
+        return self._writer.upkeep(self._terms.watch)
 
     def _run(self, sql: str, params: Params = ()) -> _Rows:
         return self._run_each(sql, (tuple(params),))
@@ -158,7 +154,7 @@ class _Shadow:
             raise translate(raised) from None
         finally:
             writer.handle.guard.start(None, inline=False)
-            connection.preupdate_hook(writer.change_capture.note)
+            connection.preupdate_hook(writer.note if writer.has_written else None)  # the cutover is in an exclusive transaction
 
 
 class FilledTable(_Shadow):
@@ -184,11 +180,11 @@ class FilledTable(_Shadow):
 
     def _insert(self, rows: Sequence[Params]) -> _Rows:
         """Insert rows, and return them as stored if the block needs them."""
-        if not self._writer.shapes.of(self._name).hidden:
+        if not self._writer.rows.shape(self._name).has_hidden_rowid:
             rowids = self._run_each(f"{self._plan.copy} RETURNING rowid", rows)
             return self._read(LISTED, _listed([rowid for (rowid,) in rowids]))
         self._run_each(self._plan.copy, rows)  # twice as fast, and SQLite numbers the rows consecutively
-        return self._read("rowid > ?1", (self._writer.last_rowid() - len(rows),))
+        return self._read("rowid > ?1", (self._writer.handle.connection.last_insert_rowid() - len(rows),))
 
 
 class ShadowTable(_Shadow):
@@ -196,7 +192,7 @@ class ShadowTable(_Shadow):
 
     def __init__(
         self,
-        shard: ShardParts,
+        shard: SqliteShard,
         plan: ShadowPlan,
         terms: TransactionOptions,
         has_warned: Callable[[], bool],
@@ -214,15 +210,14 @@ class ShadowTable(_Shadow):
         self._stale: set[int] = set()
         self._missing: set[int] = set()
         self._batch_rows = BATCH_ROWS[0]
-        self._commits = shard.recent_commits.watch()
+        self._commits = shard.watch_changes()
 
     def is_close(self) -> bool:
         self._read_commits()
         return self.is_built and len(self._stale) + len(self._missing) <= self._batch_rows
 
     def _read_commits(self) -> None:
-        new_changes = self._commits.new_changes()
-        changed = new_changes.get(self._plan.source, set()) if new_changes is not None else None
+        changed = self._commits.new_changes().get(self._plan.source, set())
         if changed is None or len(self._stale) + len(self._missing) > _BACKLOG_MAX:
             raise ShadowOutdated
         behind = [rowid for rowid in changed if rowid < self._next_rowid and rowid not in self._missing]

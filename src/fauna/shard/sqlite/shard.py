@@ -1,71 +1,68 @@
-"""The embedded shard: one SQLite file, one writer, many readers."""
+"""The embedded shard: one SQLite file, its current image, and its readers."""
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import apsw
 
 from fauna import native
-from fauna.chain.encoding import decode_header
+from fauna.chain.encoding import decode_header, genesis
 from fauna.clock import HybridClock
 from fauna.directories import sync_directory
 from fauna.errors import FaunaError, StartError, error
 from fauna.metrics.engine_counters import Paging
-from fauna.operating_system import sync_data
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
-from fauna.result.packets import PacketForm, PacketQuery, Packets
+from fauna.result.packets import PacketForm, Packets
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.interrupt import Watch
-from fauna.shard.lock_report import LockWait
-from fauna.shard.row_locks import RowLocks
+from fauna.shard.searches import Params
 from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
-from fauna.shard.shard import Params, RowChange, RowOwnership, Siblings, TransactionOptions, locked
-from fauna.shard.sqlite.autocommit import SqliteAutocommit
-from fauna.shard.sqlite.branch import SqliteBranch
+from fauna.shard.shard import Planned, TransactionOptions, locked
 from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.chain.pruning import Pruning
 from fauna.shard.sqlite.chain.shard_chain import ShardChain
 from fauna.shard.sqlite.connection import Configure, Handle, open_connection, open_for_thread
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.fastpath_stream import PacketStream, packet_stream
+from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.file_format import check_format, drop_left_shadows
 from fauna.shard.sqlite.history.shard_history import ShardHistory
 from fauna.shard.sqlite.history.versions import Versions
 from fauna.shard.sqlite.history.versions_file import versions_file
-from fauna.shard.sqlite.mvcc.private_views import PrivateViews
-from fauna.shard.sqlite.mvcc.recent_commits import CommitWatch, RecentCommits
-from fauna.shard.sqlite.mvcc.view_self_test import tested_vfs
-from fauna.shard.sqlite.mvcc.write_set import EqualKey, binary_equal_key
 from fauna.shard.sqlite.page_caches import PageCache, PageCaches
 from fauna.shard.sqlite.read_transactions import ReadTransactions
-from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool, StreamRows, run_inline, run_streamed
+from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool
 from fauna.shard.sqlite.reader_threads import ReaderThreads
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.shard_parts import ShardParts
-from fauna.shard.sqlite.statements import SqliteStatements
+from fauna.shard.sqlite.shapes import EqualKey, binary_equal_key
 from fauna.shard.sqlite.statistics import SqliteStatistics
-from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranches
+from fauna.shard.sqlite.transactions.commits import Commit, recover
+from fauna.shard.sqlite.transactions.engine import Engine
+from fauna.shard.sqlite.transactions.exclusive import Exclusive
+from fauna.shard.sqlite.transactions.image import Image
+from fauna.shard.sqlite.transactions.locks import Table
+from fauna.shard.sqlite.transactions.reads import Reads
+from fauna.shard.sqlite.transactions.snapshots import Snapshot
+from fauna.shard.sqlite.transactions.transaction import Transaction
+from fauna.shard.sqlite.transactions.views import Views
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
-from fauna.shard.sqlite.wal.group_commit import CommitDependency, GroupCommit
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
-from fauna.shard.sqlite.writer import Writer
-from fauna.shard.start_gate import StartGate
-from fauna.shard.write_lock import WriteQueue
-from fauna.sqltypes import Row
+from fauna.shard.sqlite.writer import MOMENT_S, ShardFile
+from fauna.sqltypes import MustMove
 from fauna.upgrade.virtual_indexes import rebuild_outdated
 
 _READ_META: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"
+_READ_COUNTER: Final = "SELECT next FROM auto_increment WHERE table_id = ?1"
 _SEALED_AT: Final = (
     "SELECT header FROM fauna_transactions JOIN fauna_blocks USING (height) WHERE gtrid = ?1 ORDER BY height DESC LIMIT 1"
 )
+_WATCHED_ROWS_MAX: Final = 500_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,190 +79,258 @@ class Callbacks:
     collate: Configure = lambda connection: None
 
 
-@dataclass(frozen=True, slots=True)
-class InstanceParts:
-    """The state that all shards of an instance share.
+class CommitWatch:
+    """Implements `shard.ChangeWatch`. It is told of changes as the file gets them."""
 
-    `grown` is called when a commit becomes visible; `foundation` must be synced before commits are.
-    """
+    def __init__(self, shard: SqliteShard) -> None:
+        self._shard = shard
+        self.changed: dict[str, set[Any] | None] = {}
 
-    waits: WaitGraph
-    clock: HybridClock
-    grown: Callable[[], None] | None = None
-    foundation: CommitDependency | None = None
-    starts: StartGate = field(default_factory=StartGate)
+    def new_changes(self) -> dict[str, set[int] | None]:
+        self._shard.file.catch_up()
+        with self._shard.engine.mutex:
+            changed, self.changed = self.changed, {}
+        return changed
+
+    def add(self, table: str, key: Hashable) -> None:
+        keys = self.changed.setdefault(table, set())
+        if keys is not None and len(keys) < _WATCHED_ROWS_MAX:
+            keys.add(key)
+        else:
+            self.changed[table] = None
+
+    def close(self) -> None:
+        self._shard.watches.discard(self)
 
 
-class SqliteShard(ShardParts):
-    """A shard in one SQLite file.
+class SqliteShard:
+    """A shard in one SQLite file. Implements `ChainedShard`.
 
-    With `threads` False it has no background threads, and commits are synced only by their waiters: for deterministic tests.
+    exclusive      the transaction that writes its file, if any
+    counters       the stored AUTO_INCREMENT counters as of the latest logged commit, where they are known
+    has_offloaded  worker threads in C may be reading the file, so it must have a commit before that is acknowledged
+    is_image_old   the image should be rebased when that is cheap
     """
 
     def __init__(
-        self,
-        directory: DataDirectory,
-        number: int = 0,
-        *,
-        callbacks: Callbacks = Callbacks(),  # noqa: B008 (it cannot change)
-        settings: EngineSettings | None = None,
-        sync: Callable[[int], None] = sync_data,
-        node: InstanceParts | None = None,
-        threads: bool = True,
-    ) -> None:
-        """Open the shard. With `node` None, it forms an instance by itself."""
+        self, directory: DataDirectory, number: int = 0, *, callbacks: Callbacks = Callbacks(),  # noqa: B008 (it cannot change)
+        settings: EngineSettings | None = None, engine: Engine | None = None,
+    ) -> None:  # fmt: skip
+        """Open the shard, and apply what the log has for it. With `engine` None, it forms an instance by itself."""
         self.settings = settings or EngineSettings()
         self.number = number
         self.path = directory.shard_file(number)
-        self.homes: RowOwnership | None = None  # with several shards
+        self.equal_key = callbacks.equal_key
         self._configure = callbacks.configure
         self._closed = False
         self._refusal = ""  # the reason why writes are refused
-        self.recent_commits = RecentCommits(self.settings)
-        node = node or InstanceParts(WaitGraph(), HybridClock())
-        self.starts = node.starts
-        self.queue = WriteQueue(timer=threads, waits=node.waits)
-        self.row_locks = RowLocks(timer=threads, waits=node.waits)
+        self.exclusive: Exclusive | None = None
+        self.tables: dict[str, Table] = {}
+        self.counters: dict[int, int] = {}
+        self.watches: set[CommitWatch] = set()
+        self.has_offloaded = self.is_image_old = False
+        self._offloaded_count = 0
+        self._file_is_current = native.generation()
         self._caches = PageCaches()
         writer = self._open_writer(self.path)
         self._caches.add(writer.cache)
-        log = Path(str(self.path) + "-wal")
-        self._group = GroupCommit(log, sync, node.foundation, threads=threads)
+        self._owns_engine = engine is None
+        self.engine = engine = engine or Engine(directory.path, HybridClock())
         checkpointing = open_connection(self.path, lambda connection: None, self.settings, writer=True)
-        self._checkpointer = WalCheckpointer(
-            checkpointing, self.queue, self._group, WalPreallocator(log), self.settings, starts=self.starts, threads=threads
-        )
+        self._checkpointer = WalCheckpointer(checkpointing, self, WalPreallocator(Path(f"{self.path}-wal")))
         self._committed: Handle | None = None
-        self._sealer: Sealer | None = None
-        if self.settings.chain:
-            self._sealer = Sealer(writer, number, node.clock, self.settings, self._read_committed)
-        self.writer = Writer(
-            writer, self.recent_commits, self._group, self._checkpointer, self.settings, callbacks.equal_key, self._sealer
-        )
-        self.writer.grown = node.grown
-        self.autocommit = SqliteAutocommit(self.writer, self.queue, self.row_locks, self.check_writable)
-        self.past = ShardHistory(
-            self.writer, lambda: self.height, self._open_versions, is_there=versions_file(self.path).exists()
-        )
+        sealer = Sealer(writer, number, engine.clock, self.settings, self._read_committed) if self.settings.chain else None
+        self.file = ShardFile(self, writer, self._checkpointer, sealer)
+        self.past = ShardHistory(self, self._open_versions, is_there=versions_file(self.path).exists())
         self.pool = ReaderPool(self._open_reader, self.settings)
-        self.views = self._view_pool(callbacks.equal_key)
-        self._inline_reader = self._open_reader(busy=True)
         self._reader_threads = ReaderThreads(
-            partial(self._open_for_thread, callbacks.collate), self.recent_commits.generation, self.settings
+            partial(self._open_for_thread, callbacks.collate), self.file.generation, self.settings
         )
-        self.lasting_reads = ReadTransactions(self.recent_commits, self.pool, self._inline_reader, self._reader_threads)
-        self._checkpointer.reads = self.lasting_reads
-        self.pruning = Pruning(self, self._inline_reader.connection)
-        self.prepared = PreparedBranches(
-            self.writer,
-            self.queue,
-            self.row_locks,
-            self.check_writable,
-            partial(self.autocommit_query, inline=False),
-            self._group.must_sync,
-        )
+        self.lasting_reads = ReadTransactions(self.file, self.pool, self._reader_threads)
+        self.views = Views(self, self._open_view)
+        self.image = Image(self, self._open_view(busy=True))
+        self.reads = Reads(self)
+        engine.log.number = max(engine.log.number, self.file.log_number)
+        engine.shards.append(self)
         try:
             sync_directory(directory.path)  # makes the names of new files durable
-            # A killed process may have left unsynced commits in the log, which later work will depend on.
-            self._group.must_sync()
-            self.prepared.find(self.path)
+            self.file.sync()  # a killed process may have left unsynced blocks, which later ones will depend on
+            recover(self, engine.log)
+            with self.reading() as connection:
+                self.pruning = Pruning(self, connection)
         except BaseException:
             self.close()
             raise
 
-    # -- reading
+    def table(self, name: str) -> Table:
+        return self.tables.get(name) or self.tables.setdefault(name, Table(self, name))
+
+    def is_in_use(self, name: str) -> bool:
+        return name in self.tables and bool(self.tables[name].users)
+
+    # -- reading outside a transaction
+
+    def query(
+        self, statement: Planned, params: Params, *, inline: bool, watch: Watch | None = None, snapshot: Snapshot | None = None
+    ) -> AnyRows:
+        return self.reads.query(statement, params, None, snapshot, watch, inline)
+
+    def packets(self, statement: Planned, params: Params, form: PacketForm, watch: Watch | None) -> Packets | None:
+        return self.reads.packets(statement, params, form, None, None, watch)
+
+
+    def packet_source(self, statement: Planned, params: Params, form: PacketForm, watch: Watch | None) -> PacketStream | None:
+        return self.reads.packet_source(statement, params, form, None, None, watch)
 
     def autocommit_query(self, sql: str, params: Params, *, inline: bool, watch: Watch | None = None) -> AnyRows:
-        if inline:
-            handle = self._inline_reader
-            self.lasting_reads.see_latest(handle)
-            handle.guard.start(watch, inline=True)
-            try:
-                return run_inline(handle, sql, params, self.settings.inline_rows)
-            finally:
-                self.lasting_reads.done(handle)
+        self.file.catch_up(watch=watch, inline=inline)
+        return self.reads.on_file(sql, params, (), None, None, watch, inline)
+
+    def latest_reader(self) -> tuple[Handle, Callable[..., None]]:
+        """Return a connection whose next statement sees the file's latest commit, and the function that gives it back."""
         handle = self.pool.take_latest()
         self.lasting_reads.see_latest(handle)
-        handle.guard.start(watch, inline=False)
-        try:
-            rows = run_streamed(handle, sql, params, self.settings.prefetch_rows, lambda stream: self.pool.give(handle))
-        except BaseException:
-            self.pool.give(handle)
-            raise
-        if not isinstance(rows, StreamRows):
-            self.pool.give(handle)
-        return rows
+        return handle, lambda *_: self.pool.give(handle)
 
-    def packets(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> Packets | None:
-        handle = self._inline_reader
-        if handle.in_c is None:
-            return None
-        self.lasting_reads.see_latest(handle)
-        handle.guard.start(watch, inline=True)
+    def begin_reading(self) -> Handle:
+        """Return a connection that keeps the file's present state until `end_reading`."""
+        handle = self.pool.take()
         try:
-            return handle.in_c.packets(sql, params, form)
-        finally:
-            self.lasting_reads.done(handle)
+            handle.guard.start(None, inline=False)
+            handle.execute("BEGIN; PRAGMA schema_version").fetchall()
+        except BaseException as failed:
+            self.end_reading(handle)
+            raise translate(failed) if isinstance(failed, apsw.Error) else failed from None
+        return handle
 
-    def answer(self, query: PacketQuery, packet: bytes, watch: Watch | None) -> Packets | None:
-        handle = self._inline_reader
-        if handle.in_c is None:
-            return None
-        self.lasting_reads.see_latest(handle)
-        handle.guard.start(watch, inline=True)
+    def end_reading(self, handle: Handle) -> None:
+        if handle.connection.in_transaction:
+            handle.guard.start(None, inline=False)
+            handle.execute("ROLLBACK")  # COMMIT fails once the transaction has met a damaged page
+        self.pool.give(handle)
+
+    @contextlib.contextmanager
+    def reading(self) -> Iterator[apsw.Connection]:
+        """Provide a read connection outside any transaction, which sees all visible commits."""
+        self.file.catch_up()
+        handle = self.pool.take()
         try:
-            return handle.in_c.answer(query, packet)
+            handle.guard.start(None, inline=False)
+            yield handle.connection
         finally:
-            self.lasting_reads.done(handle)
+            self.pool.give(handle)
+
+    # -- worker threads in C
 
     def offload_socket(
         self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
     ) -> ReadOffload | None:
-        return self._reader_threads.offload_socket(socket, reads, generations)
+        self.has_offloaded, current = True, (self._file_is_current, self._file_is_current.number())
+        try:
+            self.file.catch_up(inline=True)
+        except MustMove, FaunaError:
+            return None
+        return self._reader_threads.offload_socket(socket, reads, (*generations, current))
+
+    def show_to_offloaded(self) -> None:
+        """Apply the visible commits for the worker threads, or else take the threads' clients back."""
+        try:
+            self.file.catch_up(inline=True)
+        except MustMove, FaunaError:
+            self._end_offloads()
+
+    def _end_offloads(self) -> None:
+        self._file_is_current.rise()
+        self.has_offloaded = False
+        self._file_is_current.rise()  # for one that began in between
 
     @property
     def count_offloaded(self) -> OffloadedCounts:
         return self._reader_threads.answered
 
-    def packet_source(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> PacketStream | None:
-        handle = self.pool.take_latest()
-        self.lasting_reads.see_latest(handle)
-        handle.guard.start(watch, inline=False)
-        stream = packet_stream(handle, sql, params, form, lambda stream: self.pool.give(handle))
-        if stream is None:
-            self.pool.give(handle)
-        return stream
+    # -- the image
 
-    def read_latest(self, sql: str, params: Params, *, inline: bool, watch: Watch | None) -> Sequence[Row]:
-        """Read a few rows of the latest committed state, on the write connection if it is free, which is cheapest."""
-        queue = self.queue
-        if not queue.acquire_if_free():
-            return list(self.autocommit_query(sql, params, inline=inline, watch=watch))
-        try:
-            return self.writer.read(sql, params, watch, inline=inline)
-        finally:
-            queue.release()
+    def open_image(self, watch: Watch | None, inline: bool) -> None:
+        """Rebase the image if it needs that. Requires the latch."""
+        image = self.image
+        if not (image.is_open and image.connection.in_transaction):
+            if image.depth:
+                raise error("QUERY_INTERRUPTED")  # the statement that has called this one is lost
+            if self._closed:
+                raise error("UNKNOWN_ERROR", "the shard is closed")
+            if inline and self.engine.has_large_changes:
+                raise MustMove
+            with self.file.held(watch=watch, inline=inline):
+                with contextlib.suppress(FaunaError):  # then the image redoes those commits
+                    self.file.apply(self.engine.position, inline=inline)
+                self.is_image_old = False
+                image.rebase()
 
-    def locks_count(self, owner: Owner) -> int:
-        return self.row_locks.count(owner)
+    def open_image_to_read(self) -> bool:
+        """Do `open_image` if that needs no wait."""
+        if self.exclusive is None and not self.file.lock.locked() and not self.image.depth:
+            with contextlib.suppress(MustMove):
+                self.open_image(None, True)
+        return self.image.is_open and self.image.connection.in_transaction
 
-    def wait_of(self, owner: Owner) -> LockWait | None:
-        return self.row_locks.wait_of(owner) or self.queue.wait_of(owner)
+    def renew_image(self) -> None:
+        """Have the image follow a change of the file that it does not need at once."""
+        self.is_image_old = True
+        if not self.engine.has_large_changes and self.engine.latch.acquire(timeout=MOMENT_S):
+            try:
+                if not self.image.depth:
+                    self.is_image_old = False
+                    self.image.drop()
+            finally:
+                self.engine.latch.release()
 
-    def begin(self, terms: TransactionOptions, siblings: Siblings | None = None) -> SqliteBranch:
-        return SqliteBranch(self, terms, siblings, SqliteStatements)
+    @contextlib.contextmanager
+    def without_views(self) -> Iterator[bool]:
+        """Close the image and the idle views, and keep the file as it is during the block. Yield False if that takes too long."""
+        with self.file.held():
+            if is_closed := self.engine.latch.acquire(timeout=5 * MOMENT_S):
+                try:
+                    self.image.drop()
+                finally:
+                    self.engine.latch.release()
+                self.views.take_all()
+            yield is_closed
 
     # -- writing
 
+    def begin(self, terms: TransactionOptions) -> Transaction:
+        return Transaction(self.engine, terms)
+
+    def begin_exclusive(self, terms: TransactionOptions) -> Exclusive:
+        return Exclusive(self.engine, terms, (self,))
+
     def check_writable(self) -> None:
-        self._group.check()
+        self.engine.check_writable()
         if self._refusal:
             raise error("ERROR_DURING_COMMIT", self._refusal)
-        if self._closed:
-            raise error("UNKNOWN_ERROR", "the shard is closed")
 
     def refuse_writes(self, reason: str) -> None:
         self._refusal = f"on shard {self.number}: {reason}. Its writes are refused until the server is started again"
+
+    def enforce_checks(self, enforced: bool) -> None:
+        self.file.enforces_checks = enforced
+
+    def before_commit(self) -> None:
+        """Raise if the shard cannot take a commit, and make the blocks durable that the commit's block will follow."""
+        file = self.file
+        if self._refusal:
+            self.check_writable()
+        if file.failure is not None and not file.catch_up_if_free():
+            raise file.failure
+        if file.is_unsynced:
+            file.sync()
+
+    def stored_counter(self, table_id: int) -> int:
+        stored = self.counters.get(table_id)
+        if stored is None:  # no commit has changed it since the file last had them all
+            rows: Any = list(self.reads.on_file(_READ_COUNTER, (table_id,), (), None, None, None, False))
+            stored = self.counters[table_id] = rows[0][0] if rows else 0
+        return stored
 
     def meta_or_default(self, key: str, value: str) -> str:
         """Return the value of `key` in `fauna_meta`, first storing `value` if there is none."""
@@ -273,9 +338,43 @@ class SqliteShard(ShardParts):
         if rows:
             return str(rows[0][0])
         branch = locked(self)
-        branch.statements.write(_NOTE, (key, value))
-        branch.commit().wait()
+        try:
+            branch.statements.write(_NOTE, (key, value))
+            branch.commit().wait()
+        finally:
+            branch.rollback()
         return value
+
+    def watch_changes(self) -> CommitWatch:
+        watch = CommitWatch(self)
+        self.watches.add(watch)
+        return watch
+
+    def tell_watchers(self, commit: Commit) -> None:
+        for watch in list(self.watches):
+            for chunk in commit.changes.chunks(of=frozenset([table for table in commit.tables if table.shard is self])):
+                with self.engine.mutex:
+                    for table, key, _, _ in chunk:
+                        watch.add(table.name, key)
+
+    def changed_on_file(self, tables: Collection[str], position: int) -> None:
+        """Note the commit of an exclusive transaction. Requires the mutex."""
+        self.file.applied = position
+        self.file.commits += 1
+        self.image.tables = {}
+        for watch in self.watches:
+            watch.changed.update(dict.fromkeys(tables))
+
+    def maintain(self) -> None:
+        """Do the shard's part of the engine's background work."""
+        with contextlib.suppress(FaunaError):  # the file has logged it
+            self.file.catch_up_if_free()
+        if self.is_image_old:
+            self.renew_image()
+        if self.has_offloaded:
+            before, self._offloaded_count = self._offloaded_count, sum(self.count_offloaded)
+            if before == self._offloaded_count:  # their clients are idle, and should not slow the writers
+                self._end_offloads()
 
     # -- the chain
 
@@ -284,31 +383,24 @@ class SqliteShard(ShardParts):
         """Return the shard's chain."""
         return ShardChain(self)
 
+    def genesis(self) -> bytes:
+        rows = list(self.reads.on_file(_READ_META, ("database",), (), None, None, None, False))
+        return genesis(str(rows[0][0]) if rows else "", self.number)
+
     @property
     def height(self) -> int:
-        """Return the height of the latest block."""
-        return self._sealer.height if self._sealer is not None else 0
+        """Return the height of the file's latest block, after it has caught up if that is quick."""
+        with contextlib.suppress(MustMove, FaunaError):
+            self.file.catch_up(inline=True)
+        return self.file.height
 
     @property
     def time_us(self) -> int:
         """Return the time of the latest block."""
-        return self._sealer.time_us if self._sealer is not None else 0
-
-    def reading(self) -> contextlib.AbstractContextManager[apsw.Connection]:
-        """Return a context manager for a read connection outside any transaction."""
-        return self._reading()
-
-    @contextlib.contextmanager
-    def _reading(self) -> Iterator[apsw.Connection]:
-        handle = self.pool.take()
-        try:
-            handle.guard.start(None, inline=False)
-            yield handle.connection
-        finally:
-            self.pool.give(handle)
+        return self.file.sealer.time_us if self.file.sealer is not None else 0
 
     def _read_committed(self) -> Handle:
-        """Return a connection that sees the latest commit, for the holder of the write lock."""
+        """Return a connection that sees the file's latest commit, for an exclusive transaction."""
         if self._committed is None:
             self._committed = self._open_reader()
         self._committed.guard.start(None, inline=False)
@@ -326,14 +418,14 @@ class SqliteShard(ShardParts):
 
     @property
     def position(self) -> int:
-        """Return the position of the latest commit, for `changes`."""
-        return self.recent_commits.position
+        return self.engine.position
 
     def paging(self) -> Paging:
         page_bytes, caches, log = self.settings.page_size, self._caches.counts(), self._checkpointer
         return Paging(
             page_bytes, caches.bytes_max // page_bytes, caches.bytes_used // page_bytes, caches.hits, caches.misses,
-            caches.writes, log.pages_flushed, log.pages_dirty, self.position, self._group.syncs.times,
+            caches.writes, log.pages_flushed, log.pages_dirty, self.file.height,
+            self.engine.group.syncs.times if self is self.engine.shards[0] else 0,
         )  # fmt: skip
 
     def shadow(self, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> Shadow:
@@ -346,84 +438,56 @@ class SqliteShard(ShardParts):
 
         return FilledTable(self, plan, terms)
 
-    def watch_changes(self) -> CommitWatch:
-        return self.recent_commits.watch()
-
-    def changes(self, from_position: int) -> list[RowChange]:
-        changes: list[RowChange] = []
-        for commit in self.recent_commits.remembered(from_position):
-            changes += [RowChange(commit.position, table, "UPDATE", None) for table in sorted(commit.whole) if table]
-            changes += [RowChange(commit.position, change[0], change[1], change[3]) for change in commit.changes]
-        return changes
-
     def sync(self) -> None:
-        """Put everything committed so far on disk."""
-        self._group.must_sync()
-
-    def sync_pending(self) -> None:
-        self._group.sync()
-        self._group.check()
-
-    def integrity_errors(self) -> list[str]:
-        """Return the problems that SQLite's integrity check finds. It reads the whole file."""
-        handle = self.pool.take()
-        try:
-            handle.guard.start(None, inline=False)
-            found = [str(row[0]) for row in handle.connection.execute("PRAGMA integrity_check")]
-        except apsw.Error as raised:
-            found = [str(raised)]
-        finally:
-            self.pool.give(handle)
-        return [] if found == ["ok"] else found
+        """Make the file have all commits so far, and make them durable there or in the log."""
+        self.engine.sync_log()
+        self.file.catch_up()
+        if self.file.is_unsynced:
+            self.file.sync()
+        self.engine.group.check()
 
     def close(self) -> None:
-        """Close the shard, if it is open. Open transactions are lost; all commits are synced and checkpointed."""
-        if self._closed:
-            return
+        """Close the shard, which the engine must no longer need unless it is the shard's own."""
+        if self._owns_engine:
+            self.engine.close()
+        elif not self._closed:
+            self.engine.shards.remove(self)
+            self.close_file()
+
+    def close_file(self) -> bool:
+        """Close all connections. Return whether the file has all of its commits."""
         self._closed = True
-        self.queue.close()
-        self.row_locks.close()
         self._checkpointer.stop()
-        with contextlib.suppress(FaunaError):
-            self._group.must_sync()
-        self._group.close()
         self._reader_threads.close()
-        if self.views is not None:
-            self.views.close()
+        with self.engine.latch:
+            self.image.close()
+        self.views.close()
+        self.past.close()
+        is_complete = self.file.close()
         self.pool.close()
-        self._inline_reader.close()
         if self._committed is not None:
             self._committed.close()
-        self.past.close()
-        self.writer.close()
-        self._checkpointer.close(last=not self._group.failed)
+        self._checkpointer.close(last=not self.engine.group.failed)
+        return is_complete
 
     def _open_versions(self) -> Versions:
         if self._closed:
             raise error("UNKNOWN_ERROR", "the shard is closed")
         return Versions(self.path, lambda: self._open_reader().connection, self._configure)
 
-    def _open_reader(self, *, busy: bool = False) -> Handle:
+    def _open_reader(self, *, is_view: bool = False, busy: bool = False) -> Handle:
         try:
-            versions = versions_file(self.path)
-            handle = open_connection(self.path, self._configure, self.settings, writer=False, busy=busy, versions=versions)
+            handle = open_connection(
+                self.path, self._configure, self.settings, writer=is_view, busy=busy, versions=versions_file(self.path),
+                is_view=is_view,
+            )  # fmt: skip
         except apsw.Error as raised:
             raise translate(raised) from None
         self._caches.add(handle.cache)
         return handle
 
-    def _view_pool(self, equal_key: EqualKey) -> PrivateViews | None:
-        library = native.library(self.writer.handle.connection)
-        vfs = tested_vfs(library) if library is not None and self.settings.views else ""
-        if not vfs:
-            return None
-        return PrivateViews(partial(self._open_view, vfs, equal_key), self.writer, self.pool, self.starts, self.settings)
-
-    def _open_view(self, vfs: str, equal_key: EqualKey) -> Writer:
-        versions = versions_file(self.path)
-        handle = open_connection(self.path, self._configure, self.settings, writer=True, versions=versions, view_vfs=vfs)
-        self._caches.add(handle.cache)
-        return Writer(handle, self.recent_commits, self._group, None, self.settings, equal_key, None)
+    def _open_view(self, *, busy: bool = False) -> Handle:
+        return self._open_reader(is_view=True, busy=busy)
 
     def _open_for_thread(self, collate: Configure) -> apsw.Connection:
         connection = open_for_thread(self.path, collate, self.settings)

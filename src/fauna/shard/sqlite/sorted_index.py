@@ -11,13 +11,15 @@ import json
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from fauna.shard.interrupt import Watch
 from fauna.shard.shadow import ShadowIndex
 from fauna.shard.shard import Params
 from fauna.shard.spool import Spool
-from fauna.shard.sqlite.shard_parts import ShardParts
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
 
 LISTED: Final = "rowid IN (SELECT value FROM json_each(?1))"
 _SORT_POLL_S: Final = 0.02
@@ -26,7 +28,7 @@ _SORT_POLL_S: Final = 0.02
 class SortedIndex:
     """One index of the shadow `table`, whose rows must not change from the first `is_sorted` until the index is attached."""
 
-    def __init__(self, shard: ShardParts, table: str, index: ShadowIndex) -> None:
+    def __init__(self, shard: SqliteShard, table: str, index: ShadowIndex) -> None:
         self._shard = shard
         self._table = table
         self._index = index
@@ -68,12 +70,12 @@ class SortedIndex:
         return chunks
 
     def add_chunk(self, run: Callable[[str, Params], object]) -> int:
-        """Add the next entries under the write lock.  Return their number, which is 0 once the index is complete."""
+        """Add the next entries while the file is held.  Return their number, which is 0 once the index is complete."""
         assert self._chunks is not None
         chunk = next(self._chunks, b"")
         if not chunk:
             return 0
-        guard, names = self._shard.writer.handle.guard, ", ".join([name for name, _ in self._index.columns])
+        guard, names = self._shard.file.handle.guard, ", ".join([name for name, _ in self._index.columns])
         guard.indexing = True
         try:
             run(

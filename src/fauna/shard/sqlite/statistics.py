@@ -11,21 +11,18 @@ import contextlib
 import struct
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import apsw
 
-from fauna.shard.shard import Isolation, TransactionOptions, lock_now
+from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.mvcc.change_capture import Statement
+from fauna.shard.sqlite.writer import Statement
 from fauna.shard.statistics import DominantValue, IndexStatistics, TableStatistics
 
 if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard_parts import ShardParts
+    from fauna.shard.sqlite.shard import SqliteShard
 
-_COMMITS_READ: Final = 64
-_CHANGES_READ: Final = 16  # of each of those commits
 _COUNTED_ROWS: Final = 200_000  # a larger table's rows are estimated
 _COUNTED_EQUALS: Final = 2_000  # a more frequent value's rows are estimated
 _DENSITY_ROWS: Final = 64
@@ -43,20 +40,14 @@ _EXISTS: Final = "SELECT 1 FROM pragma_table_info(?1) LIMIT 1"
 class SqliteStatistics:
     """The SQLite implementation of `shard.statistics.Statistics`."""
 
-    def __init__(self, shard: ShardParts) -> None:
+    def __init__(self, shard: SqliteShard) -> None:
         self._shard = shard
 
-    def changed_rows(self, from_position: int) -> dict[str, int]:
-        recent = self._shard.recent_commits
-        commits = recent.remembered(max(from_position, recent.position - _COMMITS_READ))
-        weight = max((recent.position - from_position) // max(len(commits), 1), 1)
-        counts: Counter[str] = Counter()
-        for commit in commits:
-            tables = [change[0] for change in islice(commit.changes, _CHANGES_READ)]
-            for table in tables:
-                counts[table] += weight * len(commit.changes) // len(tables)
-            for table in commit.whole:
-                counts[table] += _COUNTED_ROWS
+    def changed_rows(self) -> dict[str, int]:
+        counts = {}
+        for table in list(self._shard.tables.values()):
+            if table.changed:
+                counts[table.name], table.changed = table.changed, 0
         return counts
 
     def extent(self, table: str) -> int:
@@ -88,15 +79,10 @@ class SqliteStatistics:
         return dict(tables)
 
     def publish(self, tables: Mapping[str, TableStatistics], lock_wait_s: float) -> None:
-        writer = self._shard.writer
-        branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=lock_wait_s, alone=True))
-        try:
-            lock_now(branch)
-            writer.write_uncaptured(_replacing(writer.handle.connection, tables))
-            branch.commit()
-        except BaseException:
-            branch.rollback()
-            raise
+        file = self._shard.file
+        with file.upkeep(Watch.ending_in(lock_wait_s)):
+            file.run_own(_replacing(file.handle.connection, tables))
+        self._shard.renew_image()
 
     @contextlib.contextmanager
     def _reading(self) -> Iterator[apsw.Connection]:

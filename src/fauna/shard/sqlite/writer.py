@@ -1,617 +1,401 @@
-"""The write connection, which begins, commits and rolls back, runs writes and replays captured changes.
+"""A shard's file, and the one connection that writes it.
 
-A shard has one that commits, and one for each private view. Only the holder of the write lock uses them.
+The file follows the commit log: it applies the visible commits in batches, without a sync of its own. Otherwise it is written
+only by an exclusive transaction, whose changes are sealed as a block, and for the engine's own upkeep.
 """
 
 from __future__ import annotations
 
+import logging
+import os
+import sys
 import threading
-from collections.abc import Callable, Iterable, Sequence
-from typing import Any, Final
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
-from fauna import native
 from fauna.errors import FaunaError, error
+from fauna.native.library import Generation
+from fauna.operating_system import sync_data
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Params, Written
-from fauna.shard.sqlite.chain.block_sealer import BY_ITSELF, Sealer, Stamp
-from fauna.shard.sqlite.chain.netting import Image
-from fauna.shard.sqlite.connection import LARGE_BYTES, Handle, Mode
+from fauna.shard.searches import Params
+from fauna.shard.shard import Written
+from fauna.shard.sqlite.chain.block_sealer import Sealer
+from fauna.shard.sqlite.connection import Handle, Mode, has_large
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.full_text import silence_triggers
-from fauna.shard.sqlite.mvcc.change_capture import CapturedChanges, Statement
-from fauna.shard.sqlite.mvcc.matched_rows import MatchedRows
-from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
-from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
-from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, EqualKey, TableMetadataCache
-from fauna.shard.sqlite.reader_pool import run_inline
-from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.statement_journals import journaled
+from fauna.shard.sqlite.full_text import is_index, silence_triggers
+from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_streamed
+from fauna.shard.sqlite.row_writer import RowWriter
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
-from fauna.shard.sqlite.wal.group_commit import GroupCommit
-from fauna.shard.statement_thread import leniently
-from fauna.sqltypes import MustMove, Row
-from fauna.ticket import OneShot, done_ticket
+from fauna.shard.stamp import Stamp
+from fauna.sqltypes import MustMove
 
-_OVERRAN_MAX: Final = 1_000
-_READ_ROWS_MAX: Final = 16
-_CHANGES_MANY: Final = ("U", "D")  # first letters of statements that may change many rows
-_MANY_FROM: Final = 64
-_TRIAL: Final = "fauna_trial"
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
+    from fauna.shard.sqlite.transactions.commits import Commit
+
+_LOG: Final = logging.getLogger(__name__)
+MOMENT_S: Final = 0.02
+"""How long the event loop may wait for a lock that is held for a batch of rows."""
+_APPLIED_INLINE_MAX: Final = 5_000
 _LARGE_CACHE_KIB: Final = 2 * 1024
+_READ_LOG_NUMBER: Final = "SELECT value FROM fauna_meta WHERE key = 'commit'"
+_SET_LOG_NUMBER: Final = "REPLACE INTO fauna_meta VALUES ('commit', ?1)"
+
+Statement = tuple[str, Params]
 
 
-class Writer:
-    """The write connection of a shard.
+def take(lock: Any, watch: Watch | None, inline: bool) -> None:
+    """Acquire a lock. The event loop waits only a moment, and then gets MustMove; KILL ends any other wait."""
+    while not lock.acquire(timeout=MOMENT_S):
+        if inline:
+            raise MustMove
+        if watch is not None and (reason := watch.stop_reason()) is not None:
+            raise reason
 
-    change_capture  the changes of the open transaction
-    showing         held from before a commit gets its timestamp until it is visible
-    grown           called when a commit becomes visible
-    relied_on       rows that the running statement's foreign keys depend on, from fauna_hold(table, rowid)
-    left_alone      rows that an UPDATE matched without changing, from fauna_leave(table, rowid); locked like changed rows
-    free            the rows that a SKIP LOCKED read may take
-    uncaptured      counts the writes that no list of changed rows describes
+
+class ShardFile:
+    """The file of one shard. Its connection belongs to the holder of `lock`.
+
+    backlog      the visible commits that it lacks
+    applied      the position of the last commit that it has; log_number: the number of the last one from the log
+    height       that of its last block
+    commits      counts the exclusive transactions that have changed it
+    version, committing, generation   tell the read connections, also those in C, when their state is outdated
+    showing      held from before an exclusive transaction gets its time until it is visible
+    is_unsynced  it has a block that neither it nor the log has durably
+    failure      why the last commits could not be applied, or None
+    has_written, changed   whether the exclusive transaction has written, and the tables whose rows it has changed
+    prebuilt     stands in for DDL statements; see shadow_table.py
     """
 
-    def __init__(
-        self,
-        handle: Handle,
-        recent_commits: RecentCommits,
-        group: GroupCommit,
-        checkpointer: WalCheckpointer | None,
-        settings: EngineSettings,
-        equal_key: EqualKey,
-        sealer: Sealer | None,
-    ) -> None:
-        """Create the writer. With `sealer` None, commits are not sealed in blocks. A view has no `checkpointer`."""
+    def __init__(self, shard: SqliteShard, handle: Handle, checkpointer: WalCheckpointer, sealer: Sealer | None) -> None:
+        self._shard = shard
         self.handle = handle
-        self.sealer = sealer
-        self.showing = threading.Lock()
-        self.grown: Callable[[], None] | None = None
-        self._checkpointer = checkpointer
-        self.recent_commits = recent_commits
-        self._group = group
         self._connection = handle.connection
-        self._again = handle.connection.cursor().execute
-        library = native.library(handle.connection)
-        self._rows: Any = library.RowWriter(handle.connection, group.syncs) if library is not None else None
-        if sealer is not None:
-            sealer.rows = self._rows
-        self.shapes = TableMetadataCache(handle, settings.hidden_rowid, equal_key)
-        self.change_capture = CapturedChanges(self.shapes, sealer.captured if sealer is not None else None, settings)
-        self.relied_on = MatchedRows(answer=1)
-        self.left_alone = MatchedRows(answer=0)
-        self.free = FreeRows(handle.connection)
-        self._change_capture: Any = None
-        if library is not None and sealer is not None:
-            self._change_capture = library.ChangeCapture(self._take_many, self._note, apsw.no_change)
-        self._captured_in_python = 0  # rows of this statement captured in Python
-        self._overran: set[str] = set()
-        self.is_defining = False
-        self.prebuilt: Callable[[str], bool] | None = None  # stands in for DDL statements; see shadow_table.py
-        self._has_small_cache = False
+        self._checkpointer = checkpointer
+        self.sealer = sealer
+        self.rows = RowWriter(handle)
+        self.lock, self.showing = threading.Lock(), threading.Lock()
+        self._holder = 0  # the thread that has the lock for the engine's own work
+        self.backlog: deque[Commit] = deque()
+        self.applied = self.commits = self.version = 0
+        self.log_number = int(self._connection.execute(_READ_LOG_NUMBER).get or 0)
+        self.height = sealer.height if sealer is not None else 0
+        self.committing = self.is_unsynced = self.has_written = False
+        self.generation = Generation()
+        self.failure: FaunaError | None = None
+        self.changed: set[str] = set()
+        self.prebuilt: Callable[[str], bool] | None = None
+        self.enforces_checks = True
+        self._is_replaying: bool | None = None
+        self._is_durable = False
         self._cache_kib = handle.cache.kib
-        self.uncaptured = 0
-        self._many_images = 0
-        self._log_written = False
-        if checkpointer is not None:
-            checkpointer.rest = self.rest
-        else:
-            self.change_capture.view_guard = handle.guard
-        self._connection.set_wal_hook(self._after_commit)
-        self._connection.preupdate_hook(self.change_capture.note)
-        self._connection.create_scalar_function("fauna_hold", self.relied_on.add, 2)
-        self._connection.create_scalar_function("fauna_leave", self.left_alone.add, 2)
+        self._streams: list[StreamRows] = []
+        # Held open for good. SQLite keeps the same file until the last connection closes.
+        self._wal = os.open(Path(f"{shard.path}-wal"), os.O_RDWR | os.O_CLOEXEC)
+        self._connection.set_wal_hook(self._logged)
 
-    # -- transactions
+    def _logged(self, connection: apsw.Connection, database: str, pages: int) -> int:
+        self._checkpointer.log_has(pages)
+        return apsw.SQLITE_OK
 
-    def begin(self, *, images: bool = False, every_row: bool = False) -> None:
-        """Begin an engine transaction. `every_row` tracks each changed row, because the transaction may be prepared."""
-        self._restart(images=images, every_row=every_row)
-        if not self._connection.in_transaction:
-            self._run_prepared("BEGIN IMMEDIATE")
+    @contextmanager
+    def held(self, *, watch: Watch | None = None, inline: bool = False) -> Iterator[None]:
+        take(self.lock, watch, inline)
+        self._holder = threading.get_ident()
+        try:
+            yield
+        finally:
+            self._holder = 0
+            self.lock.release()
 
-    def _restart(self, *, images: bool, every_row: bool) -> None:
-        """Reset the state for a new engine transaction."""
-        self.change_capture.begin(images=images, every_row=every_row)
-        self.prebuilt = None
-        if self.sealer is not None:
-            self.sealer.begin()
-        if self._has_small_cache:
-            self._has_small_cache = False
-            self.handle.set_cache(self._cache_kib)
+    # -- following the log
 
-    def read(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> list[Row]:
-        """Read a few rows of the latest committed state. The caller holds the write lock and has begun nothing.
+    def catch_up(self, position: int = sys.maxsize, *, watch: Watch | None = None, inline: bool = False) -> None:
+        """Apply the visible commits up to a position."""
+        if self.backlog and self._holder != threading.get_ident():
+            with self.held(watch=watch, inline=inline):
+                self.apply(position, inline=inline)
 
-        Commits do not invalidate this connection's cache. The empty transaction stays open for the next read or write: no
-        other connection writes the file, so its snapshot stays current.
-        """
-        if not self._connection.in_transaction:
-            self._run_prepared("BEGIN IMMEDIATE")
-        self.handle.guard.start(watch, inline=inline)
-        self.handle.guard.timed = False
-        if self._rows is not None:
+    def catch_up_if_free(self) -> bool:
+        """Do `catch_up` unless the file is busy. Return whether it has all the commits that were visible before."""
+        if self.backlog:
+            if not self.lock.acquire(timeout=MOMENT_S):
+                return False
             try:
-                rows: list[Row] | None = self._rows.read(sql, params)
-            except apsw.Error as raised:
-                if inline and isinstance(raised, apsw.TooBigError):
-                    raise MustMove from None
-                raise translate(raised) from None
-            if rows is not None:
-                return rows
-        return run_inline(self.handle, sql, params, _READ_ROWS_MAX).rows
+                self.apply(sys.maxsize)
+            finally:
+                self.lock.release()
+        return True
 
-    def rest(self) -> None:
-        """End the empty transaction that `read` leaves open, for a holder of the write lock that needs the log exclusively."""
-        self.rollback()
-
-    @leniently()
-    def repeat(self, changes: Sequence[Change]) -> None:
-        """Replay frozen changes. Their rows are locked, so they should apply; raise error 1213 if one does not."""
-        guard = self.handle.guard
-        guard.start(None, inline=False)
-        connection = self._connection
-        self.change_capture.repeating = guard.replaying = True
-        try:
-            rows = [change for change in changes if change[0] != STATEMENT]
-            done = self._repeat_in_c(rows) if self._rows is not None else 0
-            for _, _, _, _, sql, params in rows[done:] if done else rows:
-                self.do_again(sql, params)
-                if connection.changes() != 1:
-                    raise error("LOCK_DEADLOCK")
-            for table, _, _, _, sql, params in changes if len(rows) < len(changes) else ():
-                if table == STATEMENT:  # these tables are independent of the rows
-                    self.do_again(sql, params)
-        except apsw.ConstraintError:
-            raise error("LOCK_DEADLOCK") from None
-        except apsw.Error as raised:
-            raise translate(raised) from None
-        finally:
-            self.change_capture.repeating = guard.replaying = False
-        self.change_capture.changes += changes
-
-    def apply(self, change: Change) -> bool:
-        """Apply a frozen change that needs no lock and is never replayed. Return False if its row does not exist."""
-        self.handle.guard.start(None, inline=False)
-        try:
-            if self._rows is not None and self._repeat_in_c([change]):
-                return True
-        except apsw.Error as raised:
-            raise translate(raised) from None
-        return self.write(change[4], change[5], None, inline=False, mode=Mode.LATER_WRITE).changes == 1
-
-    def _repeat_in_c(self, changes: Sequence[Change]) -> int:
-        """Replay as many changes as C can. The rows themselves serve as block images, so no hook is needed."""
-        sealer, connection = self.sealer, self._connection
-        if sealer is None:
-            readers: dict[str, str | None] = {change[0]: "" for change in changes}
-        else:
-            readers = sealer.tables.readers([change[0] for change in changes])
-        connection.preupdate_hook(None)
-        try:
-            images = self._rows.write(changes, readers)
-        finally:
-            connection.preupdate_hook(self.change_capture.note)
-        if sealer is not None:
-            sealer.captured.add(images)
-        return len(images)
-
-    def close(self) -> None:
-        if self._rows is not None:
-            self._rows.close()
-        self.handle.close()
-
-    def do_again(self, sql: str, params: Params) -> None:
-        """Run a statement and ignore its result. SQLite's errors are not translated."""
-        if has_large(params):
-            self.write_through()
-            self._again(sql, params, can_cache=False)
-        else:
-            self._again(sql, params)
-
-    def write_uncaptured(self, script: Iterable[Statement]) -> None:
-        """Change the engine's own tables in the open transaction, without capturing or sealing the changes."""
-        self.uncaptured += 1
-        self.change_capture.suspended = True
-        try:
-            for sql, params in script:
-                self.run_own(sql, params)
-        finally:
-            self.change_capture.suspended = False
-
-    def run_own(self, sql: str, params: Params) -> None:
-        """Run a statement on the engine's own tables."""
-        self.handle.guard.start(None, inline=False)
-        try:
-            self.do_again(sql, params)
-        except apsw.Error as raised:
-            raise translate(raised) from None
-
-    def write_ahead(self) -> None:
-        """Do most of a large commit's work in advance, so that `commit`, for which others may wait, is short."""
-        if self.sealer is None or not self.sealer.is_large:
+    def apply(self, position: int, *, inline: bool = False) -> None:
+        """Do `catch_up` for the holder of the lock. After an error the commits stay in the backlog, and new ones are refused."""
+        shard = self._shard
+        commits = [commit for commit in list(self.backlog) if commit.position <= position]
+        if not commits:
             return
-        self.change_capture.suspended = True
+        if inline and sum([len(commit.changes) + commit.changes.size // 1024 for commit in commits]) > _APPLIED_INLINE_MAX:
+            raise MustMove
         try:
-            self.sealer.seal_ahead()
-        except apsw.Error as raised:
-            raise translate(raised) from None
-        finally:
-            self.change_capture.suspended = False
-
-    @property
-    def is_large(self) -> bool:
-        """Return whether `write_ahead` has work to do."""
-        return self.sealer is not None and self.sealer.is_large
-
-    def commit(self, stamp: Stamp = BY_ITSELF) -> OneShot:
-        """Commit the open transaction: visible on return, durable when the ticket is done. An error rolls it back."""
-        if self._group.failed:
-            self.rollback()
-            self._group.check()
-        recent_commits, sealer, change_capture = self.recent_commits, self.sealer, self.change_capture
-        recent_commits.begin_commit()
-        self._log_written = False
-        height = sealer.height if sealer is not None else 0
-        try:
-            if sealer is not None and sealer.is_large:
-                self.write_ahead()  # history queries wait while `showing` is held
-            with self.showing:
-                if sealer is not None:
-                    change_capture.suspended = True
-                    sealer.seal(stamp)
-                    change_capture.suspended = False
-                self._run_prepared("COMMIT")
-                if sealer is not None:
-                    sealer.committed()  # so that threads waiting for `showing` see the block
+            self._begin(is_replaying=True, is_durable=False)
+            self.rows.apply(chunk for commit in commits for chunk in commit.chunks_for(shard))
+            if commits[-1].number > self.log_number:
+                self._connection.execute(_SET_LOG_NUMBER, (commits[-1].number,))
+            self._commit()
         except BaseException as failed:
-            change_capture.suspended = False
-            recent_commits.give_up_commit()
-            self.rollback()
-            if isinstance(failed, apsw.Error):
-                raise translate(failed) from None
-            raise
-        if self.handle.has_versions:
-            self.handle.detach_versions()
-        return self._visible(height)
+            self._roll_back()
+            if not isinstance(failed, Exception):
+                raise
+            raise self._failed(failed) from failed
+        self.failure, self.log_number = None, max(self.log_number, commits[-1].number)
+        for commit in commits:
+            entry = commit.entries[shard]
+            self.height = entry.block[0] if entry.block is not None else self.height
+            shard.tell_watchers(commit)
+            entry.applied()
+        self.applied = commits[-1].position
+        for _ in commits:
+            self.backlog.popleft()
+        shard.engine.grown()
 
-    def commit_definitions(self, script: Iterable[Statement], stamp: Stamp) -> None:
-        """Run a short DDL script as a transaction of its own. It is visible on return, and durable with the next commit."""
-        self.begin()
-        self.defining(True)
+    def _failed(self, failed: Exception) -> FaunaError:
+        cause = translate(failed) if isinstance(failed, apsw.Error) else failed
+        is_full = getattr(cause, "errno", 0) == error("DISK_FULL", "").errno
+        problem = f"'{self._shard.path}' cannot take the latest commits, which stay in the commit log: {cause}"
+        if self.failure is None:
+            _LOG.error("%s", problem)
+        self.failure = error("DISK_FULL" if is_full else "ERROR_DURING_COMMIT", problem)
+        return self.failure
+
+    def note_log_number(self, number: int) -> None:
+        """Record, in the open transaction, that the file has the log's commits up to this one."""
+        self._connection.execute(_SET_LOG_NUMBER, (number,))
+        self.log_number = number
+
+    def sync(self) -> None:
+        """Make the file's commits durable without the log. After a failure, all writes are refused."""
+        self.is_unsynced = False
         try:
-            for sql, params in script:
-                self.write(sql, params, None, inline=False, mode=Mode.FIRST_WRITE)
-                self.define(sql)
-        except BaseException:
-            self.rollback()
-            raise
-        finally:
-            self.defining(False)
-        self.commit(stamp)
+            sync_data(self._wal)
+        except OSError as failed:
+            self._shard.engine.group.fail(f'{failed.errno} "{failed.strerror}"')
 
-    def _visible(self, height: int) -> OneShot:
-        """Publish a commit, and return the ticket for its durability. `height` is that of the chain before the commit."""
-        recent_commits = self.recent_commits
-        if not self._log_written:  # nothing has changed
-            recent_commits.give_up_commit()
-            return done_ticket()
-        self.change_capture.append_to(recent_commits)
-        ticket, sealer = self._group.ticket(), self.sealer
-        if sealer is not None and sealer.height != height:
-            ticket.commit = sealer.latest_name
-        if self.grown is not None:
-            self.grown()
-        return ticket
+    # -- SQLite's transaction
 
-    def commit_rows(self, changes: list[Change], stamp: Stamp) -> OneShot | None:
-        """Begin, replay a few frozen changes and commit, in one call to C.
+    def _begin(self, *, is_replaying: bool, is_durable: bool) -> None:
+        if is_durable != self._is_durable:
+            self._run(f"PRAGMA synchronous = {'FULL' if is_durable else 'NORMAL'}")
+            self._is_durable = is_durable
+        self._run("BEGIN IMMEDIATE")
+        if is_replaying is not self._is_replaying or not is_replaying:
+            self.replaying(is_replaying)
 
-        Return None if nothing was done; `begin` and `commit` then meet the obstacle.
-        """
-        sealer, connection, guard = self.sealer, self._connection, self.handle.guard
-        if self._rows is None or self.handle.has_versions or self._group.failed:
-            return None
-        recent_commits, change_capture = self.recent_commits, self.change_capture
-        self._restart(images=False, every_row=False)
-        guard.start(None, inline=False)
-        self._log_written = done = False
-        height = sealer.height if sealer is not None else 0
-        guard.replaying = True
-        recent_commits.begin_commit()
-        connection.preupdate_hook(None)
-        self.showing.acquire()  # `with` is slower under mypyc
-        try:
-            done = sealer.commit_rows(changes, stamp) if sealer is not None else self._commit_unsealed(changes)
-        finally:
-            self.showing.release()
-            connection.preupdate_hook(change_capture.note)
-            guard.replaying = False
-            if not done:
-                recent_commits.give_up_commit()
-        if not done:
-            return None
-        change_capture.have_committed(changes)
-        return self._visible(height)
-
-    def _commit_unsealed(self, changes: list[Change]) -> bool:
-        """Do `Sealer.commit_rows` for a shard without a chain."""
-        readers = {change[0]: "" for change in changes}
-        return self._rows.commit(changes, readers, {}, "", None, 0, 0, b"", 0, None, "", 0) is not None
-
-    def replaying(self, begins: bool) -> None:
-        """Start or end a replay, during which changes are not captured, and triggers and CHECK constraints do nothing."""
-        self.uncaptured += 1
-        self.change_capture.suspended = self.handle.guard.replaying = begins
-        self.handle.guard.start(None, inline=False)
-        self._connection.execute(f"PRAGMA ignore_check_constraints = {int(begins)}", can_cache=False)
-        if begins:
+    def replaying(self, is_replaying: bool) -> None:
+        """Set whether rows are written again: then they are not captured, and triggers and CHECK constraints do nothing."""
+        self._is_replaying = self.handle.guard.replaying = is_replaying
+        self._run(f"PRAGMA ignore_check_constraints = {int(is_replaying or not self.enforces_checks)}", can_cache=False)
+        self._connection.preupdate_hook(None if is_replaying else self.note)
+        if is_replaying:
             silence_triggers(self._connection)
         else:
             self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
+
+    def _commit(self) -> None:
+        self.committing = True
+        self.generation.unsettle()
+        try:
+            self._run("COMMIT")
+        finally:
+            self.version += 1
+            self.committing = False
+            self.generation.rise()
+
+    def _roll_back(self) -> None:
+        for stream in list(self._streams):
+            stream.detach(0)
+        if self._connection.in_transaction:
+            self._run("ROLLBACK")
+        if self.handle.has_versions:
+            self.handle.detach_versions()
+        if self.handle.cache.kib != self._cache_kib:
+            self.handle.set_cache(self._cache_kib)
+
+    def _run(self, sql: str, params: Params = (), *, can_cache: bool = True) -> None:
+        self.handle.guard.start(None, inline=False)
+        try:
+            self._connection.execute(sql, params, can_cache=can_cache and not has_large(params))
+        except apsw.Error as raised:
+            raise translate(raised) from None
+
+    @property
+    def in_transaction(self) -> bool:
+        return self._connection.in_transaction
+
+    # -- the engine's own work, which no client reads
+
+    @contextmanager
+    def upkeep(self, watch: Watch | None = None) -> Iterator[None]:
+        """Have the block write the file in one transaction, which no block records. Clients go on committing meanwhile."""
+        with self.held(watch=watch):
+            self._shard.check_writable()
+            self.apply(sys.maxsize)
+            try:
+                self._begin(is_replaying=False, is_durable=False)
+                self._connection.preupdate_hook(None)
+                yield
+                self._commit()
+            finally:
+                self._roll_back()
+                self.rows.forget()
+
+    def run_own(self, script: Iterable[Statement]) -> None:
+        for sql, params in script:
+            self._run(sql, params)
+
+    # -- an exclusive transaction
+
+    def begin(self, watch: Watch | None, *, is_durable: bool) -> None:
+        """Take the lock, catch up, and begin. `end` must follow."""
+        take(self.lock, watch, False)
+        try:
+            self.apply(sys.maxsize)
+            self._begin(is_replaying=False, is_durable=is_durable)
+        except BaseException:
+            self.end()
+            raise
+        self.has_written, self.changed, self.prebuilt = False, set(), None
+        if self.sealer is not None:
+            self.sealer.begin()
+
+    def note(self, update: apsw.PreUpdate) -> None:
+        """Record a row that is about to change. This is the pre-update hook."""
+        table = update.table_name
+        if not is_index(table) and not table.startswith(("fauna_", "sqlite_")):
+            self.changed.add(table)
+            if self.sealer is not None:
+                self.sealer.captured.capture(update, table)
+
+    def query(self, sql: str, params: Params, watch: Watch | None) -> AnyRows:
+        self.handle.guard.start(watch, inline=False)
+        rows = run_streamed(self.handle, sql, params, self._shard.settings.prefetch_rows, self._streams.remove)
+        if isinstance(rows, StreamRows):
+            self._streams.append(rows)
+        return rows
+
+    def write(self, sql: str, params: Params, watch: Watch | None) -> Written:
+        """Run one statement. After a failure it has changed nothing, or `in_transaction` is False."""
+        handle, connection, sealer = self.handle, self._connection, self.sealer
+        if is_large := has_large(params):
+            handle.set_cache(_LARGE_CACHE_KIB)  # so that it goes to the WAL now, instead of at COMMIT
+        mark, self.has_written = sealer.captured.mark if sealer is not None else 0, True
+        handle.guard.start(watch, inline=False, mode=Mode.FIRST_WRITE)
+        try:
+            rows: Any = connection.execute(sql, params, can_cache=not is_large).fetchall()
+        except BaseException as failed:
+            if sealer is not None:
+                sealer.captured.cut_back(mark)
+            if handle.guard.interrupted:
+                self._roll_back()  # SQLite has done so, unless the interrupt came after the last step
+            if not isinstance(failed, apsw.Error):
+                raise
+            if handle.attach_versions(failed):
+                return self.write(sql, params, watch)
+            raise translate(failed) from None
+        finally:
+            handle.guard.timed = False
+        return Written(connection.changes(), connection.last_insert_rowid(), rows)
+
+    @contextmanager
+    def defining(self, *, sorts: bool) -> Iterator[None]:
+        """Enclose a DDL script, which is undone if it fails. Rows that it inserts are copies of old ones."""
+        for stream in list(self._streams):
+            stream.detach(self._shard.settings.stream_buffer_rows_max)
+        self.has_written = True
+        if sorts:
+            self.handle.set_cache(self._shard.settings.to_sort_kib(self.handle.pages()))
+        self.savepoint("script")
+        if self.sealer is not None:
+            self.sealer.captured.defining = True
+        try:
+            yield
+            self.release("script")
+        except BaseException:
+            if self.in_transaction:
+                self.rollback_to("script")
+            raise
+        finally:
+            if self.sealer is not None:
+                self.sealer.captured.defining = False
 
     def define(self, sql: str) -> None:
         """Record a DDL statement that has run."""
         if self.sealer is not None:
             self.sealer.captured.define(sql)
 
-    def defining(self, begins: bool) -> None:
-        """Mark the start or end of DDL."""
-        self.is_defining = begins
-        self.shapes.forget()
-        self.uncaptured += 1
-        if self.sealer is not None:
-            self.sealer.captured.defining = begins
-
-    def rollback(self) -> None:
-        if self._connection.in_transaction:
-            self._run("ROLLBACK")
-        if self.handle.has_versions:
-            self.handle.detach_versions()
-
-    def _after_commit(self, connection: apsw.Connection, database: str, pages: int) -> int:
-        """Record, as SQLite's WAL hook, that a commit has written to the log, which now has `pages` pages."""
-        self._log_written = True
-        assert self._checkpointer is not None
-        self._checkpointer.log_has(pages)
-        return apsw.SQLITE_OK
-
-    @property
-    def in_transaction(self) -> bool:
-        return self._connection.in_transaction
-
-    # -- statements
-
-    def write(
-        self, sql: str, params: Params, watch: Watch | None, *, inline: bool, mode: Mode, images_max: int = _MANY_FROM
-    ) -> Written:  # fmt: skip
-        """Run one statement, capturing the values of at most `images_max` rows.
-
-        After a failure it has changed nothing, or `in_transaction` is False.
-        """
-        handle, change_capture = self.handle, self.change_capture
-        if inline and mode is Mode.LATER_WRITE and sql in self._overran:
-            raise MustMove
-        large = not inline and has_large(params)
-        if large:
-            self.write_through()
-        handle.guard.start(watch, inline=inline, mode=mode)
-        sealed = self.sealer.captured.mark if self.sealer is not None else 0
-        if self.relied_on.rows:
-            self.relied_on.clear()
-        if self.left_alone.rows:
-            self.left_alone.clear()
-        text, is_padded = sql, False
-        if mode is Mode.LATER_WRITE and watch is not None:
-            text, is_padded = journaled(sql)
-            if inline and is_padded:  # it has a subquery, which may never end, and once begun it cannot move
-                raise MustMove
-        mark = change_capture.begin_statement()
-        try:
-            if large:
-                rows = _rows_of(handle.cursor.execute(text, params, can_cache=False), is_padded)
-            elif inline or self._change_capture is None or sql[:1] not in _CHANGES_MANY:
-                rows = _rows_of(handle.execute(text, params), is_padded)
-            else:
-                rows = self._change_many(text, params, images_max, is_padded)
-        except BaseException as failed:
-            handle.guard.timed = False
-            change_capture.undo_statement(mark)
-            if self.sealer is not None:
-                self.sealer.captured.cut_back(sealed)
-            stop = handle.guard.stop
-            if handle.guard.interrupted:
-                self.rollback()  # SQLite has done so, unless the interrupt came after the last step: then the rows are written
-            if stop is not None and isinstance(failed, (apsw.NoMemError, MemoryError)):
-                raise stop from None
-            if isinstance(failed, apsw.Error):
-                if inline and isinstance(failed, apsw.TooBigError):
-                    raise MustMove from None
-                if handle.attach_versions(failed):
-                    return self.write(sql, params, watch, inline=inline, mode=mode, images_max=images_max)
-                raise translate(failed) from None
-            raise
-        handle.guard.timed = False
-        if handle.guard.overran:
-            self._remember_overrun(sql)
-        change_capture.end_statement(mark, sql, params)
-        connection = self._connection
-        return Written(connection.changes(), connection.last_insert_rowid(), rows)
-
-    def reader_of_new_rows(self, table: str) -> str:
-        """Return the query that `insert` needs for this table, or "" if the pre-update hook must capture its rows."""
-        if self._rows is None or self.sealer is None:
-            return ""
-        return self.sealer.tables.readers((table,))[table] or ""
-
-    def insert(self, table: str, sql: str, rows: list[Params], reader: str, watch: Watch | None, *, inline: bool) -> bool:
-        """Run an INSERT for each row in one call to C, as the first write of a transaction that is never replayed.
-
-        After False or an exception, the caller must roll back.
-        """
-        guard, connection = self.handle.guard, self._connection
-        guard.start(watch, inline=inline, mode=Mode.FIRST_WRITE)
-        if self.relied_on.rows:
-            self.relied_on.clear()
-        if self.left_alone.rows:
-            self.left_alone.clear()
-        connection.preupdate_hook(None)
-        try:
-            images: list[Image] | None = self._rows.insert(table, sql, rows, reader)
-        except apsw.Error:
-            images = None
-        finally:
-            guard.timed = False
-            connection.preupdate_hook(self.change_capture.note)
-        if images is None:
-            return False
-        assert self.sealer is not None
-        self.sealer.captured.add(images)
-        self.change_capture.changes += [(table, "INSERT", image[2], image[2], None, None) for image in images]
-        return True
-
-    def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
-        """Run an UPDATE or DELETE. After the first few rows, `fauna.native` captures the changes."""
-        kept = False
-        self._captured_in_python, self._many_images = 0, images_max - _MANY_FROM
-        self._connection.preupdate_hook(self._change_capture.note)
-        try:
-            rows = _rows_of(self.handle.execute(sql, params), is_padded)
-            kept = True
-        finally:
-            self._connection.preupdate_hook(self.change_capture.note)
-            self._change_capture.end(kept)
-        return rows
-
-    def _note(self, update: apsw.PreUpdate) -> None:
-        """Capture a row that `fauna.native` has not handled."""
-        self.change_capture.note(update)
-        self._captured_in_python += 1
-        if self._captured_in_python == _MANY_FROM:
-            assert self.sealer is not None
-            name = self.sealer.captured.plain_name(update.table_name)
-            if name:
-                self._change_capture.begin(update.table_name, name, self._many_images)
-        elif self._captured_in_python == 2 * _MANY_FROM:
-            self._change_capture.end(True)  # rows of several tables change in turn
-
-    def _take_many(self, table: str, changes: list[Change], encoded: bytes, first: int, last: int, ordered: int) -> None:
-        """Record changes that `fauna.native` has captured."""
-        assert self.sealer is not None
-        self._many_images -= len(changes)
-        self.change_capture.note_many(table, changes, has_images=self._many_images >= 0)
-        self.sealer.captured.capture_many(table, encoded, first, last, ordered=bool(ordered))
-
-    def write_through(self) -> None:
-        """Send large values to the log as they are written, instead of at COMMIT, for which others may wait."""
-        if not self._has_small_cache:
-            self._has_small_cache = True
-            self.handle.set_cache(_LARGE_CACHE_KIB)
-
-    def _remember_overrun(self, sql: str) -> None:
-        """Keep a statement off the event loop from now on: it ran long there, and stopping it would have lost its transaction."""
-        self.handle.guard.overran = False
-        if len(self._overran) >= _OVERRAN_MAX:
-            self._overran.clear()
-        self._overran.add(sql)
-
-    def savepoint(self, name: str) -> int:
-        """Set a savepoint and return the mark for `rollback_to`."""
-        self._run(f"SAVEPOINT {name}")
+    def savepoint(self, name: str) -> None:
+        self._run(f"SAVEPOINT {_quoted(name)}")
         if self.sealer is not None:
             self.sealer.captured.savepoint(name)
-        return len(self.change_capture.changes)
 
-    def rollback_to(self, name: str, mark: int) -> None:
-        self._run(f"ROLLBACK TO {name}")
-        del self.change_capture.changes[mark:]
+    def rollback_to(self, name: str) -> None:
+        self._run(f"ROLLBACK TO {_quoted(name)}")
         if self.sealer is not None:
             self.sealer.captured.rollback_to(name)
 
     def release(self, name: str) -> None:
-        self._run(f"RELEASE {name}")
+        self._run(f"RELEASE {_quoted(name)}")
 
-    def _run_prepared(self, sql: str) -> None:
-        """Run one of a few fixed statements, which stay prepared."""
-        if self._rows is None:
-            self._run(sql)
-            return
-        self.handle.guard.start(None, inline=False)
+    def write_ahead(self) -> None:
+        """Do most of a large commit's work before it gets its time, for which others may wait."""
+        for stream in list(self._streams):
+            stream.detach(self._shard.settings.stream_buffer_rows_max)
+        if self.sealer is not None and self.sealer.is_large:
+            try:
+                self.sealer.seal_ahead()
+            except apsw.Error as raised:
+                raise translate(raised) from None
+
+    def commit(self, stamp: Stamp) -> str:
+        """Seal and commit. Return the block's name, or "" if there is none."""
+        sealer, height = self.sealer, self.height
+        with self.showing:
+            if sealer is not None:
+                try:
+                    sealer.seal(stamp)
+                except apsw.Error as raised:
+                    raise translate(raised) from None
+            self._commit()
+            if sealer is not None:
+                sealer.committed()
+                self.height = sealer.height
+        self._shard.counters.clear()
+        self.is_unsynced = not self._is_durable and (self.is_unsynced or self.height != height)
+        return f"{self._shard.number}:{self.height}" if self.height != height else ""
+
+    def end(self) -> None:
+        """Roll back what is not committed, and release the lock."""
         try:
-            done: bool = self._rows.run(sql, ())
-        except apsw.Error as raised:
-            raise translate(raised) from None
-        if not done:
-            self._run(sql)
-
-    def _run(self, sql: str) -> None:
-        self.handle.guard.start(None, inline=False)
-        try:
-            self.handle.execute(sql)
-        except apsw.Error as raised:
-            raise translate(raised) from None
-
-    # -- conflicting rows
-
-    def conflicting_rows(self, sql: str, params: Params) -> list[tuple[str, int]]:
-        """Return the rows whose unique keys an INSERT or UPDATE has violated: those that it would replace."""
-        verb, _, rest = sql.partition(" ")
-        if verb not in ("INSERT", "UPDATE"):
-            return []
-        found: list[tuple[str, int]] = []
-
-        def visit(update: apsw.PreUpdate) -> None:
-            if update.op == "DELETE":
-                found.append((update.table_name, update.rowid))
-
-        self.savepoint(_TRIAL)
-        self._connection.preupdate_hook(visit)
-        try:
-            self.handle.guard.start(None, inline=False)
-            self.handle.execute(f"{verb} OR REPLACE {rest}", params).fetchall()
-        except apsw.Error, FaunaError:
-            pass  # it also fails for another reason, so no conflicting row is known
+            self._roll_back()
         finally:
-            self._connection.preupdate_hook(self.change_capture.note)
-            self.rollback_to(_TRIAL, len(self.change_capture.changes))
-            self.release(_TRIAL)
-        return found
+            self.rows.forget()
+            self.has_written = False
+            self.lock.release()
 
-    def last_rowid(self) -> int:
-        """Return the rowid that the last inserted row has now."""
-        return self._connection.last_insert_rowid()
-
-    def give_new_rowid(self, table: str, index: int, rowid: int) -> None:
-        """Give a new hidden rowid to the row inserted by change number `index`."""
-        name, op, old_rowid, _, _, new = self.change_capture.changes[index]
-        shape = self.shapes.of(table)
-        self.handle.guard.start(None, inline=False)
-        self.change_capture.repeating = True
-        try:
-            self.handle.execute(f'UPDATE "{table}" SET rowid = ? WHERE rowid = ?', (rowid, old_rowid))
-        except apsw.Error as raised:
-            raise translate(raised) from None
-        finally:
-            self.change_capture.repeating = False
-        if self.last_rowid() == old_rowid:
-            self._connection.set_last_insert_rowid(rowid)
-        if new is not None:
-            new = (*new[: shape.rowid], rowid, *new[shape.rowid + 1 :])
-        self.change_capture.changes[index] = (name, op, rowid, rowid, None, new)
+    def close(self) -> bool:
+        """Apply and sync the backlog, and close the connection. Return whether the file has all commits."""
+        with suppress(FaunaError):
+            self.catch_up_if_free()
+        self.sync()
+        self.rows.forget()
+        self.handle.close()
+        os.close(self._wal)
+        return not self.backlog
 
 
-def _rows_of(cursor: apsw.Cursor, is_padded: bool) -> list[Any]:
-    if not is_padded:
-        return cursor.fetchall()
-    for _ in cursor:
-        pass
-    return []
-
-
-def has_large(params: Params) -> bool:
-    for value in params:  # noqa: SIM110 (a generator takes three times as long, and this is asked at every write)
-        if isinstance(value, (str, bytes)) and len(value) >= LARGE_BYTES:
-            return True
-    return False
+def _quoted(name: str) -> str:
+    return f"s{name.encode().hex()}"

@@ -1,8 +1,8 @@
-"""The first changes of a future block, which are hashed and compressed without the write lock."""
+"""The first changes of a future block, which are hashed and compressed before the block has its turn."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any
 
@@ -32,13 +32,13 @@ class BlockPrefix:
     def add(self, changes: list[bytes]) -> None:
         pack_parts(changes, self._frontier, self._packer, lambda number, part: self._parts.add(part))
 
-    def ending_with(self, changes: list[bytes]) -> tuple[Frontier, Iterator[bytes]]:
+    def ending_with(self, changes: list[bytes]) -> tuple[Frontier, Callable[[], Iterator[bytes]]]:
         """Return the hashes and the parts of the prefix followed by `changes`.  The prefix can grow until the parts are read."""
         frontier = Frontier()
         frontier.size, frontier.peaks = self._frontier.size, list(self._frontier.peaks)
         last: list[bytes] = []
         pack_parts(changes, frontier, self._packer, lambda number, part: last.append(part))
-        return frontier, chain(self._parts, last)
+        return frontier, lambda: chain(self._parts, last)
 
     def close(self) -> None:
         self._parts.close()

@@ -12,26 +12,24 @@ new values once. A large block is written in parts before its commit gets a time
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from hashlib import sha256
 from itertools import chain, islice
-from typing import Any, Final
+from typing import Final
 
-from fauna.chain.encoding import DELETE, Header, block_hash, decode_header, genesis, text, varint
+from fauna.chain.encoding import Header, block_hash, decode_header, genesis, varint
 from fauna.chain.merkle import Frontier
 from fauna.chain.packing import IN_PARTS, PART_BYTES, Packer
 from fauna.clock import HybridClock
 from fauna.shard.sqlite.chain.captured import Captured
 from fauna.shard.sqlite.chain.leaves import add_changes
-from fauna.shard.sqlite.chain.netting import Image, netted
+from fauna.shard.sqlite.chain.netting import netted
 from fauna.shard.sqlite.chain.rows_to_read import RowsToRead
 from fauna.shard.sqlite.chain.sealed_tables import ANY, SealedTables
 from fauna.shard.sqlite.connection import LARGE_BYTES, Handle
-from fauna.shard.sqlite.mvcc.write_set import Change
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.sqltypes import Stored
+from fauna.shard.stamp import Stamp
 
 CREATE: Final[tuple[str, ...]] = (
     "CREATE TABLE IF NOT EXISTS fauna_blocks (height INTEGER PRIMARY KEY, header BLOB NOT NULL, payload BLOB NOT NULL, "
@@ -44,46 +42,24 @@ CREATE: Final[tuple[str, ...]] = (
     "looked INTEGER NOT NULL, changes INTEGER NOT NULL) STRICT, WITHOUT ROWID",
 )
 _AT_ONCE_BYTES: Final = 1 << 16
-_IN_C_MAX: Final = 64
 _INSERT_BLOCK: Final = "INSERT INTO fauna_blocks VALUES (?1, ?2, ?3, ?4)"
 _INSERT_PART: Final = "INSERT INTO fauna_block_parts VALUES (?1, ?2, ?3)"
 _INSERT_TRANSACTION: Final = "INSERT INTO fauna_transactions VALUES (?1, ?2)"
-_NO_NAME: Final = b"\0\0"
 _HEAD: Final = "SELECT header FROM fauna_blocks ORDER BY height DESC LIMIT 1"
 
 
-class Stamp:
-    """The metadata of a block: commit time (0: the clock's next), user, and the gtrid and shards of a named or cross-shard
-    commit.
-    """
-
-    __slots__ = ("gtrid", "shards", "time_us", "user")
-
-    def __init__(self, time_us: int = 0, user: str = "", gtrid: str = "", shards: tuple[int, ...] = ()) -> None:
-        self.time_us: Final = time_us
-        self.user: Final = user
-        self.gtrid: Final = gtrid
-        self.shards: Final = shards
-
-    def name(self) -> bytes:
-        """Return gtrid and shards in the header's encoding."""
-        if not self.gtrid and not self.shards:
-            return _NO_NAME
-        return b"".join([text(self.gtrid), varint(len(self.shards)), *[varint(number) for number in self.shards]])
 
 
-BY_ITSELF: Final = Stamp()
-"""The stamp of the server's own single-shard transactions."""
+
 
 
 class Sealer:
-    """The block writer of a shard. Only the holder of the write lock uses it, on the write connection.
+    """The block writer of a shard. It seals exclusive transactions, on the file's connection.
 
     captured        the changes of the open transaction
     tables          the sealed tables and their row layouts
-    rows            the row writer in C, or None
     prefix          the hashes and parts with which the open transaction's block begins; see block_prefix.py
-    height, hash    those of the latest committed block
+    height, hash    those of the latest block, in the file or in the commit log; `schema` is as in its header
     """
 
     def __init__(
@@ -96,11 +72,10 @@ class Sealer:
         self._clock = clock
         self._rows_max = settings.sealer_rows_max
         self._packer = Packer()
-        self.rows: Any = None
         self.tables = SealedTables(self._execute, committed, settings)
         self._to_read = RowsToRead(handle, self.tables, committed)
         self.captured = Captured(self.tables, self._to_read, settings)
-        self.prefix: tuple[Frontier, Iterator[bytes]] | None = None
+        self.prefix: tuple[Frontier, Callable[[], Iterator[bytes]]] | None = None
         self._ahead: tuple[Frontier, bytes, bool] | None = None  # from `seal_ahead`: hashes, payload, has DDL
         # The latest block in the open transaction; the height is 0 if there is none.
         self._sealing_height = self._sealing_time_us = self._sealing_schema = 0
@@ -108,7 +83,7 @@ class Sealer:
         self.height = 0
         self.hash = b""
         self.time_us = 0
-        self._schema = 0
+        self.schema = 0
         self._load()
 
     def _load(self) -> None:
@@ -118,7 +93,7 @@ class Sealer:
             encoded: bytes = rows[0][0]  # type: ignore[assignment]
             header = decode_header(encoded)
             self.height, self.hash, self.time_us = header.height, block_hash(encoded), header.time_us
-            self._schema = header.schema
+            self.schema = header.schema
             self._clock.observe(header.time_us)
 
     def begin(self) -> None:
@@ -149,7 +124,7 @@ class Sealer:
         frontier, part = Frontier(), 0
         if self.prefix is not None:
             frontier = self.prefix[0]
-            for packed in self.prefix[1]:
+            for packed in self.prefix[1]():
                 self._put_part(self.height + 1, part, packed)
                 part += 1
         self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier, part), defines
@@ -167,8 +142,6 @@ class Sealer:
             return
         self._guard.start(None, inline=False)
         if self._ahead is None and captured.spool is None:
-            if self.rows is not None and self._seal_in_c(stamp, captured.images):
-                return
             changes, defines = netted(captured.images, self.tables, self._to_read)
             if not changes and not stamp.shards:
                 return
@@ -185,23 +158,6 @@ class Sealer:
         if frontier.size or stamp.shards:
             self._put(stamp, frontier.root(), frontier.size, payload, defines)
 
-    def _seal_in_c(self, stamp: Stamp, images: list[Image]) -> bool:
-        """Seal a small transaction of row changes in C. Return False if nothing was done."""
-        if len(images) > _IN_C_MAX:
-            return False
-        for image in images:
-            if image[0] > DELETE:  # DDL, which has its statement in place of the table
-                return False
-        tables = self.tables
-        height, time_us = self.height + 1, stamp.time_us or self._clock.next_us()
-        name = (stamp.name(), _INSERT_TRANSACTION, (stamp.gtrid, height)) if stamp.gtrid or stamp.shards else None
-        found: bytes | None = self.rows.seal(
-            images, tables.readers([image[1] for image in images]), tables.names, _INSERT_BLOCK, self._packer.packed,
-            self._number, height, self.hash or self._genesis(), time_us, name, stamp.user, self._schema,
-        )  # fmt: skip
-        if found:  # otherwise no row has changed
-            self._stored(found, height, time_us, self._schema, stamp.gtrid)
-        return found is not None
 
     def _seal_small(self, stamp: Stamp, changes: list[bytes], defines: bool) -> None:
         parts: list[bytes] = []
@@ -229,53 +185,34 @@ class Sealer:
         time_us = stamp.time_us or self._clock.next_us()
         header = Header(
             self._number, height, self.hash or self._genesis(), root, changes, time_us, stamp.gtrid, stamp.shards, stamp.user,
-            0, height if defines else self._schema,
+            0, height if defines else self.schema,
         )  # fmt: skip
         self._store(header, header.encode(), payload)
 
     def _store(self, header: Header, encoded: bytes, payload: bytes) -> None:
         found = block_hash(encoded)
-        self._insert(_INSERT_BLOCK, (header.height, encoded, payload, found))
+        self._execute(_INSERT_BLOCK, (header.height, encoded, payload, found))
         self._stored(found, header.height, header.time_us, header.schema, header.gtrid)
 
     def _stored(self, found: bytes, height: int, time_us: int, schema: int, gtrid: str) -> None:
         """Record the block with the hash `found`, whose row is in the open transaction."""
         if gtrid:
-            self._insert(_INSERT_TRANSACTION, (gtrid, height))
+            self._execute(_INSERT_TRANSACTION, (gtrid, height))
         self._sealing_hash, self._sealing_height, self._sealing_time_us, self._sealing_schema = found, height, time_us, schema
 
-    def _insert(self, sql: str, row: tuple[Stored, ...]) -> None:
-        if self.rows is None or not self.rows.run(sql, row):
-            self._execute(sql, row)
 
     def _genesis(self) -> bytes:
         rows = self._execute("SELECT value FROM fauna_meta WHERE key = 'database'").fetchall()
         return genesis(str(rows[0][0]) if rows else "", self._number)
 
-    def commit_rows(self, changes: list[Change], stamp: Stamp) -> bool:
-        """Apply a few frozen changes and commit them with their block, in one call to C. Return False if nothing was done."""
-        tables = self.tables
-        height, time_us = self.height + 1, stamp.time_us or self._clock.next_us()
-        name = (stamp.name(), _INSERT_TRANSACTION, (stamp.gtrid, height)) if stamp.gtrid else None
-        found: bytes | None = self.rows.commit(
-            changes, tables.readers([change[0] for change in changes]), tables.names, _INSERT_BLOCK, self._packer.packed,
-            self._number, height, self.hash or self._genesis(), time_us, name, stamp.user, self._schema,
-        )  # fmt: skip
-        if found:  # otherwise no row has changed
-            self.hash, self.height, self.time_us = found, height, time_us
-        return found is not None
 
-    @property
-    def latest_name(self) -> str:
-        """Return the latest block's name, as FLASHBACK TRANSACTION takes it."""
-        return f"{self._number}:{self.height}"
 
     def committed(self) -> None:
         """Record that the transaction has committed."""
         if self._sealing_height:
             self.hash = self._sealing_hash
             self.height = self._sealing_height
-            self.time_us, self._schema = self._sealing_time_us, self._sealing_schema
+            self.time_us, self.schema = self._sealing_time_us, self._sealing_schema
             self._sealing_height = 0
             if self.tables.redefined:
                 self.tables.forget_redefined()
@@ -323,7 +260,6 @@ def pack_parts(
             of_few += length
             if of_few < _AT_ONCE_BYTES:
                 continue
-        time.sleep(0)  # mypyc code never yields the interpreter lock, and readers must not wait
         if few:
             parts.append(add_changes(frontier, few))
             few, of_few = [], 0

@@ -6,9 +6,7 @@ Beyond `sealer_rows_max` rows or `sealer_bytes_max` bytes, changes go straight t
 from __future__ import annotations
 
 import re
-import time
 from array import array
-from collections.abc import Sequence
 from typing import Any, Final
 
 import apsw
@@ -17,14 +15,13 @@ from apsw import no_change
 from fauna import native
 from fauna.chain.encoding import DELETE, INSERT, RESET, REWRITE, SCHEMA, UPDATE, encode_change, encode_row, encode_rows
 from fauna.shard.spool import Spool
-from fauna.shard.sqlite.chain.netting import CATALOG, CHANGED, INSERTED, UNSEEN, Image, encode_ddl, encode_row_change
+from fauna.shard.sqlite.chain.netting import CATALOG, UNSEEN, Image, encode_ddl, encode_row_change
 from fauna.shard.sqlite.chain.rows_to_read import RowsToRead
 from fauna.shard.sqlite.chain.sealed_tables import SealedTables
 from fauna.shard.sqlite.connection import LARGE_BYTES
 from fauna.shard.sqlite.full_text import is_index
 from fauna.shard.sqlite.settings import EngineSettings
 
-NOT_FETCHED: Final = object()
 DDL: Final = re.compile(
     r"\s*(CREATE|DROP|ALTER) (?:UNIQUE |VIRTUAL )?(TABLE|INDEX|TRIGGER|VIEW)(?: IF (?:NOT )?EXISTS)? \"?(\w+)", re.ASCII
 )
@@ -75,17 +72,13 @@ class Captured:
         self.defines = False
         self._marks.clear()
 
-    def capture(self, update: apsw.PreUpdate, table: str) -> Any:
-        """Record a row that is about to change, for the pre-update hook.
-
-        Return its new values if they were fetched, which is expensive: for an UPDATE the changed ones and `no_change` for the
-        others, and None for a DELETE. Otherwise return `NOT_FETCHED`.
-        """
+    def capture(self, update: apsw.PreUpdate, table: str) -> None:
+        """Record a row that is about to change, for the pre-update hook."""
         name = self._tables.names.get(table)
         if name is None:
             name = self._tables.name(table)
         if not name:
-            return NOT_FETCHED
+            return
         op = update.op
         before = after = b""
         new: Any = None
@@ -104,39 +97,14 @@ class Captured:
                 before = _encoded(self._tables.true_old(table, update.old))
         except apsw.RangeError:  # SQLite miscounts the columns of a table that has VIRTUAL ones
             kind = UNSEEN
-            new = NOT_FETCHED
             before = after = b"\x01" if self.defining else b""
-        size = len(before) + len(after)
-        self.size += size
-        if size >= LARGE_BYTES:
-            time.sleep(0)  # mypyc code never yields the interpreter lock by itself
+        self.size += len(before) + len(after)
         self._add((kind, table, update.rowid, update.rowid_new, before, after))
-        return new
 
-    def is_sealed(self, table: str) -> bool:
-        return bool(self._tables.names.get(table) or self._tables.name(table))
 
-    def capture_inserted(self, table: str, changes: bytes) -> None:
-        """Record rows that were inserted without the hook, given as changes in payload format."""
-        self.size += len(changes)
-        self._add((INSERTED, table, 0, 0, b"", changes))
 
-    def plain_name(self, table: str) -> bytes:
-        """Return the encoded name of a table whose rows the pre-update hook shows as stored, or b"" for any other."""
-        return self._tables.names.get(table, b"") if not self.defining and self._tables.is_plain_in_hook(table) else b""
 
-    def capture_many(self, table: str, changes: bytes, first: int, last: int, *, ordered: bool) -> None:
-        """Record row changes in payload format. `first` and `last` are their rowids; `ordered` means that the rowids ascend."""
-        if changes:
-            self.size += len(changes)
-            self._add((CHANGED, table, first, last, b"" if ordered else b"\x01", changes))
 
-    def add(self, images: Sequence[Image | None]) -> None:
-        """Record changes that bypassed the hook. None stands for a change that is not sealed."""
-        for image in images:
-            if image is not None:
-                self.size += len(image[4]) + len(image[5])
-                self._add(image)
 
     def define(self, sql: str) -> None:
         """Record a DDL statement that has run."""
@@ -144,7 +112,7 @@ class Captured:
         if found is None:
             return
         verb, what, name = found.groups()
-        if not self._tables.is_permanent(name):
+        if name.startswith(("fauna_", "sqlite_")) or self._settings.is_temporary(name):
             return
         if what in ("TABLE", "TRIGGER"):
             self._tables.redefine(name)
@@ -179,9 +147,6 @@ class Captured:
         spilled = len(self._offsets)
         return self._offsets[mark] if mark < spilled else mark - spilled
 
-    def mark_of(self, savepoint: str) -> int:
-        """Return a savepoint's mark; the current position for one that was set after `detach`."""
-        return self._marks.get(savepoint, self.mark)
 
     def savepoint(self, name: str) -> None:
         self._marks[name] = self.mark
@@ -191,22 +156,8 @@ class Captured:
 
     # -- many changes
 
-    def detach(self) -> Captured:
-        """Move the changes and savepoints to a new object, which the caller must `close`."""
-        taken = Captured(self._tables, self._to_read, self._settings)
-        taken.images, taken.spool, taken._offsets, taken._marks = self.images, self.spool, self._offsets, self._marks
-        self.images, self.spool, self._offsets, self._marks = [], None, array("q"), {}
-        return taken
 
-    def spilled(self) -> Spool:
-        """Return the spool, after moving the changes there if they were few."""
-        if self.spool is None:
-            self._spill()
-        assert self.spool is not None
-        return self.spool
 
-    def close(self) -> None:
-        self._drop_spool()
 
     def _spill(self) -> None:
         """Move the changes to a file, where later ones go too."""
@@ -223,9 +174,6 @@ class Captured:
         kind, table, key, key_after, before, after = image
         if kind == UNSEEN:
             self._to_read.unseen[table, key] = self._to_read.unseen[table, key_after] = bool(before)
-            return
-        if kind < 0:
-            self.spool.add_all(after)
             return
         self.defines = self.defines or kind == SCHEMA or table == CATALOG
         if kind >= RESET:

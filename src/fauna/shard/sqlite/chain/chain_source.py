@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 import apsw
 
 from fauna.chain.encoding import Malformed, block_hash
 from fauna.chain.merkle import SUBTREE_LEVEL, node_hash, root_of
 from fauna.shard.sqlite.chain.blocks import BlockReader
-from fauna.shard.sqlite.shard_parts import ShardParts
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
 
 
 class SqliteChain:
@@ -18,7 +21,7 @@ class SqliteChain:
     The cache only speeds up proofs, whose roots are checked against checkpoints.
     """
 
-    def __init__(self, shard: ShardParts) -> None:
+    def __init__(self, shard: SqliteShard) -> None:
         self._shard = shard
 
     @property

@@ -12,13 +12,10 @@ from fauna.chain.encoding import (
     REWRITE,
     SCHEMA,
     UPDATE,
-    decode_change,
     encode_change,
     encode_reset,
     encode_schema,
-    split_payload,
 )
-from fauna.shard.spool import split_changes
 from fauna.shard.sqlite.chain.rows_to_read import RowsToRead
 from fauna.shard.sqlite.chain.sealed_tables import SealedTables
 
@@ -27,11 +24,6 @@ CATALOG: Final = "catalog_entries"
 """The catalog table, with SQL names and types. It can change without any DDL statement in SQLite."""
 UNSEEN: Final = 0
 """The image kind of a row that the hook could not show."""
-INSERTED: Final = -1
-"""The image kind of many inserted rows, whose encoded changes take the place of the new row."""
-CHANGED: Final = -2
-"""The image kind of many changed rows. The rowids are the first and the last; the old row is empty if they ascend."""
-
 Image = tuple[int, str, int, int, bytes, bytes]
 """A captured change: (kind, table, old rowid, new rowid, encoded old row, encoded new row).
 
@@ -62,14 +54,8 @@ def netted(images: Sequence[Image], tables: SealedTables, to_read: RowsToRead) -
             return encode_row_change(kind, tables.names[table], key, key_after, before, after), table == CATALOG
     net: dict[tuple[str, int], tuple[int, bytes, bytes]] = {}
     defines = False
-    apart = _changed_once(images) if any(image[0] < 0 for image in images) else frozenset()
     for kind, table, key, key_after, before, after in images:
-        if kind < 0:
-            if table in apart:
-                changes += split_changes(after)[0]
-            else:
-                _net_many(net, table, after)
-        elif kind == UNSEEN:
+        if kind == UNSEEN:
             to_read.unseen[table, key] = to_read.unseen[table, key_after] = bool(before)
         elif kind >= RESET:
             defines = True
@@ -99,31 +85,8 @@ def netted(images: Sequence[Image], tables: SealedTables, to_read: RowsToRead) -
     return changes, defines
 
 
-def _changed_once(images: Sequence[Image]) -> frozenset[str]:
-    """Return the tables with bulk changes in which no row changed twice: all were inserts, or the rowids ascend."""
-    last: dict[str, int] = {}
-    inserted: set[str] = set()  # their rowids are unknown
-    changed: set[str] = set()
-    mixed: set[str] = set()
-    for kind, table, key, key_after, before, _ in images:
-        if kind == INSERTED:
-            inserted.add(table)
-            continue
-        if kind != INSERT:
-            changed.add(table)
-        once = not before if kind == CHANGED else UNSEEN < kind < RESET and key == key_after
-        if not once or table in last and key <= last[table]:
-            mixed.add(table)
-        last[table] = key_after
-    return frozenset((last.keys() | inserted) - (changed & (mixed | inserted)))
 
 
-def _net_many(net: dict[tuple[str, int], tuple[int, bytes, bytes]], table: str, payload: bytes) -> None:
-    for encoded in split_payload(payload):
-        change = decode_change(encoded)
-        key = table, change.key
-        known = net.get(key)
-        net[key] = (change.kind, change.before, change.after) if known is None else (known[0], known[1], change.after)
 
 
 def _flushed(net: dict[tuple[str, int], tuple[int, bytes, bytes]], tables: SealedTables) -> list[bytes]:

@@ -29,12 +29,11 @@ import apsw
 from fauna.chain.encoding import DELETE, INSERT, REWRITE, UPDATE, encode_pruned, read_bytes, split_payload, text, varint
 from fauna.chain.packing import IN_PARTS, Packer
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:
-    from fauna.shard.sqlite.shard_parts import ShardParts
+    from fauna.shard.sqlite.shard import SqliteShard
 
 LOCK_WAIT_S: Final = 5.0
 """The time that a batch waits for the write lock. It then fails with error 1205 and is retried later."""
@@ -78,7 +77,7 @@ class _Batch:
 class Pruning:
     """The pruner of one shard. Thread-safe; one thread prunes at a time."""
 
-    def __init__(self, shard: ShardParts, connection: apsw.Connection) -> None:
+    def __init__(self, shard: SqliteShard, connection: apsw.Connection) -> None:
         """Load the pruning state through `connection`, which is used only here."""
         self._shard = shard
         self._running = threading.Lock()
@@ -218,19 +217,12 @@ class Pruning:
         puts: list[tuple[str, Sequence[Stored]]] = [
             (_PUT, (name, known.until_us, known.height, known.looked, known.changes)) for name, known in states.items()
         ]
-        branch = self._shard.begin(
-            TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S, watch=watch, alone=True)
-        )
-        try:
-            lock_now(branch)
-            self._shard.writer.write_uncaptured([*batch.script, *puts])
-            ticket = branch.commit()
-        except BaseException:
-            branch.rollback()
-            raise
+        with self._shard.file.upkeep(watch):
+            self._shard.file.run_own([*batch.script, *puts])
         # Readers must not rely on pruned data, even if a crash could still undo this commit.
         self._known |= states
-        ticket.wait()
+        self._shard.file.sync()
+        self._shard.check_writable()
 
 
 @contextlib.contextmanager

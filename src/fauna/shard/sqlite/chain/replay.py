@@ -4,13 +4,13 @@ A block is checked first: it must be the next of this chain, its changes must ma
 the old values that the block records. It is applied and stored verbatim in one transaction, so the chain stays identical. A
 block that does not fit changes nothing.
 
-Known limits: the caller must exclude other writers.
+Known limits: it does not wait for the locks of other writers.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -38,26 +38,26 @@ from fauna.shard.sqlite.chain.captured import DDL
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
-from fauna.shard.sqlite.schema_edits import without_expressions, writable_schema
-from fauna.shard.sqlite.shard_parts import ShardParts
+from fauna.shard.sqlite.verbatim import Verbatim
 from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import Stored, Ticket
-from fauna.upgrade.virtual_indexes import indexes_on_virtual_columns, without_uniqueness
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
 
 _BLOCK: Final = "fauna_block"
 _SAVEPOINT: Final = "fauna_replay"
-_DEPENDENTS: Final = "SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name = ? AND type <> 'table'"
 
 
 class Replay:
     """The block replay of one shard, used by one thread at a time."""
 
-    def __init__(self, shard: ShardParts) -> None:
+    def __init__(self, shard: SqliteShard) -> None:
         self._shard = shard
         self._tables: dict[str, _Table | None] = {}
 
     def apply(self, header: bytes, changes: Changes) -> Ticket:
-        """Apply and store the next block. It is visible on return and durable when the ticket is done.
+        """Apply and store the next block. It is visible and durable on return.
 
         `header` is encoded. `changes` is called two or three times, and returns the encoded changes in order each time.
         DoesNotFit means that nothing was done.
@@ -71,34 +71,48 @@ class Replay:
         return applying.commit()
 
     def begin(self) -> Applying:
-        """Begin a transaction for several blocks, which become visible together. Raise DoesNotFit if the shard has no chain."""
+        """Begin a transaction for several blocks, which become visible together."""
         return Applying(self._shard, self._tables)
 
 
 class Applying:
-    """A replay transaction, which holds the shard's write lock until `commit` or `rollback`.
+    """A replay transaction, which is exclusive until `commit` or `rollback`.
 
     changed  the tables whose rows have changed so far
     """
 
-    def __init__(self, shard: ShardParts, tables: dict[str, _Table | None]) -> None:
+    def __init__(self, shard: SqliteShard, tables: dict[str, _Table | None]) -> None:
         self._shard = shard
-        self._writer = shard.writer
-        self._connection = shard.writer.handle.connection
+        self._file = shard.file
+        self._connection = shard.file.handle.connection
         self._tables = tables
-        if self._writer.sealer is None:
-            raise DoesNotFit(f"'{shard.path}' has no hash chain")
-        self._sealer: Sealer = self._writer.sealer
-        self.changed: set[str] = set()
         self._is_verbatim = False  # stored generated columns are written, not computed
-        self._definitions: dict[str, str] = {}  # the true definitions of the tables and indexes that were edited for that
+        self._verbatim = Verbatim(self._connection)
         self._branch = locked(shard)
+        self.changed = self._file.changed
         try:
-            self._branch.statements.execute_ddl((), ())  # keeps the lock to the end, and makes earlier readers recheck
-            self._writer.replaying(True)
+            self._file.has_written = True
+            self._file.replaying(True)
         except BaseException:
             self._branch.rollback()
             raise
+
+    @property
+    def _sealer(self) -> Sealer:
+        if self._file.sealer is None:
+            raise DoesNotFit(f"'{self._shard.path}' has no hash chain")
+        return self._file.sealer
+
+    def add_unsealed(self, changes: Changes) -> None:
+        """Apply changes that no block has. After an error only `rollback` is allowed."""
+        try:
+            self._connection.execute(f"SAVEPOINT {_BLOCK}")
+            self._apply(changes)
+            self._connection.execute(f"RELEASE {_BLOCK}")
+        except (Malformed, _Misfit, apsw.ConstraintError, apsw.SQLError) as problem:
+            raise DoesNotFit(str(problem)) from None
+        except apsw.Error as failed:
+            raise translate(failed) from None
 
     def add(self, header: bytes, changes: Changes) -> None:
         """Apply the next block. DoesNotFit leaves the transaction as it was; after any other error only `rollback` is allowed."""
@@ -112,7 +126,6 @@ class Applying:
             except Malformed, _Misfit, apsw.ConstraintError, apsw.SQLError:
                 self._rollback_to(_BLOCK)
                 run(f"RELEASE {_BLOCK}")
-                self._writer.shapes.forget()
                 raise
             run(f"RELEASE {_BLOCK}")
         except (apsw.ConstraintError, apsw.SQLError) as problem:
@@ -127,13 +140,11 @@ class Applying:
         return self._connection.execute(sql).fetchall()
 
     def commit(self) -> Ticket:
-        """Commit. The changes are visible on return and durable when the ticket is done."""
-        self._writer.replaying(False)
+        """Commit. The changes are visible and durable on return."""
         return self._branch.commit()
 
     def rollback(self) -> None:
         self._tables.clear()
-        self._writer.replaying(False)
         self._branch.rollback()
 
     def _named(self, header: bytes) -> str:
@@ -182,24 +193,17 @@ class Applying:
             self._is_verbatim = True
             try:
                 self._in_any_order(changes)
-                self._restore_definitions()
+                self._verbatim.restore()
+                self._tables.clear()
             finally:
                 self._is_verbatim = False
 
     def _rollback_to(self, savepoint: str) -> None:
         self._connection.execute(f"ROLLBACK TO {savepoint}")
         self._tables.clear()
-        self._definitions.clear()
+        self._verbatim = Verbatim(self._connection)
 
-    def _redefine(self, table: str, definition: str) -> None:
-        run = self._connection.execute
-        with writable_schema(self._connection, run, _SAVEPOINT):
-            run("UPDATE sqlite_schema SET sql = ? WHERE name = ?", (definition, table))
-        self._tables.pop(table, None)
 
-    def _restore_definitions(self) -> None:
-        while self._definitions:
-            self._redefine(*self._definitions.popitem())
 
     def _in_any_order(self, changes: Changes) -> None:
         """Apply the changes in order, and if that fails, undo them and remove the old rows first.
@@ -253,9 +257,8 @@ class Applying:
         if change.kind == SCHEMA:
             if DDL.match(change.statement) is None:
                 raise _Misfit(f"the block has a schema change that is not a DDL statement: {change.statement[:100]}")
-            self._restore_definitions()
+            self._verbatim.restore()
             self._tables.clear()
-            self._writer.shapes.forget()
             self._connection.execute(change.statement)
             if " TRIGGER i" in change.statement:
                 silence_triggers(self._connection)
@@ -271,20 +274,10 @@ class Applying:
             if not self._exists(name):
                 raise _Misfit(f"the block changes table {name}, which does not exist")
             if self._is_verbatim:
-                self._make_verbatim(name)
+                self._verbatim.edit(name)
             table = self._tables[name] = _Table(self._connection, name)
         return table
 
-    def _make_verbatim(self, table: str) -> None:
-        """Edit a table's definitions so that no corrected function can change or refuse a row."""
-        run = self._connection.execute
-        definition = str(run("SELECT sql FROM sqlite_schema WHERE name = ?", (table,)).get)
-        edits = [(table, definition, without_expressions(definition, str(run(_DEPENDENTS, (table,)).get or "")))]
-        edits += [(name, sql, without_uniqueness(sql)) for name, sql in indexes_on_virtual_columns(self._connection)]
-        for name, original, edited in edits:
-            if edited != original:
-                self._redefine(name, edited)
-                self._definitions[name] = original
 
 
 class _Misfit(Exception):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import apsw
 
@@ -14,7 +14,9 @@ from fauna.shard.sqlite.chain.chain_source import SqliteChain
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.connection import open_connection
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.shard_parts import ShardParts
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
 
 _HEIGHT_OF: Final = "SELECT height FROM fauna_transactions WHERE gtrid = ?1 ORDER BY height DESC LIMIT 1"
 
@@ -22,7 +24,7 @@ _HEIGHT_OF: Final = "SELECT height FROM fauna_transactions WHERE gtrid = ?1 ORDE
 class ShardChain:
     __slots__ = ("_shard",)
 
-    def __init__(self, shard: ShardParts) -> None:
+    def __init__(self, shard: SqliteShard) -> None:
         self._shard = shard
 
     def header(self, height: int) -> Header | None:
@@ -55,6 +57,7 @@ class ShardChain:
             yield BlockReader(connection)
 
     def open(self) -> OwnBlockReader:
+        self._shard.file.catch_up()
         try:
             handle = open_connection(self._shard.path, lambda connection: None, self._shard.settings, writer=False)
         except apsw.Error as raised:

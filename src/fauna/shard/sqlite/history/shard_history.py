@@ -4,23 +4,20 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from fauna.shard.sqlite.history.catalog_versions import CatalogVersions
 from fauna.shard.sqlite.history.versions import Versions
-from fauna.shard.sqlite.writer import Writer
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
 
 
 class ShardHistory:
-    def __init__(
-        self, writer: Writer, height: Callable[[], int], open_versions: Callable[[], Versions], *, is_there: bool
-    ) -> None:
-        """Create the history. `height` returns the latest block; `open_versions` fails once the shard is closed.
-
-        `is_there` means that the row versions were built before.
-        """
+    def __init__(self, shard: SqliteShard, open_versions: Callable[[], Versions], *, is_there: bool) -> None:
+        """Create the history. `open_versions` fails once the shard is closed; `is_there`: the row versions were built before."""
         self._exists = is_there
-        self._writer = writer
-        self._height = height
+        self._shard = shard
         self._open = open_versions
         self._versions: Versions | None = None
         self._lock = threading.Lock()
@@ -40,14 +37,16 @@ class ShardHistory:
 
     def is_known(self, time_us: int) -> bool:
         """Return whether `know` has nothing to do. The clock must already have observed `time_us`."""
-        versions = self.versions
-        # In this order, so that a commit that ends between the two checks is seen by one of them.
-        return time_us <= versions.time_us or (not self._writer.showing.locked() and versions.height == self._height())
+        versions, file = self.versions, self._shard.file
+        if time_us <= versions.time_us:
+            return True
+        # In this order, so that a commit that moves on between two checks is seen by one of them.
+        return self._shard.engine.is_settled and not (file.backlog or file.showing.locked()) and versions.height == file.height
 
     def know(self, time_us: int, stop: Callable[[], bool] = lambda: False) -> None:
         """Build all row versions up to `time_us`, unless `stop` returns true. The clock must already have observed that time."""
         self.settle()
-        if self.versions.height != self._height():
+        if self.versions.height != self._shard.height:
             self.versions.catch_up_to(time_us, stop)
 
     @property
@@ -57,11 +56,13 @@ class ShardHistory:
 
     def know_at_rest(self, height: int, stop: Callable[[], bool]) -> None:
         """Index the blocks up to `height` while the shard is idle: stop at a new block, or when `stop` returns true."""
-        self.versions.catch_up(height, stop=lambda: self._height() != height or stop())
+        self.versions.catch_up(height, stop=lambda: self._shard.height != height or stop())
 
     def settle(self) -> None:
-        """Wait until every commit that already has its timestamp is visible."""
-        with self._writer.showing:
+        """Wait until every commit that already has its timestamp is in the file."""
+        self._shard.engine.await_commits()
+        self._shard.file.catch_up()
+        with self._shard.file.showing:
             pass
 
     def close(self) -> None:

@@ -1,8 +1,8 @@
-"""Group commit: one fdatasync of the write-ahead log covers every commit that waits for it.
+"""Group commit: one sync of the commit log covers every commit that waits for it.
 
-When its ticket is made, a commit is visible and in the log, but not yet durable. A thread that waits for a ticket syncs for
-all waiters, unless a sync is already running. For a busy event loop, a thread in C syncs and signals the loop's notifier.
-Without the native module, and for other callbacks, the committer thread syncs.
+A thread that waits for a ticket syncs for all waiters, unless a sync is already running. For a busy event loop, a thread in C
+syncs and signals the loop's notifier; for other callbacks, the committer thread syncs.
+
 Log order is commit order, so a commit is never durable before those that it depends on.
 """
 
@@ -12,13 +12,10 @@ import os
 import threading
 from collections.abc import Callable
 from itertools import count
-from pathlib import Path
 from typing import Any, Protocol
 
-from fauna import native
 from fauna.errors import FaunaError, error
-from fauna.operating_system import FDATASYNC, sync_data
-from fauna.shard.sqlite.wal.syncs_in_python import SyncsInPython
+from fauna.native.library import Syncs
 from fauna.ticket import OneShot
 
 
@@ -34,23 +31,23 @@ class CommitDependency(Protocol):
 class CommitTicket(OneShot):
     """A ticket that is done when its commit is durable."""
 
-    __slots__ = ("_group", "_number")
+    __slots__ = ("_group", "number")
 
     def __init__(self, group: GroupCommit, number: int) -> None:
         super().__init__()
         self._group = group
-        self._number = number
+        self.number = number
 
     def done(self) -> bool:
-        return self._group.is_over(self._number)
+        return self._group.is_over(self.number)
 
     def check(self) -> None:
-        self._group.check_commit(self._number)
+        self._group.check_commit(self.number)
 
     def wait(self, timeout_s: float | None = None) -> bool:
-        if not self._group.wait(self._number, timeout_s):
+        if not self._group.wait(self.number, timeout_s):
             return False
-        self._group.check_commit(self._number)
+        self._group.check_commit(self.number)
         return True
 
     def on_done(self, callback: Callable[[], None]) -> None:
@@ -58,10 +55,10 @@ class CommitTicket(OneShot):
         self._group.call_back(self)
 
     def signal_natively(self, notifier: Any) -> bool:
-        return self._group.ask(self._number, notifier)
+        return self._group.ask(self.number, notifier)
 
     def sync_here(self) -> None:
-        self._group.wait(self._number, 0)
+        self._group.wait(self.number, 0)
 
     def complete(self, error: FaunaError | None = None) -> None:
         """Run the callbacks of the finished ticket."""
@@ -69,26 +66,19 @@ class CommitTicket(OneShot):
 
 
 class GroupCommit:
-    """The group commit of one shard. After a failed sync the state on disk is unknown, so writes are refused until
+    """The group commit of an instance. After a failed sync the state on disk is unknown, so writes are refused until
     reopening.
 
     syncs   the object that syncs the log
     """
 
     def __init__(
-        self,
-        wal: Path,
-        sync: Callable[[int], None] = sync_data,
-        foundation: CommitDependency | None = None,
-        *,
-        threads: bool = True,
+        self, descriptor: int, synced: Callable[[], None], foundation: CommitDependency | None = None, *, threads: bool = True
     ) -> None:
-        """Open the log. With `threads` False, only waiters and callers of `sync` sync it."""
-        # Held open for good. SQLite keeps the same file until the last connection closes.
-        self._descriptor = os.open(wal, os.O_RDWR | os.O_CLOEXEC)
+        """Sync this file. `synced` is called before a ticket is reported as done. Without `threads`, only waiters sync."""
+        self._synced = synced
         self._foundation = foundation
-        library = native.compiled() if sync is FDATASYNC else None
-        self.syncs: Any = library.Syncs(self._descriptor) if library is not None else SyncsInPython(self._descriptor, sync)
+        self.syncs = Syncs(descriptor)
         self._numbers = count(1)
         self._latest = 0  # the latest commit's number; `must_sync` takes numbers too
         self._called_back: list[CommitTicket] = []  # those that have callbacks
@@ -102,17 +92,20 @@ class GroupCommit:
             self._runner = threading.Thread(target=self._run, name="fauna-committer", daemon=True)
             self._runner.start()
 
-    def ticket(self) -> CommitTicket:
-        """Return a ticket for the commit just made. Requires the write lock."""
-        self._latest = number = next(self._numbers)
-        return CommitTicket(self, number)
+    def ticket(self, *, is_new: bool) -> CommitTicket:
+        """Return the ticket of the commit just appended, or else of the latest one. One thread calls this at a time."""
+        if is_new:
+            self._latest = next(self._numbers)
+        return CommitTicket(self, self._latest)
 
     # -- one commit
 
     def is_over(self, number: int) -> bool:
         """Return whether the commit is durable or its sync has failed."""
-        over: bool = self.syncs.is_over(number)
-        return over
+        if not self.syncs.is_over(number):
+            return False
+        self._synced()
+        return True
 
     def check_commit(self, number: int) -> None:
         """Raise if the commit's sync has failed."""
@@ -127,6 +120,7 @@ class GroupCommit:
                 self._sync_foundation(self._foundation)
             if not self.syncs.wait(number, max(number, latest), timeout_s):
                 return False
+        self._synced()
         if self._called_back:
             self._call_back()
         return True
@@ -160,17 +154,13 @@ class GroupCommit:
 
     # -- all commits
 
-    @property
-    def is_behind(self) -> bool:
-        """Return whether any commit has yet to be synced."""
-        return not self.is_over(self._latest)
 
     def sync(self) -> None:
         """Wait until all earlier commits are durable or their sync has failed."""
         self.wait(self._latest)
 
     def must_sync(self) -> None:
-        """Sync the log as it is now, for callers that depend on it without a commit of their own (prepare)."""
+        """Sync the log as it is now, for callers that depend on it without a commit of their own."""
         self.wait(next(self._numbers))
         self.check()
 
@@ -181,7 +171,7 @@ class GroupCommit:
             reason = self._reason or f'{problem} "{os.strerror(problem)}"'
             raise error(
                 "ERROR_DURING_COMMIT",
-                f"{reason}; the write-ahead log could not be synced, the last changes may be "
+                f"{reason}; a log could not be synced, the last changes may be "
                 "lost. Writes are refused until the server is started again",
             )
 
@@ -207,7 +197,6 @@ class GroupCommit:
             self._runner.join()
         self.sync()
         self.syncs.close()
-        os.close(self._descriptor)
 
     def _run(self) -> None:
         while not self._stopping:

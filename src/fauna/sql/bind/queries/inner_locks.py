@@ -18,15 +18,13 @@ from fauna.ir.expressions import (
     all_of,
 )
 from fauna.parser import ast
-from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan, accesses
+from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.queries.access import access_rules
 from fauna.sql.bind.queries.locked_rows import check_names, locked_rows, row_numbers, without_locked_rows
 from fauna.sql.bind.queries.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.queries.repeatable_search import repeatable_search, repeatable_terms
-from fauna.sql.bind.queries.search_conditions import conditions_of_read
 from fauna.sql.distribute.query import distribute
 from fauna.sql.distribute.query_parts import mentions_of
 
@@ -44,19 +42,17 @@ def _lock(context: BindContext, select: BoundSelect, locking: ast.Locking) -> In
     skips = locking.wait == SKIP_LOCKED
     free = without_locked_rows(select, locking.of) if skips else select
     numbers = row_numbers(free, tables) if tables else free
-    rules = access_rules(numbers)
+    statement = context.compiler.statement(numbers)
     match, match_distribution = locked_rows(context, free, locking.of)
     plan = QueryPlan(
-        context.compiler.statement(numbers),
+        statement,
         (),
-        accesses(rules),
-        tuple(sorted({rule.table for rule in rules})),
+        statement.tables,
         locking.wait or "WAIT",
         match,
         distribution=distribute(context, numbers),
         shared=locking.mode == "SHARE",
         match_distribution=match_distribution,
-        searched=conditions_of_read(context, free, locking, match_distribution),
     )
     return InnerLock(plan, tuple([each.alias for each in tables]) if skips else ())
 
@@ -111,10 +107,6 @@ def are_all_locked(context: BindContext, query: BoundQuery) -> bool:
     return all(table.alias in locked for table, _ in mentions_of(query))
 
 
-def locks_found_alone(context: BindContext, targets: list[TableSource]) -> bool:
-    """Return whether an UPDATE or DELETE can find its rows first and lock them afterwards.  After a wait it finds them again."""
-    needed = context.needed
-    return len(targets) == 1 and not (context.users.assignments or needed.hashes.any or needed.functions or needed.sequences)
 
 
 def is_pure(context: BindContext) -> bool:

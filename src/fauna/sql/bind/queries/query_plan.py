@@ -25,14 +25,13 @@ from fauna.ir.operations import Count
 from fauna.parser import ast
 from fauna.parser.query import counts_found_rows
 from fauna.plan.parameters import value_of
-from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesses
+from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan
 from fauna.sql.bind.bound_trees import computed_outputs, everything
 from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.instants import INSTANT, with_instants
 from fauna.sql.bind.expressions.merge import precision_of
 from fauna.sql.bind.expressions.varying_fraction import has_varying_fraction, without_zero_fraction
-from fauna.sql.bind.queries.access import access_rules
 from fauna.sql.bind.queries.analyze import measured
 from fauna.sql.bind.queries.fastpath_eligibility import may_run_in_c
 from fauna.sql.bind.queries.inner_locks import are_all_locked, inner_locks
@@ -42,11 +41,9 @@ from fauna.sql.bind.queries.locked_tables import has_untraceable_rows, locked_ta
 from fauna.sql.bind.queries.metadata import result_columns
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.queries.repeatable_search import repeatable_search
-from fauna.sql.bind.queries.search_conditions import conditions_of_read
 from fauna.sql.bind.queries.short_sort import short_sort
 from fauna.sql.bind.queries.strict_values import with_strict_values
 from fauna.sql.bind.secrets.masks import check_result
-from fauna.sql.bind.writes.point import unique_read
 from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BIGINT_TYPE, NARROW_DIGITS, Kind, ResultColumn
 
@@ -90,22 +87,17 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         bound = replace(bound, limit=Const(BIGINT_TYPE, False, context.scope.select_limit))
     locks, locking = inner_locks(context), _own_locking(context, bound)
     match: tuple[LockedRows, ...] = ()
-    searched: tuple[LockedRows, ...] = ()
-    match_distribution, unique_row = None, None
+    match_distribution = None
     if locking is not None and isinstance(bound, BoundSelect):
         bound = without_locked_rows(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
         is_counted = counts_found_rows(query) and locking.wait != SKIP_LOCKED  # then the rows beyond LIMIT are locked too
         search = repeatable_search(context, replace(bound, limit=None, offset=None) if is_counted else bound, locking)
         if search is not None:
             match, match_distribution = locked_rows(context, search, locking.of)
-            searched = conditions_of_read(context, search, locking, match_distribution)
-            is_exclusive = locking.mode == "UPDATE" and locking.wait != SKIP_LOCKED and not locks
-            unique_row = unique_read(context, bound) if is_exclusive and len(match) == 1 else None
     # A cluster's shards scan in key order.  With LIMIT, a locking read must return the rows that its search has locked.
     keeps_order = context.remote or bound.limit is not None and (locking is not None or locks)
     statement = context.compiler.statement(bound if keeps_order else with_ordered_rows(bound))
-    rules = access_rules(bound)
-    tables = tuple(sorted({rule.table for rule in rules}))
+    tables = statement.tables
     count = count_distribution = None
     limited = _limited_part(context, bound)
     if counts_found_rows(query) and isinstance(limited, (BoundSelect, BoundSetOperation)):
@@ -119,7 +111,6 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     return QueryPlan(
         statement,
         columns,
-        accesses(rules),
         tables,
         (locking.wait or "WAIT") if locking is not None else INSIDE if locks else "",
         match,
@@ -136,8 +127,6 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         in_c=is_plain and not context.notes and may_run_in_c(context, bound),
         locks=locks,
         all_locked=bool(locks) and are_all_locked(context, bound),
-        searched=searched,
-        unique_row=unique_row,
         offset=value_of(limited.offset) if isinstance(limited.offset, (Const, Slot, SessionValue)) else None,
         has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
         may_overflow=not context.again.wide and may_overflow(bound),

@@ -8,7 +8,7 @@ from fauna.catalog.lineage import Fate
 from fauna.catalog.schema import Column, Table
 from fauna.errors import unsupported
 from fauna.ir.expressions import BoundSelect, ColumnRef, Const, DerivedSource, OutputColumn, Slot, Typed
-from fauna.plan.query import QueryPlan, accesses
+from fauna.plan.query import QueryPlan
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.operators import compare, is_test
@@ -54,7 +54,7 @@ def visibility_plan(context: BindContext, table: Table, fate: Fate) -> QueryPlan
     outputs = tuple([OutputColumn("", f"k{place + 1}", answer) for place, answer in enumerate(answers)])
     query = BoundSelect(outputs, DerivedSource(row, alias, materialized=True))
     return QueryPlan(
-        context.compiler.statement(query), result_columns(outputs), accesses([]), (), past=True,
+        context.compiler.statement(query), result_columns(outputs), (), past=True,
         distribution=distribute(context, query), requirements=context.needed.found(),
     )  # fmt: skip
 

@@ -13,19 +13,14 @@ from fauna.ir.statements import Delete, Matching
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
-from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.sql.bind.bound_trees import derived_sources
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions.instants import ordered_by_instants
-from fauna.sql.bind.expressions.volatile import any_volatile
-from fauna.sql.bind.queries.access import access_rules
-from fauna.sql.bind.queries.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.queries.key_order import key_order, scan_order
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.queries.rownum import with_rownum_as_limit
-from fauna.sql.bind.queries.search_conditions import conditions_of_write
 from fauna.sql.bind.queries.sorted_first import sorted_first
 from fauna.sql.bind.queries.variable_conditions import tests_of_write
 from fauna.sql.bind.scope import Scope
@@ -33,11 +28,10 @@ from fauna.sql.bind.secrets.masks import check_conditions
 from fauna.sql.bind.security.barrier import fenced, is_leakproof_over
 from fauna.sql.bind.security.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.writes.in_turn import late_terms, split_rows
-from fauna.sql.bind.writes.point import point_delete, unique_delete
 from fauna.sql.bind.writes.returning import needs_query, returned_columns, unqualified
 from fauna.sql.bind.writes.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.writes.target_table import reject_system_table, reject_virtual_table, table_sources
-from fauna.sql.bind.writes.triggers import matching_alone, meets_triggers
+from fauna.sql.bind.writes.triggers import meets_triggers
 from fauna.sql.bind.writes.view_writes import ViewMerger, WrittenTable, among_writable
 from fauna.sql.distribute.place import spread_of
 from fauna.sql.distribute.query import distribute
@@ -72,9 +66,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     if isinstance(source, TableSource) and direct and not (returned and (context.remote or context.users.assignments)):
         compiler = context.compiler
         written = compiler.statement(Delete(source, where, unqualified(returned)))
-        reads = accesses(access_rules(BoundSelect((), source, where)))
         match = compiler.statement(Matching(source, where, deletes=True))
-        point = None if statement.returning else point_delete(context, source, where, match)
         spread = spread_of(context.catalog, source.table)
         # With several shards a subquery cannot run on the row's shard, and a writing connection cannot read history.
         apart = bool(context.catalog.slots.shards > 1 or context.times.moments or statement.ignore) and has_query(where)
@@ -89,12 +81,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         if not apart and not children_of(context.compiler, context.catalog, source.table):
             route = route_to(context, source, where)
             return DeletePlan(
-                source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route,
-                is_row_local=not returned and locks_found_alone(context, [source]) and not any_volatile([where]),
-                reads_others=has_query(where) and reads_others(context, BoundSelect((), source, where), [source]),
-                has_pure_subquery=has_query(where) and is_pure(context) and not any_volatile([where]),
+                source.table, written, match, returning, statement.ignore, spread=spread, route=route,
                 typed=Delete(source, where) if context.remote else None,
-                unique="" if point is not None or statement.returning else unique_delete(context, source, where),
             )  # fmt: skip
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)
@@ -132,9 +120,6 @@ def _rowwise_delete(
     whole = replace(rows, outputs=(*outputs, *values), source=source, limit=limit)
     asked = replace(whole, outputs=values or (outputs[0],))
     split = split_rows(context, asked, [targets[0].table], for_outputs=True) if len(targets) == 1 else None
-    wanted = matching_alone(context, source, where, statement, returned) if split is None else None
-    found_alone, reads_more = locks_found_alone(context, targets), reads_others(context, whole, targets)
-    searched = conditions_of_write(context, whole, targets[0]) if found_alone and not reads_more else ()
     if split is None and (tests := tests_of_write(context, whole, is_sorted=bool(statement.order_by), assigned=())) is not None:
         select = tests.staged(context, partial(ordered_by_instants, context))
     elif split is None:
@@ -145,17 +130,11 @@ def _rowwise_delete(
     return RowwiseDeletePlan(
         context.compiler.statement(select),
         tuple(deletes),
-        accesses(access_rules(whole)),
         statement.ignore,
         distribution=distribute(context, select),
-        match=wanted,
         is_multi=bool(statement.targets),
         returned_from=returned_from,
         limit_at=limit_at,
-        found_alone=found_alone,
-        searched=searched,
-        reads_others=reads_more,
-        is_pure=is_pure(context),
         in_turn=None if split is None else split.plan(context, returned_from),
     )
 

@@ -38,7 +38,6 @@ from fauna.parser.ast.triggers import RowEvent
 from fauna.parser.trees import walk
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.placement import CrossShardKey
-from fauna.plan.query import accesses
 from fauna.plan.writing import (
     InsertPlan,
     KeyLookup,
@@ -72,7 +71,6 @@ from fauna.sql.bind.expressions.names import loaded
 from fauna.sql.bind.expressions.operators import compare
 from fauna.sql.bind.expressions.quotients import as_quotient, item_quotient
 from fauna.sql.bind.expressions.volatile import AssignedValues, any_volatile
-from fauna.sql.bind.queries.access import access_rules
 from fauna.sql.bind.queries.key_order import with_ordered_rows
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.scope import Scope, ScopeSource
@@ -90,7 +88,6 @@ from fauna.sql.bind.security.new_rows import (
 )
 from fauna.sql.bind.writes.in_turn import Split, split_rows, with_calls_outermost
 from fauna.sql.bind.writes.insert_target import InsertTarget
-from fauna.sql.bind.writes.point import keyed_insert, point_insert
 from fauna.sql.bind.writes.returning import echoed_positions, needs_query, returned_columns, unqualified
 from fauna.sql.bind.writes.row_defaults import default_in_row, is_strict, must_be_default, with_row_defaults
 from fauna.sql.bind.writes.row_queries import generated_query, row_query, row_value
@@ -102,6 +99,7 @@ from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.distribute.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import keys_in_order, row_move, row_place, spread_keys
 from fauna.sql.distribute.query import distribute
+from fauna.sql.distribute.query_parts import mentions_of
 from fauna.sql.distribute.references import children_of, parents_indexed_by, parents_of
 from fauna.sqltypes import CHARS, NULL_TYPE, Kind, ResultColumn
 
@@ -165,13 +163,6 @@ class InsertBinder:
         insert = self.context.compiler.row_statement(row)
         upsert = self._upsert(row) if statement.on_duplicate else None
         replacement = self._replacement(written) if statement.replace else None
-        point = keyed = None
-        special = upsert or replacement or returning and not echoed or statement.ignore or self.context.needed.hashes.any
-        special = special or table.row_security.enabled or self._triggered or bool(self.target.partitions)
-        special = special or self.target.is_view or any(reads_row(self.context, column) for column in written)
-        if len(self._values) == 1 and not special:
-            point = None if returning else point_insert(self.context, table, written, self._values[0], insert)
-            keyed = None if self._parents or _computes_on_write(table) else keyed_insert(self.context, table, written)
         keys = spread_keys(self.context.compiler, self.context.catalog, table)
         # REPLACE and upserts look for the row in the way first.  A plain INSERT checks computed keys afterwards.
         looks = has_generated_key(table) and (replacement is not None or upsert is not None and (bool(keys) or upsert.by_row))
@@ -187,7 +178,6 @@ class InsertBinder:
             statement.ignore,
             auto,
             returning,
-            point,
             tuple(self.context.notes),
             place=place,
             numbers_rows=numbers_rows,
@@ -203,7 +193,6 @@ class InsertBinder:
             generated=generated_query(self.context, table, written) if looks else None,
             has_unbounded_cost=_computes_on_write(table),
             echoed=echoed,
-            keyed=keyed,
         )
 
     def _writes_rows_as_given(self) -> bool:
@@ -373,7 +362,7 @@ class InsertBinder:
             return RowProgram(parameters(nodes), None, nodes=nodes)  # type: ignore[arg-type]
         check_written(self.context, row, self.table, written)
         row = checked
-        reads_target = any(rule.table == self.table.physical for rule in access_rules(row))
+        reads_target = self._is_read_by(row)
         assigns = self.context.users.assignments > 0
         evaluate = self.context.compiler.statement(row)
         return RowProgram(None, evaluate, distribute(self.context, row), reads_target, assigns, nodes)
@@ -436,20 +425,22 @@ class InsertBinder:
 
     def _selected(self, query: BoundQuery, written: list[Column], converted: BoundSelect) -> SelectedRows:
         """Plan the reading of the rows.  converted: selects the values to write from `query`."""
-        context, rules = self.context, access_rules(query)
-        reads_target = any(rule.table == self.table.physical for rule in rules)
+        context, reads_target = self.context, self._is_read_by(query)
         split = None if reads_target else self._split(query)
         if split is not None:
             assert isinstance(converted.source, DerivedSource)
             row = self._checked(written, replace(converted, source=replace(converted.source, query=split.completed)), 1)
             in_turn = split._replace(completed=row).plan(context)
             found = context.compiler.statement(split.found)
-            return SelectedRows(found, accesses(rules), False, distribute(context, split.found), False, True, in_turn)
+            return SelectedRows(found, False, distribute(context, split.found), True, in_turn)
         outer = self._checked(written, converted, 1)
         distribution = distribute(context, outer)
         volatile = [node for node in everything(outer) if is_volatile_call(node)]
         statement, has_effects = context.compiler.statement(outer), not all(map(is_random_call, volatile))
-        return SelectedRows(statement, accesses(rules), reads_target, distribution, reads_target and not volatile, has_effects)
+        return SelectedRows(statement, reads_target, distribution, has_effects)
+
+    def _is_read_by(self, query: BoundQuery) -> bool:
+        return any(each.table.id == self.table.id and each.past is None for each, _ in mentions_of(query))
 
     def _split(self, query: BoundQuery) -> Split | None:
         """Split the query if its rows depend on the earlier ones, or hand user variables to triggers or to the upsert."""
@@ -649,10 +640,9 @@ class InsertBinder:
             sql_if_assigned=update_if_assigned(context, table, sets),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
-        reads_target = reads_table([value for _, value in sets], table)
         keys = _unique_keys(table)
         parents = [parents_indexed_by(context.compiler, context.catalog, table, keys[:place]) for place in range(len(keys))]
-        return UpsertByRow(values, target, returned, reads_target, tuple(parents))
+        return UpsertByRow(values, target, returned, tuple(parents))
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any, row: Given) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:

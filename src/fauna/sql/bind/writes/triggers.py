@@ -2,18 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import of
-from fauna.ir.expressions import ColumnRef, Const, Source, TableSource, Typed, has_query, is_random_call
+from fauna.ir.expressions import ColumnRef, Const, TableSource, Typed
 from fauna.ir.row_statements import UpdateRow, is_on_update
-from fauna.ir.statements import Matching
-from fauna.parser import ast
 from fauna.parser.ast.triggers import RowEvent
-from fauna.plan.parameters import ShardStatement
-from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import BindContext
 from fauna.sql.routines.triggers import assigned_columns
 
@@ -22,26 +17,6 @@ def meets_triggers(table: Table, *events: RowEvent) -> bool:
     return any(trigger.event in events for trigger in table.triggers)
 
 
-def matching_alone(
-    context: BindContext,
-    source: Source,
-    where: Typed | None,
-    statement: ast.Update | ast.Delete,
-    values: Sequence[Typed],
-    *,
-    volatile: bool = False,
-) -> ShardStatement | None:
-    """Return the query for the rows that a row-by-row write must lock, if each shard can tell them; else None.
-
-    It applies to a table with triggers, and to an UPDATE with `volatile` values.  `values` are those of SET or RETURNING:
-    a subquery there, as in WHERE, must lock the tables that it reads."""
-    if not isinstance(source, TableSource) or not (volatile or source.table.triggers):
-        return None
-    if statement.order_by or statement.limit is not None or contains(where, is_random_call):
-        return None
-    if context.guards or context.users.assignments or context.times.moments or any(map(has_query, (where, *values))):
-        return None
-    return context.compiler.statement(Matching(source, where))
 
 
 def as_given(table: Table, column: Column, event: RowEvent) -> Column:

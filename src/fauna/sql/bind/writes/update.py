@@ -31,7 +31,6 @@ from fauna.parser.ast.routines import NoArgument
 from fauna.parser.trees import walk
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
-from fauna.plan.query import accesses
 from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
 from fauna.sql.bind.bound_trees import contains, derived_sources, everything
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
@@ -40,12 +39,10 @@ from fauna.sql.bind.expressions.assignment import assigned, with_on_update
 from fauna.sql.bind.expressions.dispatch import ExpressionBinder, reads_row
 from fauna.sql.bind.expressions.instants import in_session_zone, ordered_by_instants
 from fauna.sql.bind.expressions.volatile import AssignedValues, any_volatile
-from fauna.sql.bind.queries.access import access_rules
-from fauna.sql.bind.queries.inner_locks import is_pure, locks_found_alone, reads_others
+from fauna.sql.bind.queries.inner_locks import reads_others
 from fauna.sql.bind.queries.key_order import key_order, scan_order
 from fauna.sql.bind.queries.query import QueryBinder
 from fauna.sql.bind.queries.rownum import with_rownum_as_limit
-from fauna.sql.bind.queries.search_conditions import conditions_of_write
 from fauna.sql.bind.queries.sorted_first import sorted_first
 from fauna.sql.bind.queries.variable_conditions import tests_of_write
 from fauna.sql.bind.scope import Scope
@@ -55,12 +52,11 @@ from fauna.sql.bind.security.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.security.hashed import as_hash
 from fauna.sql.bind.security.new_rows import Given, assigns_twice, checked_sets, columns_of, staying_in, with_new_values
 from fauna.sql.bind.writes.in_turn import Split, is_stateful, late_terms, split_rows
-from fauna.sql.bind.writes.point import point_update, unique_update
 from fauna.sql.bind.writes.row_defaults import default_in_row, is_strict, must_be_default
 from fauna.sql.bind.writes.row_queries import if_present
 from fauna.sql.bind.writes.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.writes.target_table import reject_system_table, reject_virtual_table, table_sources
-from fauna.sql.bind.writes.triggers import as_given, matching_alone, meets_triggers, update_if_assigned, with_assigned
+from fauna.sql.bind.writes.triggers import as_given, meets_triggers, update_if_assigned, with_assigned
 from fauna.sql.bind.writes.view_writes import ViewMerger, WrittenTable, among_writable
 from fauna.sql.distribute.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import row_move, spread_of
@@ -139,7 +135,6 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     if single and not late and not has_query(where) and not any(map(has_query, values)) and not statement.ignore:
         assert isinstance(source, TableSource)
         return _direct_update(context, source, tuple(sets[source.alias]), where, statement)
-    match = None if late else matching_alone(context, source, where, statement, values, volatile=volatile)
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None) or shift_order
     if not order and limit is not None:
@@ -149,7 +144,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     check_conditions(context, rows)
     plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore, is_sorted=bool(statement.order_by))
-    return replace(plan, notes=tuple(context.notes), match=match, is_multi=several, joins=joins)
+    return replace(plan, notes=tuple(context.notes), is_multi=several, joins=joins)
 
 
 def _shift_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> tuple[OrderKey, ...]:
@@ -329,22 +324,19 @@ def _direct_update(
     context: BindContext, source: TableSource, sets: Sets, where: Typed | None, statement: ast.Update
 ) -> UpdatePlan:
     table, compiler = source.table, context.compiler
-    auto_column, point = table.auto_column, point_update(context, source, sets, where)
+    auto_column, update = table.auto_column, Update(source, sets, where)
     return UpdatePlan(
         table,
-        compiler.statement(Update(source, sets, where)),
+        compiler.statement(update),
         compiler.statement(Matching(source, where)),
-        accesses(access_rules(BoundSelect((), source, where))),
         statement.ignore,
         next((i for i, (column, _) in enumerate(sets) if column is auto_column), -1),
         *_preview(context, source, sets, where),
-        point,
         spread=spread_of(context.catalog, table),
         route=route_to(context, source, where),
         notes=tuple(context.notes),
-        is_row_local=locks_found_alone(context, [source]) and not any_volatile([where, *[value for _, value in sets]]),
-        typed=Update(source, sets, where) if context.remote else None,
-        unique=unique_update(context, source, sets, where) if point is None else None,
+        typed=update if context.remote else None,
+        among_rowids=None if context.remote else partial(compiler.among_rowids, update),
     )
 
 
@@ -436,17 +428,12 @@ def _rowwise_update(
         select = sorted_first(context, replace(select, order_by=order), always=volatile or limited)
     sources = [tables[alias] for alias in sets]
     read = whole if splits else select
-    found_alone, reads_more = locks_found_alone(context, sources), reads_others(context, read, sources)
     return RowwiseUpdatePlan(
         context.compiler.statement(select),
         tuple(targets),
-        accesses(access_rules(read)),
         ignore,
         distribution=distribute(context, select),
-        found_alone=found_alone,
-        searched=conditions_of_write(context, rows, sources[0]) if found_alone and not reads_more else (),
-        reads_others=reads_more,
-        is_pure=is_pure(context),
+        reads_others=reads_others(context, read, sources),
     )
 
 

@@ -1,1 +1,0 @@
-"""Multi-version concurrency control: snapshots, write sets, row locks and conflict detection."""

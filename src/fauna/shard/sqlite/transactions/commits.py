@@ -1,0 +1,227 @@
+"""A commit: a transaction's changes as a block for each shard, as frames of the commit log, and as rows for the files."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from itertools import groupby
+from typing import TYPE_CHECKING, Final
+
+from fauna.chain.encoding import Header, block_hash, split_payload, varint
+from fauna.chain.merkle import Frontier
+from fauna.chain.packing import IN_PARTS, PART_BYTES, Packer, unpacked
+from fauna.errors import StartError
+from fauna.native.library import encode_row_changes, seal_block
+from fauna.shard.reading_blocks import DoesNotFit
+from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
+from fauna.shard.sqlite.chain.netting import CATALOG
+from fauna.shard.sqlite.chain.replay import Replay
+from fauna.shard.sqlite.transactions.changes import Change
+from fauna.shard.sqlite.transactions.commit_log import BLOCK, HEADER_LENGTH, PART, UNSEALED, CommitLog, Frame
+from fauna.shard.sqlite.transactions.locks import Table
+from fauna.shard.stamp import Stamp
+from fauna.sqltypes import Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
+    from fauna.shard.sqlite.transactions.transaction import Transaction
+
+_COUNTERS: Final = "auto_increment"
+
+
+def netted(changes: list[Change]) -> list[Change]:
+    """Return each row's first old and last new version, in the order of the rows' first changes."""
+    net: dict[tuple[Table, Hashable], Change] = {change[:2]: change for change in changes}
+    if len(net) == len(changes):
+        return changes
+    first: dict[tuple[Table, Hashable], Row | None] = {change[:2]: change[2] for change in reversed(changes)}
+    return [(*row, first[row], last[3]) for row, last in net.items() if first[row] is not None or last[3] is not None]
+
+
+class _Payload:
+    """Encoded changes. Once they are many, they are hashed and compressed as they arrive, before the commit has its turn."""
+
+    __slots__ = ("few", "parts", "prefix")
+
+    def __init__(self) -> None:
+        self.few: list[bytes] = []
+        self.prefix: BlockPrefix | None = None
+
+    def add(self, changes: list[Change], size: int) -> None:
+        """Add changes of a transaction whose `size` is as in `Changes`."""
+        self.few += encode_row_changes(changes)
+        if size > PART_BYTES // 4 and sum(map(len, self.few)) > PART_BYTES:
+            self.prefix = self.prefix or BlockPrefix()
+            self.prefix.add(self.few)
+            self.few = []
+
+
+class Entry:
+    """One shard's share of a commit.
+
+    rows   what the shard's file gets besides the transaction's changes: counters and the block
+    parts  yields the parts of a large block
+    """
+
+    __slots__ = ("block", "defines", "parts", "rows", "sealed", "shard", "unsealed")
+
+    def __init__(self, shard: SqliteShard) -> None:
+        self.shard = shard
+        self.sealed = _Payload()
+        self.unsealed: _Payload | None = None
+        self.defines = False
+        self.rows: list[Change] = []
+        self.block: tuple[int, bytes, bytes, bytes] | None = None
+        self.parts: Callable[[], Iterable[bytes]] = tuple
+
+    def add(self, changes: list[Change], tables: Iterable[Table], size: int) -> None:
+        sealed = changes
+        for table in tables:
+            if table.name == CATALOG:
+                self.defines = True
+            if not table.is_sealed and sealed is changes:
+                sealed = [change for change in changes if change[0].is_sealed]
+                if unsealed := [change for change in changes if change[0].is_logged and not change[0].is_sealed]:
+                    self.unsealed = self.unsealed or _Payload()
+                    self.unsealed.add(unsealed, size)
+        self.sealed.add(sealed, size)
+
+    def count(self, table_id: int, next_value: int) -> None:
+        """Raise a table's stored AUTO_INCREMENT counter. It never falls, because no lock keeps others from raising it first."""
+        stored = self.shard.stored_counter(table_id)
+        if next_value > stored:
+            table = self.shard.table(_COUNTERS)
+            change: Change = table, table_id, (table_id, stored) if stored else None, (table_id, next_value)
+            self.rows.append(change)
+            self.add([change], (table,), 0)
+
+    def seal(self, stamp: Stamp, packer: Packer) -> None:
+        """Make the next block of the shard's chain."""
+        shard, sealed = self.shard, self.sealed
+        sealer = shard.file.sealer
+        assert sealer is not None
+        height = sealer.height + 1
+        schema, previous = height if self.defines else sealer.schema, sealer.hash or shard.genesis()
+        if sealed.prefix is None and sealed.few:
+            _, header, payload, found = seal_block(
+                sealed.few, shard.number, height, previous, stamp.time_us, stamp.name(), stamp.user, schema
+            )
+            payload = packer.packed(payload)
+        else:
+            frontier, payload = Frontier(), packer.pack([])
+            if sealed.prefix is not None:
+                (frontier, self.parts), payload = sealed.prefix.ending_with(sealed.few), IN_PARTS
+            fields = shard.number, height, previous, frontier.root(), frontier.size, stamp.time_us, stamp.gtrid, stamp.shards
+            header = Header(*fields, stamp.user, 0, schema).encode()
+            found = block_hash(header)
+        self.block = height, header, payload, found
+        self.rows.append((shard.table("fauna_blocks"), height, None, self.block))
+        if stamp.gtrid:
+            self.rows.append((shard.table("fauna_transactions"), (), None, (stamp.gtrid, height)))
+
+    def frames(self, packer: Packer) -> Iterator[tuple[int, int, bytes]]:
+        number, unsealed = self.shard.number, self.unsealed
+        if self.block is not None:
+            _, header, payload, _ = self.block
+            yield from ((number, PART, part) for part in self.parts())
+            yield number, BLOCK, HEADER_LENGTH.pack(len(header)) + header + payload
+        if unsealed is not None and unsealed.prefix is not None:
+            yield from ((number, UNSEALED, part) for part in unsealed.prefix.ending_with(unsealed.few)[1]())
+        elif unsealed is not None:
+            yield number, UNSEALED, packer.pack([varint(len(change)) + change for change in unsealed.few])
+
+    def logged(self, time_us: int) -> None:
+        """Advance the shard's chain and counters, now that the log has this entry."""
+        shard, sealer = self.shard, self.shard.file.sealer
+        if self.block is not None and sealer is not None:
+            sealer.height, sealer.hash, sealer.time_us = self.block[0], self.block[3], time_us
+            if self.defines:
+                sealer.schema = sealer.height
+        for table, table_id, _, row in self.rows:
+            if table.name == _COUNTERS and row is not None:
+                shard.counters[table_id] = row[1]  # type: ignore[index, assignment]
+        self.sealed.few = []
+
+    def applied(self) -> None:
+        for payload in (self.sealed, self.unsealed):
+            if payload is not None and payload.prefix is not None:
+                payload.prefix.close()
+
+
+class Commit:
+    """A transaction that is being committed, or that a file does not have yet.
+
+    entries   by shard
+    stamp     its blocks' name; their time and, for several shards, their name are filled in when it is logged
+    number    its number in the log, or that of the commit before it if the log needs nothing of it
+    synced    the sync that makes it durable
+    position  its place among the visible commits, or 0
+    shown     called when it becomes visible
+    """
+
+    __slots__ = ("changes", "entries", "number", "position", "shown", "stamp", "synced", "tables", "transaction")
+
+    def __init__(self, transaction: Transaction, stamp: Stamp, shown: Callable[[], None] | None) -> None:
+        """Encode the changes, which takes no lock."""
+        self.transaction = transaction
+        self.changes = changes = transaction.changes
+        self.stamp = stamp
+        self.shown = shown
+        self.number = self.synced = self.position = 0
+        self.entries: dict[SqliteShard, Entry] = {}
+        self.tables: set[Table] = set()
+        for chunk in changes.chunks() if changes.is_large else (changes.tail,):
+            tables = {change[0] for change in chunk}
+            self.tables |= tables
+            chunk = netted(chunk) if len(chunk) > 1 else chunk
+            shards = {table.shard for table in tables}
+            for shard in shards:
+                own = chunk if len(shards) == 1 else [change for change in chunk if change[0].shard is shard]
+                self.entry(shard).add(own, tables if len(shards) == 1 else [t for t in tables if t.shard is shard], changes.size)
+        for shard, _ in transaction.counters:
+            self.entry(shard)
+
+    def entry(self, shard: SqliteShard) -> Entry:
+        return self.entries.get(shard) or self.entries.setdefault(shard, Entry(shard))
+
+    def chunks_for(self, shard: SqliteShard) -> Iterator[list[Change]]:
+        """Yield all that a shard's file must apply."""
+        entry, changes = self.entries[shard], self.changes
+        if len(self.entries) == 1 and not changes.is_large:
+            yield changes.tail
+        else:
+            yield from changes.chunks(of=frozenset([table for table in self.tables if table.shard is shard]))
+        if entry.block is not None:
+            for number, part in enumerate(entry.parts()):
+                yield [(shard.table("fauna_block_parts"), (), None, (entry.block[0], number, part))]
+        yield entry.rows
+
+
+def recover(shard: SqliteShard, log: CommitLog) -> None:
+    """Apply the commits that the log has and the shard's file lacks, after a crash."""
+    frames = [frame for frame in log.frames if frame.shard == shard.number and frame.number > shard.file.log_number]
+    if not frames:
+        return
+
+    def changes(frames: list[Frame]) -> Iterator[bytes]:
+        for frame in frames:
+            yield from split_payload(unpacked(log.read(frame)))
+
+    applying = Replay(shard).begin()
+    try:
+        for _, group in groupby(frames, lambda frame: frame.number):
+            commit = list(group)
+            parts = [frame for frame in commit if frame.kind == PART]
+            for block in [log.read(frame) for frame in commit if frame.kind == BLOCK]:
+                end = HEADER_LENGTH.size + HEADER_LENGTH.unpack_from(block)[0]
+                inside = [] if parts else list(split_payload(unpacked(block[end:])))
+                applying.add(block[HEADER_LENGTH.size : end], lambda: changes(parts) if parts else iter(inside))  # noqa: B023
+            if unsealed := [frame for frame in commit if frame.kind == UNSEALED]:
+                applying.add_unsealed(lambda: changes(unsealed))  # noqa: B023 (called at once)
+        shard.file.note_log_number(frames[-1].number)
+    except BaseException as failed:
+        applying.rollback()
+        if isinstance(failed, DoesNotFit):
+            problem = f"the commit log does not continue '{shard.path}': {failed}"
+            raise StartError(problem, "restore the whole directory from one backup") from None
+        raise
+    applying.commit().wait()

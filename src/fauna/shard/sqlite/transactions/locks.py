@@ -1,0 +1,277 @@
+"""The locks of a table on one shard: which rows each open transaction has changed or locked, and what it has searched.
+
+A change waits for the others who hold its row, or whose searches match its old or its new row; that is InnoDB's gap lock. A
+search waits for the others whose uncommitted changes match it, where the old row plays the part of InnoDB's delete mark.
+Searches do not conflict with each other. Everything here requires `Engine.mutex`, and testing a row also the latch.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from fauna.chain.encoding import text
+from fauna.shard.searches import Params, Search, SideQuery
+from fauna.shard.sqlite.shapes import KeyOf, Shape, comparable, values_at
+from fauna.shard.sqlite.transactions.changes import Change
+from fauna.sqltypes import Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
+    from fauna.shard.sqlite.transactions.transaction import Transaction
+
+_SCANNED_MAX: Final = 32  # changes; more are hashed by the searched columns
+_RANGES_MAX: Final = 256  # with the same key, or without one; more are replaced by one without further tests
+_ALL_COLUMNS: Final = values_at(())
+
+
+class Range:
+    """The rows that a search matches for the parameters of one run: those whose `key_of` is in `keys` and that pass `tests`."""
+
+    __slots__ = ("key_of", "keys", "tests")
+
+    def __init__(self, key_of: KeyOf, keys: Collection[Hashable], tests: tuple[Callable[[Row], bool], ...] = ()) -> None:
+        self.key_of = key_of
+        self.keys = keys
+        self.tests = tests
+
+    def has(self, row: Row | None) -> bool:
+        return row is not None and self.key_of(row) in self.keys and (not self.tests or all(test(row) for test in self.tests))
+
+
+def all_rows(*tests: Callable[[Row], bool]) -> Range:
+    """Return the range of the rows that pass these tests."""
+    return Range(_ALL_COLUMNS, ((),), tests)
+
+
+class Blocked(NamedTuple):
+    """A lock that others have. `key` is the row that the waiter should get when they are done; None if it only tries again."""
+
+    table: Any  # None for a wait that concerns no table
+    holders: Sequence[Any]
+    key: Hashable = None
+    shared: bool = False
+
+
+class Footprint:
+    """What one transaction holds in one table.
+
+    changes   its changes, unless it `is_whole`
+    rows      the keys that it has locked exclusively, each with the change that took the lock, or None
+    shares    the keys that it has share-locked
+    searches  its locked ranges, by their key function and key
+    wanted    the key for whose exclusive lock it waits. New shared locks queue behind that
+    frees     a change has removed the value of a unique key
+    is_whole  it has the whole table, in place of single rows
+    """
+
+    __slots__ = ("_indexes", "changes", "frees", "is_whole", "owner", "rows", "searches", "shares", "table", "wanted")
+
+    def __init__(self, table: Table, owner: Transaction) -> None:
+        self.table = table
+        self.owner: Any = owner
+        self.changes: list[Change] = []
+        self.rows: dict[Hashable, Change | None] = {}
+        self.shares: set[Hashable] = set()
+        self.searches: dict[KeyOf, dict[Hashable, list[Range]]] = {}
+        self.wanted: Hashable = None
+        self.frees = self.is_whole = False
+        self._indexes: dict[KeyOf, tuple[list[int], dict[Hashable, list[Change]]]] | None = None
+
+    def candidates(self, wanted: Range) -> list[Change]:
+        """Return the changes whose old or new row has one of the range's keys."""
+        changes, key_of, keys = self.changes, wanted.key_of, wanted.keys
+        if len(changes) <= _SCANNED_MAX:
+            return [
+                change for change in changes
+                if change[2] is not None and key_of(change[2]) in keys or change[3] is not None and key_of(change[3]) in keys
+            ]  # fmt: skip
+        if key_of is _ALL_COLUMNS:
+            return changes
+        self._indexes = self._indexes or {}
+        count, index = self._indexes.setdefault(key_of, ([0], {}))
+        for change in changes[count[0] :]:
+            for key in {key_of(row) for row in change[2:] if row is not None}:
+                index.setdefault(key, []).append(change)
+        count[0] = len(changes)
+        return [change for key in keys for change in index.get(key, ())]
+
+    def searches_for(self, row: Row | None) -> bool:
+        """Return whether one of the locked ranges has this row."""
+        if row is not None:
+            for key_of, by_key in self.searches.items():
+                for each in by_key.get(key_of(row), ()):
+                    if not each.tests or all(test(row) for test in each.tests):
+                        return True
+        return False
+
+    def keep(self, locked: Range, kept: list[list[Range]]) -> None:
+        """Lock a range. `kept` receives each list to which it is appended."""
+        by_key = self.searches.setdefault(locked.key_of, {})
+        for key in locked.keys:
+            ranges = by_key.setdefault(key, [])
+            if not ranges or ranges[-1].tests:
+                ranges.append(locked if len(ranges) < _RANGES_MAX else Range(locked.key_of, (key,)))
+                kept.append(ranges)
+
+    def holds(self, key: Hashable, *, shared: bool) -> bool:
+        """Return whether another transaction's lock of this key must wait."""
+        return self.is_whole or key in self.rows or not shared and key in self.shares
+
+    def take_back(self, change: Change) -> None:
+        """Forget the latest change, which has been undone. As in InnoDB, only a new row's lock goes with it."""
+        if self.changes and self.changes[-1] == change:
+            self.changes.pop()
+            self._indexes = None
+            if self.rows.get(change[1]) == change:
+                if change[2] is None:
+                    del self.rows[change[1]]
+                else:
+                    self.rows[change[1]] = None
+
+    def become_whole(self) -> None:
+        self.is_whole = True
+        self.changes, self.rows, self._indexes = [], {}, None
+
+
+class Reference(NamedTuple):
+    """A foreign key, seen from one of its tables: `columns` there equal `other_columns` of `other`.
+
+    Both are empty if equal values are stored differently in the two."""
+
+    columns: tuple[str, ...]
+    other: str
+    other_columns: tuple[str, ...]
+
+
+class Table:
+    """A table on one shard.
+
+    users         the footprints of the transactions that have not ended, which includes commits that are not durable yet
+    recent        for the commits that a snapshot must not see, oldest first: the position, and the footprint or, if the
+                  changed rows are unknown, the names of the tables that were changed together
+    changed       about how many rows commits have changed since the statistics last looked
+    last_commit   the position of the latest commit that changed it
+    redefined_at  `Engine.definitions` after the latest DDL on it
+    wanted_by     an exclusive transaction that waits for the users
+    freed_rowid   the highest rowid that was deleted
+    """
+
+    __slots__ = (
+        "_keys", "_pickers", "changed", "children", "encoded_name", "freed_rowid", "is_logged", "is_sealed", "last_commit", "name",
+        "parents", "recent", "redefined_at", "shape", "shard", "users", "wanted_by",
+    )  # fmt: skip
+
+    def __init__(self, shard: SqliteShard, name: str) -> None:
+        self.shard = shard
+        self.name = name
+        self.encoded_name = text(name)
+        self.is_logged = not shard.settings.is_temporary(name)
+        self.is_sealed = shard.settings.chain and shard.settings.is_sealed(name)
+        self.users: dict[Transaction, Footprint] = {}
+        self.recent: deque[tuple[int, Footprint | frozenset[str]]] = deque()
+        self.changed = self.last_commit = self.redefined_at = self.freed_rowid = 0
+        self.wanted_by: Any = None
+        self.shape: Shape
+        self.parents: Sequence[Reference] = ()
+        self.children: Sequence[Reference] = ()
+        self._keys: dict[tuple[str, ...], tuple[KeyOf, KeyOf | None]] = {}
+        self._pickers: dict[Collection[str], Callable[[Row], Any]] = {}
+
+    def define(self, shape: Shape, parents: Sequence[Reference], children: Sequence[Reference]) -> None:
+        self.shape, self.parents, self.children = shape, parents, children
+        self._keys, self._pickers = {}, {}
+
+    def picker(self, columns: Collection[str]) -> Callable[[Row], Any]:
+        """Return the function that picks the values of these columns from a row."""
+        found = self._pickers.get(columns)
+        if found is None:
+            positions = self.shape.positions
+            found = self._pickers[columns] = values_at([positions[name] for name in columns if name in positions])
+        return found
+
+    def with_values(self, columns: tuple[str, ...], values: Sequence[tuple[Any, ...]]) -> Range:
+        """Return the range of the rows that have one of these tuples of values in the columns."""
+        found = self._keys.get(columns)
+        if found is None:
+            shape, equal_key = self.shape, self.shard.equal_key
+            if not columns or not shape.positions.keys() >= {*columns}:
+                return all_rows()
+            positions = [shape.positions[name] for name in columns]
+            collations = [shape.collations[at] for at in positions]
+            fold = None if set(collations) == {"BINARY"} else comparable(range(len(columns)), collations, equal_key)
+            found = self._keys[columns] = comparable(positions, collations, equal_key), fold
+        key_of, fold = found
+        keys = values if fold is None else [fold(each) for each in values]
+        return Range(key_of, keys if len(keys) < 2 else set(keys))
+
+    def range_of(self, search: Search, params: Params) -> Range:
+        """Return the rows that a search matches, leaving its probe and its bound aside."""
+        found = self.with_values(search.columns, (tuple([params[at] for at in search.places]),))
+        if search.confirm is not None:
+            found.tests = (self.test(search.confirm, params),)
+        return found
+
+    def test(self, query: SideQuery, params: Params, last: Row = ()) -> Callable[[Row], bool]:
+        """Return the function that tests a row with this query. `last` follows the row's values."""
+        return lambda row: self.shard.image.passes(query.sql, (*query.params(params), *self.picker(query.columns)(row), *last))
+
+    # -- conflicts
+
+    def others(self, owner: Transaction | None) -> list[Footprint]:
+        """Return the footprints that `owner` must respect.
+
+        A single statement passes commits that only wait for the disk, because its own reply comes after theirs."""
+        others = [each for user, each in self.users.items() if user is not owner]
+        if others and owner is not None and owner.is_alone:
+            respected = [each for each in others if not each.owner.is_committing or each.owner.waiters]
+            owner.has_passed |= len(respected) < len(others)
+            return respected
+        return others
+
+    def blocks_search(self, others: Sequence[Footprint], wanted: Range, *, shared: bool) -> Blocked | None:
+        for other in others:
+            if other.is_whole:
+                return Blocked(self, (other.owner,))
+            if other.changes:
+                for _, key, old, new in other.candidates(wanted):
+                    if wanted.has(old) or wanted.has(new):
+                        return Blocked(self, (other.owner,), key, shared)
+        return None
+
+    def blocks_row(self, others: Sequence[Footprint], mine: Footprint, key: Hashable, *, shared: bool) -> Blocked | None:
+        queues = shared and key not in mine.shares and key not in mine.rows
+        holders = [each.owner for each in others if each.holds(key, shared=shared) or queues and each.wanted == key]
+        return Blocked(self, holders, key, shared) if holders else None
+
+    def blocks_change(self, others: Sequence[Footprint], mine: Footprint, change: Change) -> Blocked | None:
+        _, key, old, new = change
+        for other in others:
+            if key in other.rows or key in other.shares or other.is_whole:
+                return self.blocks_row(others, mine, key, shared=False)
+        for other in others:
+            if other.searches and (other.searches_for(old) or other.searches_for(new)):
+                return Blocked(self, (other.owner,))
+            if other.frees and new is not None and self._has_freed(other, old, new):
+                return Blocked(self, (other.owner,))
+        return None
+
+    def _has_freed(self, other: Footprint, old: Row | None, new: Row) -> bool:
+        """Return whether a row takes the value of a unique key that it would get back if `other` rolled back."""
+        shape = self.shape
+        if old is not None and shape.key_columns(old) == shape.key_columns(new):
+            return False
+        if shape.unique_keys is None:
+            return True
+        return any(None not in (key := key_of(new)) and other.candidates(Range(key_of, (key,))) for key_of in shape.unique_keys)
+
+    def unseen(self, reader: Transaction | None, position: int) -> Iterator[Footprint | frozenset[str]]:
+        """Yield the changes of others that are in the image, but not in the state at this position."""
+        for user, footprint in self.users.items():
+            if user is not reader and (footprint.changes or footprint.is_whole):
+                yield footprint
+        for committed, changed in reversed(self.recent):
+            if committed <= position:
+                return
+            yield changed

@@ -1,0 +1,128 @@
+"""Error 1213 for a write that rests on a stale read, which keeps updates from being lost at REPEATABLE READ.
+
+A write uses the latest version of its row. It is refused if one of the transaction's plain reads has matched that row and used
+a column that others have changed since, unless the transaction has read the row again with a lock or has changed it before.
+
+    A: SELECT n FROM t WHERE id = 1       B: UPDATE t SET n = 5 WHERE id = 1       A: UPDATE t SET n = 5 WHERE id = 1: 1213
+    A: SELECT name FROM t WHERE id = 1    B: the same                              A: UPDATE t SET n = n + 1 …: n is 6
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Hashable
+from typing import Final
+
+from fauna.shard.searches import Params
+from fauna.shard.shard import Planned
+from fauna.shard.sqlite.transactions.locks import Footprint, Table
+from fauna.sqltypes import Row
+
+Read = tuple[Planned, Params | None]
+"""A plain read and its parameters. None stands for any parameters."""
+
+READS_MAX: Final = 10_000
+
+
+class _Versions:
+    """The rows of one table that others have changed since a snapshot, on any shard.
+
+    first     by a row's identity: the commit that first changed it, its version in the snapshot or None, and its table there
+    unknown   the names of tables that were changed in unknown rows, together with this one
+    """
+
+    __slots__ = ("first", "position", "unknown")
+
+    def __init__(self, position: int) -> None:
+        self.position = position
+        self.first: dict[Hashable, tuple[int, Row | None, Table]] = {}
+        self.unknown: set[str] = set()
+
+    def catch_up(self, table: Table, latest: int) -> None:
+        found: list[tuple[int, Footprint]] = []
+        for shard in table.shard.engine.shards:
+            each = shard.tables.get(table.name)
+            for position, changed in reversed(each.recent) if each is not None else ():
+                if position <= self.position:
+                    break
+                if isinstance(changed, frozenset):
+                    self.unknown |= changed
+                else:
+                    found.append((position, changed))
+        self.position = latest
+        if self.unknown:  # the rows may have another shape
+            return
+        first = self.first
+        for position, footprint in sorted(found, key=lambda each: each[0]):
+            for _, key, old, new in footprint.changes:
+                if old is not None:
+                    known = first.setdefault(name := identity(table, key, old), (position, old, footprint.table))
+                    if known[0] == position and known[2] is not footprint.table and (known[1] is None or footprint.table is table):
+                        first[name] = position, old, footprint.table  # it has moved between shards, or has copies on all
+                if new is not None:
+                    first.setdefault(identity(table, key, new), (position, None, footprint.table))
+
+
+def identity(table: Table, key: Hashable, row: Row) -> Hashable:
+    """Return what names a row for a client: its primary key, which a REPLACE keeps although the hidden rowid changes."""
+    shape = table.shape
+    if shape.unique_keys and shape.has_hidden_rowid and None not in (primary := shape.unique_keys[0](row)):
+        return primary
+    return key
+
+
+class StaleReads:
+    """The check for one transaction. Requires the latch and the mutex."""
+
+    __slots__ = ("_by_table", "_indexed", "_position", "_versions", "reads", "refreshed")
+
+    def __init__(self, position: int) -> None:
+        """Begin with the snapshot at this position."""
+        self._position = position
+        self.reads: list[Read] = []
+        self.refreshed: dict[tuple[str, Hashable], int] = {}  # (table, key or None for all) -> the number of earlier reads
+        self._indexed = 0
+        self._by_table: dict[str, list[int]] = {}
+        self._versions: dict[str, _Versions] = {}
+
+    def forget_parameters(self) -> None:
+        """Bound the memory: each statement counts as one read of its whole tables."""
+        self.reads = [(statement, None) for statement in {id(each): each for each, _ in self.reads}.values()]
+        self.refreshed = dict.fromkeys(self.refreshed, len(self.reads))
+        self._indexed, self._by_table = 0, {}
+
+    def has_read(self, tables: Collection[str]) -> bool:
+        return any(name in tables for statement, _ in list(self.reads) for name in statement.tables)
+
+    def refuses(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> bool:
+        """Return whether a write of this row, which the transaction has locked but not changed before, is error 1213."""
+        reads, engine = self.reads, table.shard.engine
+        if self._indexed < len(reads):
+            for at in range(self._indexed, len(reads)):
+                for name in reads[at][0].tables:
+                    self._by_table.setdefault(name, []).append(at)
+            self._indexed = len(reads)
+        name = table.name
+        if name not in self._by_table and len(engine.shards) == 1 and not table.redefined_at:
+            return False
+        versions = self._versions.get(name) or self._versions.setdefault(name, _Versions(self._position))
+        if versions.position < table.last_commit:
+            versions.catch_up(table, engine.position)
+        fresh = max(self.refreshed.get((name, key), 0), self.refreshed.get((name, None), 0))
+        if versions.unknown:
+            return any(self._by_table.get(other, (-1,))[-1] >= fresh for other in versions.unknown)
+        row = latest() if callable(latest) else latest
+        _, seen, home = versions.first.get(identity(table, key, row), (0, None, table)) if row is not None else (0, None, table)
+        if seen is None or row is None:
+            return False
+        if home is not table:  # its later reads would find the row on both shards
+            return True
+        return any(_is_stale(reads[at], table, seen, row) for at in self._by_table.get(name, ()) if at >= fresh)
+
+
+def _is_stale(read: Read, table: Table, seen: Row, latest: Row) -> bool:
+    statement, params = read
+    for search in statement.searches():
+        if search.table == table.name and (used := table.picker(search.uses))(seen) != used(latest):
+            if params is None or table.range_of(search, params).has(seen):
+                return True
+    return False

@@ -1,0 +1,555 @@
+"""The statements of a transaction on one shard. Writes and locking reads take the four steps that the package describes.
+
+Each call holds the latch while it uses the image, and no longer. Between calls, only the transaction's locks protect its rows.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from contextlib import closing, suppress
+from functools import partial
+from itertools import batched, islice
+from typing import TYPE_CHECKING, Any, Final
+
+import apsw
+
+from fauna.errors import STOPPED, FaunaError, SqlError, error
+from fauna.ir.operations import Free
+from fauna.result.packets import PacketForm, Packets
+from fauna.shard.engine_errors import EngineError, NoSuchObject, RaisedByTrigger, UniqueViolation
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.searches import Params, Search
+from fauna.shard.shard import SERIALIZABLE, MatchCheck, Planned, Written
+from fauna.shard.sqlite.compile.conditions import free
+from fauna.shard.sqlite.connection import LARGE_BYTES, Mode, has_large
+from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.fastpath_stream import PacketStream
+from fauna.shard.sqlite.reader_pool import AnyRows
+from fauna.shard.sqlite.transactions.image import Capture
+from fauna.shard.sqlite.transactions.locks import Blocked, Range, Table, all_rows
+from fauna.shard.sqlite.transactions.reads import briefly
+from fauna.shard.sqlite.transactions.snapshots import Snapshot
+from fauna.shard.statement_thread import outside_statement
+from fauna.sqltypes import MustMove, Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
+    from fauna.shard.sqlite.transactions.transaction import Transaction
+
+BATCH_ROWS: Final = 512
+"""The rows that a long statement writes or locks before it lets others have the latch."""
+_PROBED_KEYS_MAX: Final = 1_000
+_DDL_WAIT_MIN_S: Final = 1.0  # even with NOWAIT, because the statement's rows may not be locked at all
+_FAILURES: Final = (apsw.Error, FaunaError, EngineError)
+
+
+class Statements:
+    """Implements `shard.Statements`."""
+
+    __slots__ = ("_image", "_latch", "_mutex", "_reads", "_shard", "branch")
+
+    def __init__(self, transaction: Transaction, shard: SqliteShard) -> None:
+        self.branch = transaction
+        self._shard = shard
+        self._image = shard.image
+        self._reads = shard.reads
+        self._latch = shard.engine.latch
+        self._mutex = shard.engine.mutex
+
+    def _enter(self, inline: bool) -> None:
+        """Take the latch, with the image ready for writing. The caller releases it."""
+        transaction, image = self.branch, self._image
+        if transaction.wait is not None or not transaction.is_open:
+            transaction.resume()
+        if not self._latch.acquire(False):
+            transaction.engine.take_latch(transaction.watch, inline)
+        if self._shard.exclusive is None and image.is_open and image.connection.in_transaction:
+            return
+        try:
+            with self._mutex:
+                if (holder := self._shard.exclusive) is not None:
+                    transaction.wait_for(Blocked(None, (holder,)), max(transaction.lock_wait_timeout_s, _DDL_WAIT_MIN_S))
+            self._shard.open_image(transaction.watch, inline)
+        except BaseException:
+            self._latch.release()
+            raise
+
+    def _locked[Found](self, inline: bool, work: Callable[[], Found]) -> Found:
+        """Do work that changes no row under the latch."""
+        self._enter(inline)
+        try:
+            return work()
+        except apsw.Error as raised:
+            raise MustMove if inline and isinstance(raised, apsw.TooBigError) else translate(raised) from None
+        except SqlError as problem:
+            self.branch.fail(problem)
+        finally:
+            if self._image.handle.has_versions:
+                self._image.drop()
+            self._latch.release()
+
+    # -- plain reads
+
+    def query(self, statement: Planned, params: Params, *, inline: bool, snapshot: Snapshot | None = None) -> AnyRows:
+        transaction = self.branch
+        if transaction.terms.isolation is SERIALIZABLE:
+            return self.lock_query(statement, params, inline=inline, shared=True)
+        snapshot = transaction.note_read(statement, params, inline) or snapshot
+        return self._reads.query(statement, params, transaction, snapshot, transaction.watch, inline)
+
+    def packets(self, statement: Planned, params: Params, form: PacketForm) -> Packets | None:
+        transaction = self.branch
+        if transaction.terms.isolation is SERIALIZABLE:
+            return None
+        snapshot = transaction.note_read(statement, params, True)
+        return self._reads.packets(statement, params, form, transaction, snapshot, transaction.watch)
+
+
+    def packet_source(self, statement: Planned, params: Params, form: PacketForm) -> PacketStream | None:
+        transaction = self.branch
+        if transaction.terms.isolation is SERIALIZABLE:
+            return None
+        snapshot = transaction.note_read(statement, params, False)
+        return self._reads.packet_source(statement, params, form, transaction, snapshot, transaction.watch)
+
+    def lookup(self, sql: str, params: Params = ()) -> AnyRows:
+        limit = self._shard.settings.inline_rows
+        rows = self._locked(False, partial(self._unlimited, sql, params, limit + 1))
+        if len(rows) <= limit:
+            return MemoryRows(rows)
+        return self._reads.on_file(sql, params, None, self.branch, None, self.branch.watch, False)
+
+    def _unlimited(self, sql: str, params: Params, limit: int | None = None, *, inline: bool = False) -> list[Row]:
+        """Read the image. Unless `inline`, the query may take any time."""
+        handle = self._image.handle
+        with handle.guard.suspended():
+            handle.guard.start(self.branch.watch, inline=inline)
+            try:
+                return self._image.rows(sql, params, limit)
+            except apsw.Error as raised:
+                if not handle.attach_versions(raised):
+                    raise
+            return self._image.rows(sql, params, limit)
+
+    def has_few(self, match: MatchCheck, *, inline: bool) -> bool:
+        def count() -> bool:
+            try:
+                attempt = partial(self._unlimited, match.sql, match.params, BATCH_ROWS + 1, inline=True)
+                rows = briefly(self._image.handle, attempt)
+            except apsw.TooBigError:
+                return False
+            except _FAILURES:
+                return True  # the write reports it
+            finally:
+                if self.branch.watch is not None:
+                    self.branch.watch.stats = None
+            return rows is not None and len(rows) <= BATCH_ROWS
+
+        return self._locked(inline, count)
+
+    def has_written_to(self, tables: Collection[str]) -> bool:
+        transaction = self.branch
+        return any(table.name in tables and transaction.has_changed(table) for table in transaction.footprints)
+
+    # -- step 1
+
+    def _lock_searches(self, searches: Sequence[Search], params: Params, *, shared: bool, keeps: bool = True) -> None:
+        transaction, image = self.branch, self._image
+        for search in searches:
+            table = image.tables.get(search.table) or image.table(search.table)
+            if not search.skips and table.is_logged:  # a temporary table has one user
+                wanted = table.range_of(search, params)
+                if search.probe is not None or search.bound is not None:
+                    wanted = self._narrowed(table, search, wanted, params)
+                with self._mutex:
+                    transaction.lock_range(table, wanted, shared=shared, keeps=keeps)
+
+    def _narrowed(self, table: Table, search: Search, wanted: Range, params: Params) -> Range:
+        """Restrict a search to the keys that it looks up, and end it at the last row within its LIMIT."""
+        if (probe := search.probe) is not None and (keys := self._side(probe.query.sql, probe.query.params(params))) is not None:
+            probed = table.with_values(probe.columns, keys)
+            probed.tests, wanted = (wanted.has,) if search.columns or wanted.tests else (), probed
+        if (bound := search.bound) is not None and (last := self._side(bound.last.sql, bound.last.params(params))):
+            wanted.tests += (table.test(bound.within, params, last[0]),)
+        return wanted
+
+    def _side(self, sql: str, params: Params) -> list[Row] | None:
+        """Return the rows of a search's own query, or None if they are many or slow to find."""
+        guard = self._image.handle.guard
+        with suppress(MustMove, *_FAILURES), guard.suspended():
+            guard.start(None, inline=True)
+            guard.checks_left *= 8
+            rows = outside_statement(self._image.rows, sql, params, _PROBED_KEYS_MAX + 1)
+            return rows if len(rows) <= _PROBED_KEYS_MAX else None
+        return None
+
+    def lock_searches(self, searches: Sequence[Search], params: Params, *, inline: bool = False) -> None:
+        self._locked(inline, partial(self._lock_searches, searches, params, shared=True))
+
+    def _under_mutex(self, inline: bool, name: str, lock: Callable[[Table], object]) -> None:
+        def work() -> None:
+            table = self._image.table(name)
+            with self._mutex:
+                lock(table)
+
+        self._locked(inline, work)
+
+    def claim(self, table: str, keys: Sequence[Hashable], *, inline: bool = False) -> None:
+        self._under_mutex(inline, table, lambda found: self.branch.lock_rows(found, keys, shared=False))
+
+    def lock_tables(self, tables: Collection[str], *, inline: bool = False) -> None:
+        for name in sorted(tables):
+            self._under_mutex(inline, name, self.branch.lock_table)
+
+    def lock_where(self, table: str, columns: tuple[str, ...], test: Callable[[Row], bool]) -> None:
+        def lock(found: Table) -> None:
+            pick = found.picker(columns)
+            self.branch.lock_range(found, all_rows(lambda row: len(key := pick(row)) < len(columns) or test(key)), shared=False)
+
+        self._under_mutex(False, table, lock)
+
+    # -- locking reads
+
+    def lock_query(
+        self, statement: Planned, params: Params, *, match: MatchCheck | None = None, inline: bool, shared: bool = False,
+        refreshes: bool = False,
+    ) -> AnyRows:  # fmt: skip
+        transaction, searches = self.branch, statement.searches()
+        if match is None and not shared:  # its rows cannot be named
+            self.lock_tables(statement.tables, inline=inline)
+            for name in statement.tables if refreshes else ():
+                self._refresh(name, (None,))
+        matches = [] if match is None else [_by_number(each) for each in (match, *match.also)]
+        if match is not None and match.skips_locked:
+            return self._locked(inline, partial(self._lock_free, statement, params, matches, shared, inline, refreshes))
+        if match is not None and match.looks:
+            matches = []
+        is_brief = not (statement.calls or statement.reads_past) and (inline or statement.is_pure)
+        self._enter(inline)
+        try:
+            # One row that is locked by its unique key needs no search.
+            by_key = len(searches) == len(matches) == 1 and searches[0].is_unique
+            if not (by_key and is_brief and self._lock_few(matches[0], shared, refreshes, False)):
+                self._lock_searches(searches, params, shared=shared or not matches)
+                if is_brief:
+                    matches = [each for each in matches if self._lock_few(each, shared, refreshes, inline) is None]
+            else:
+                matches = []
+            if is_brief and not matches and (rows := self._reads.in_image(statement.sql, params, transaction.watch, inline)):
+                return rows
+        except SqlError as problem:
+            transaction.fail(problem)
+        finally:
+            self._latch.release()
+        for each in matches:
+            with closing(self._latest(each.sql, each.params, statement.tables or (each.table,), inline)) as found:
+                while batch := found.fetch(BATCH_ROWS):
+                    self._locked(inline, partial(self._lock_found, each.table, batch, shared, refreshes))
+        return self._latest(statement.sql, params, statement.tables, inline)
+
+    def _latest(self, sql: str, params: Params, tables: Collection[str], inline: bool) -> AnyRows:
+        """Read rows that locked searches cover, without the latch."""
+        return self._reads.on_file(sql, params, tables, self.branch, None, self.branch.watch, inline)
+
+    def _lock_few(self, match: MatchCheck, shared: bool, refreshes: bool, inline: bool) -> int | None:
+        """Lock the rows that a short query finds in the image, and return their number; None if it is long."""
+        found = self._reads.in_image(match.sql, match.params, self.branch.watch, inline)
+        if found is not None and found.rows:
+            self._lock_found(match.table, found.rows, shared, refreshes)
+        return None if found is None else len(found.rows)
+
+    def _lock_found(self, name: str, rows: Sequence[Row], shared: bool, refreshes: bool) -> None:
+        table, rowids = self._image.tables.get(name) or self._image.table(name), [row[0] for row in rows if row[0] is not None]
+        with self._mutex:
+            self.branch.lock_rows(table, rowids, shared=shared)
+        if refreshes and self.branch.stale is not None:
+            self._refresh(name, (None,) if self.branch.footprints[table].is_whole else rowids)
+
+    def _refresh(self, table: str, rowids: Iterable[Hashable]) -> None:
+        stale = self.branch.stale
+        if stale is not None:
+            for rowid in rowids:
+                stale.refreshed[table, rowid] = len(stale.reads)
+
+    def _lock_free(
+        self, statement: Planned, params: Params, matches: Sequence[MatchCheck], shared: bool, inline: bool, refreshes: bool
+    ) -> MemoryRows:
+        """Lock and read the matching rows that no other transaction holds, for SKIP LOCKED."""
+        transaction, image, skipped = self.branch, self._image, {each.table for each in matches}
+        others = [search for search in statement.searches() if search.table not in skipped]
+        self._lock_searches(others, params, shared=True, keeps=False)
+        locked: dict[str, list[Any] | None] = {}
+        with self._mutex:
+            for name in skipped:
+                users = [each for each in image.table(name).users.values() if each.owner is not transaction]
+                keys = [key for each in users for key in (*each.rows, *(() if shared else each.shares)) if type(key) is int]
+                locked[name] = None if any(each.is_whole for each in users) else keys
+        with image.free.all_but(lambda name: locked.get(name, ())):
+            if matches[0].looks:
+                return MemoryRows(self._unlimited(statement.sql, params, inline=inline))
+            found = [(each.table, self._unlimited(each.sql, each.params, inline=inline)) for each in matches]
+        taken: dict[str, set[Any]] = {name: set() for name in skipped}
+        for name, rows in found:
+            self._lock_found(name, rows, shared, refreshes)
+            taken[name].update([row[0] for row in rows if row[0] is not None])
+        with image.free.only(taken.__getitem__):
+            return MemoryRows(self._unlimited(statement.sql, params, inline=inline))
+
+    def finds(self, lookup: Planned, params: Params, claims: Sequence[Hashable] = (), *, inline: bool) -> bool:
+        def work() -> bool:
+            table = self._image.table(lookup.tables[0])
+            with self._mutex:
+                self.branch.lock_rows(table, claims, shared=False)
+            self._lock_searches(lookup.searches(), params, shared=True, keeps=False)
+            found = self._unlimited(lookup.sql, params, 1, inline=inline)
+            self._lock_found(table.name, found, True, False)
+            return bool(found)
+
+        return self._locked(inline, work)
+
+    lock_first = finds
+
+    def check_vacated(self, lookup: Planned, params: Params) -> None:
+        pass
+
+    # -- writes
+
+    def write(
+        self, sql: str, params: Params, *, reads: Planned | None = None, inline: bool = False, renumbers: bool = False
+    ) -> Written:  # fmt: skip
+        transaction, image = self.branch, self._image
+        self._enter(inline)
+        changes, handle = transaction.changes, image.handle
+        mark, outer, capture = changes.spilled + len(changes.tail), image.capture, Capture(self._overflow)
+        searches: Sequence[Search] = ()
+        saved = handle.guard.save() if image.depth else None
+        try:
+            if reads is not None:
+                searches = reads.searches()
+                if len(searches) != 1 or not searches[0].is_unique:  # the lock of a row with that key is enough
+                    self._lock_searches(searches, params, shared=False)
+                    searches = ()
+            execute = handle.execute if saved is None else image.connection.execute
+            handle.guard.start(transaction.watch, inline=inline, mode=Mode.FIRST_WRITE)
+            image.capture = capture
+            image.depth += 1
+            try:
+                rows: Any = execute(sql, params, can_cache=inline or not has_large(params)).fetchall()
+            finally:
+                image.depth -= 1
+                image.capture = outer
+                handle.guard.timed = False
+            written = Written(image.connection.changes(), 0, rows)
+            if renumbers and capture.rows:
+                image.renumber(capture)
+            written.last_rowid = image.connection.last_insert_rowid()
+            if searches and not (capture.rows or capture.matched or len(changes) > mark):
+                self._lock_searches(searches, params, shared=False)
+            self._take(capture)
+            return written
+        except BaseException as failed:
+            if isinstance(failed, apsw.Error) and handle.attach_versions(failed):
+                return self.write(sql, params, reads=reads, inline=inline, renumbers=renumbers)
+            transaction.fail(self._undone(failed, capture, mark, sql, params, searches, inline))
+        finally:
+            if saved is not None:
+                handle.guard.restore(saved)
+            elif handle.has_versions or not image.is_open:
+                image.drop()
+            self._latch.release()
+
+    def _take(self, capture: Capture) -> None:
+        """Add what was captured to the transaction's changes, and take step 3 for it."""
+        transaction, image = self.branch, self._image
+        changes = image.take_changes(capture)
+        must_spill = transaction.changes.add(changes)
+        matched, parents = capture.matched, capture.parents
+        if matched or parents:
+            capture.matched, capture.parents = [], []
+        if capture.problem is None:
+            with self._mutex:
+                transaction.lock_changes(changes)
+                for name, rowid in matched:
+                    transaction.lock_matched(image.table(name), rowid)
+                for name, rowid in parents:
+                    transaction.lock_rows(image.tables.get(name) or image.table(name), (rowid,), shared=True)
+        if must_spill:
+            transaction.spill()
+        if capture.problem is not None and image.capture is not capture:
+            raise capture.problem
+
+    def _overflow(self, capture: Capture) -> None:
+        try:
+            self._take(capture)
+        except Exception as problem:  # noqa: BLE001 (SQLite's hook cannot fail)
+            capture.problem = problem
+
+    def _undone(
+        self, failed: BaseException, capture: Capture, mark: int, sql: str, params: Params, searches: Sequence[Search],
+        inline: bool,
+    ) -> BaseException:  # fmt: skip
+        """Take step 4, and return what to raise. An error that may be due to another's uncommitted row becomes a wait."""
+        transaction, image = self.branch, self._image
+        if isinstance(failed, apsw.Error):
+            failed = MustMove() if inline and isinstance(failed, apsw.TooBigError) else translate(failed)
+        failed = capture.problem or failed
+        if not image.connection.in_transaction:  # SQLite has rolled back everything, as it does to stop a write
+            image.drop()
+            transaction.undo(mark)
+            return failed
+        changes = image.take_changes(capture)
+        transaction.changes.add(changes)
+        is_about_rows = transaction.wait is None and _depends_on_rows(failed)
+        try:
+            try:
+                if is_about_rows:
+                    self._await_related(changes, capture, failed)
+            finally:
+                transaction.undo(mark, forced=True)
+            if is_about_rows and image.is_open:
+                self._lock_searches(searches, params, shared=False)
+                if isinstance(failed, UniqueViolation):
+                    self._lock_duplicates(sql, params)
+        except Exception as instead:  # noqa: BLE001 (MustWait, or an error that comes first)
+            return instead
+        return failed
+
+    def _await_related(self, changes: list[Any], capture: Capture, failed: BaseException) -> None:
+        transaction = self.branch
+        with self._mutex:
+            transaction.lock_changes(changes)
+            for name, rowid in capture.parents:
+                transaction.lock_rows(self._image.table(name), (rowid,), shared=True)
+            for table, _, _, new in changes[-1:] if isinstance(failed, RaisedByTrigger) else ():
+                for reference in table.parents if new is not None else ():
+                    transaction.await_related(table, reference, new)
+
+    def _lock_duplicates(self, sql: str, params: Params) -> None:
+        """Share-lock the rows that have caused a duplicate key. If another transaction has written one, it may not stay."""
+        transaction = self.branch
+        if not transaction.is_alone or len(transaction.engine.open) > (transaction in transaction.engine.open):
+            for name, rowid in self._image.rows_in_the_way(sql, params):
+                table = self._image.table(name)
+                with self._mutex:
+                    transaction.lock_rows(table, (rowid,), shared=True, waits_in_turn=False)
+
+    def write_many(self, sql: str, rows: Iterable[Params], *, independent: bool = False, renumbers: bool = False) -> Written:
+        transaction, total, done = self.branch, Written(0, 0), 0
+        transaction.begin_statement()
+        try:
+            for batch in _in_batches(iter(rows), BATCH_ROWS if independent else 1):
+                self._must_go_on()
+                done += 1
+                first = self._write_row(sql, batch[0], done, renumbers) if len(batch) == 1 else self._write_batch(sql, batch, done, renumbers)
+                total.changes, total.last_rowid = total.changes + first.changes, first.last_rowid
+                done += len(batch) - 1
+        except BaseException:
+            transaction.end_statement(keep=False)
+            raise
+        transaction.end_statement(keep=True)
+        return total
+
+    def _write_row(self, sql: str, row: Params, number: int, renumbers: bool) -> Written:
+        try:
+            return self.write(sql, row, renumbers=renumbers)
+        except EngineError as failed:
+            failed.row, failed.values = number, row
+            raise
+
+    def _write_batch(self, sql: str, batch: Sequence[Params], number: int, renumbers: bool) -> Written:
+        """Insert rows in one call. If one fails, insert them one by one, which finds it and knows whether to wait."""
+        transaction, image = self.branch, self._image
+        self._enter(False)
+        try:
+            written = self._write_row(sql, batch[0], number, renumbers)  # the others get higher rowids
+            mark, outer, capture = len(transaction.changes), image.capture, Capture(self._overflow)
+            try:
+                with image.handle.guard.suspended():
+                    image.capture = capture
+                    try:
+                        image.connection.executemany(sql, islice(batch, 1, None))
+                    finally:
+                        image.capture = outer
+                written = Written(len(batch), image.connection.last_insert_rowid())
+                self._take(capture)
+                return written
+            except BaseException as failed:
+                transaction.changes.add(image.take_changes(capture))
+                transaction.undo(mark, forced=True)
+                if not isinstance(failed, apsw.ConstraintError):
+                    transaction.fail(translate(failed) if isinstance(failed, apsw.Error) else failed)
+            for at, row in enumerate(batch[1:], number + 1):
+                written.last_rowid = self._write_row(sql, row, at, renumbers).last_rowid
+            return Written(len(batch), written.last_rowid)
+        finally:
+            self._latch.release()
+
+    def exchange(self, script: Iterable[tuple[str, Params]], tables: Collection[str]) -> int:
+        self.lock_tables(tables)
+        transaction, guard, changes = self.branch, self._image.handle.guard, 0
+        transaction.begin_statement()
+        try:
+            for batch in batched(script, BATCH_ROWS // 4, strict=False):
+                self._must_go_on()
+                self._enter(False)
+                try:
+                    for sql, params in batch:
+                        guard.replaying = True
+                        changes += self.write(sql, params).changes
+                finally:
+                    guard.replaying = False
+                    self._latch.release()
+        except BaseException:
+            transaction.end_statement(keep=False)
+            raise
+        transaction.end_statement(keep=True)
+        return changes
+
+    def _must_go_on(self) -> None:
+        watch = self.branch.watch
+        if watch is not None and (reason := watch.stop_reason()) is not None:
+            raise reason
+
+    def raise_counter(self, table_id: int, next_value: int) -> None:
+        if not self._shard.settings.is_temporary(f"t{table_id}"):
+            counters, key = self.branch.counters, (self._shard, table_id)
+            counters[key] = max(counters.get(key, 0), next_value)
+
+    def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Collection[str] = ()) -> None:
+        raise error("UNKNOWN_ERROR", "DDL needs an exclusive transaction")
+
+
+def _depends_on_rows(problem: BaseException) -> bool:
+    """Return whether a write's failure may be due to the rows that it has met."""
+    if isinstance(problem, SqlError):
+        return problem.errno not in (*STOPPED, 1205, 1213)
+    return isinstance(problem, EngineError) and not isinstance(problem, NoSuchObject)
+
+
+def _in_batches(rows: Iterator[Params], size: int) -> Iterator[list[Params]]:
+    """Yield rows in batches. The rows before one that cannot be computed come first, because one of them may fail too."""
+    while True:
+        batch: list[Params] = []
+        try:
+            for row in islice(rows, size):
+                batch.append(row)
+                if size > 1 and len(batch) & 15 == 1 and sum([len(each) for each in row if type(each) in (str, bytes)]) > LARGE_BYTES >> 6:
+                    break
+        except SqlError as problem:
+            if batch and problem.errno not in (*STOPPED, 1205, 1213):
+                yield batch
+            raise
+        if not batch:
+            return
+        yield batch
+
+
+def _by_number(match: MatchCheck) -> MatchCheck:
+    """Return a check for the chosen rows that exist here and, with SKIP LOCKED, are free."""
+    if match.chosen is None:
+        return match
+    sql = f"SELECT rowid FROM {match.table} WHERE rowid IN (SELECT value FROM json_each(?1))"
+    if match.skips_locked:
+        sql += f" AND {free(Free(match.table), ('rowid',))}"
+    return MatchCheck(sql, (json.dumps(sorted(match.chosen)),), match.table, match.skips_locked)

@@ -1,0 +1,492 @@
+"""A transaction on all shards of an instance: a list of changes, its locks, and its snapshot.
+
+    READ COMMITTED    each query sees the latest commit. Searches are locked for one statement, and rows until the end
+    REPEATABLE READ   plain queries see the snapshot of the first. Writes and locking reads use the latest rows; see stale_reads.py
+    SERIALIZABLE      a plain query locks its searches, and sees the latest commit
+"""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from enum import Enum
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from fauna.catalog.slot_map import SlotMap
+from fauna.errors import SqlError, error
+from fauna.native.library import size_of_changes
+from fauna.shard.engine_errors import PlanOutdated
+from fauna.shard.lock_report import LockWait
+from fauna.shard.shard import READ_COMMITTED, SERIALIZABLE, Planned, TransactionOptions
+from fauna.shard.sqlite.errors import has_ended
+from fauna.shard.sqlite.transactions.changes import ROWS_IN_MEMORY, Change, Changes
+from fauna.shard.sqlite.transactions.locks import Blocked, Footprint, Range, Reference, Table, all_rows
+from fauna.shard.sqlite.transactions.snapshots import Snapshot
+from fauna.shard.sqlite.transactions.stale_reads import READS_MAX, StaleReads
+from fauna.shard.sqlite.transactions.statements import Statements
+from fauna.shard.sqlite.transactions.waits import Wait
+from fauna.sqltypes import MustWait, Row, Ticket
+from fauna.ticket import done_ticket
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard import SqliteShard
+    from fauna.shard.sqlite.transactions.engine import Engine
+
+LOCKS_MAX: Final = 10_000
+"""The most rows of a table that a transaction locks one by one. Beyond that it locks the table."""
+_LISTED_ROWS_MAX: Final = 1_000  # of a table, in a transaction whose changes have spilled
+_LISTED_BYTES_MAX: Final = 64 << 20
+_LOCKED_ROWS_TESTED_MAX: Final = 64
+_INLINE_ROWS_MAX: Final = 500  # of a transaction that ends on the event loop
+_INLINE_BYTES_MAX: Final = 1 << 20
+_COURTESY_S: Final = 1.0  # how long a transaction lets waiting DDL go first
+_UNPLANNED: Final = sys.maxsize
+_DEADLOCK: Final = 1213
+
+
+class State(Enum):
+    OPEN = 1
+    ENDING = 2  # handed to the engine: prepared, or about to be logged or undone
+    COMMITTING = 3  # in the log, but not durable yet
+    ENDED = 4
+
+
+OPEN: Final = State.OPEN
+
+
+class Transaction:
+    """Implements `shard.Transaction`. One thread uses it at a time; others change its locks and its wait under the mutex.
+
+    counters    the next AUTO_INCREMENT values to store with the commit, by shard and table id
+    has_passed  it has taken over a lock from a commit that was not durable yet
+    undos       counts its partial rollbacks
+    wait        that of the last attempt, until the statement runs again
+    """
+
+    __slots__ = (
+        "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "_statements", "_yields", "changes",
+        "counters", "engine", "footprints", "has_passed", "has_views", "is_alone", "lock_wait_timeout_s", "reads_latest",
+        "snapshot", "stale", "state", "terms", "undos", "wait", "waiters", "watch",
+    )  # fmt: skip
+
+    holds_lock = False
+    published = None
+
+    def __init__(self, engine: Engine, terms: TransactionOptions) -> None:
+        self.engine = engine
+        self.terms = terms
+        self.watch = terms.watch
+        self.is_alone = terms.alone
+        self.lock_wait_timeout_s = terms.lock_wait_timeout_s
+        self.reads_latest = terms.isolation <= READ_COMMITTED
+        self.state = OPEN
+        self.changes = Changes()
+        self.counters: dict[tuple[SqliteShard, int], int] = {}
+        self.footprints: dict[Table, Footprint] = {}
+        self.snapshot: Snapshot | None = None
+        self.stale: StaleReads | None = None
+        self.wait: Wait | None = None
+        self.waiters: list[Wait] = []
+        self.has_passed = self.has_views = self._yields = False
+        self.undos = self._kept = 0
+        self._searches: list[list[Range]] = []  # each locked range's list; the first `_kept` are of finished statements
+        self._marks: list[int] = []  # the number of changes before each running statement
+        self._savepoints: dict[str, int] = {}
+        self._statements: dict[int, Statements] = {}
+        self._planned = _UNPLANNED  # `Engine.definitions` when the running statement's plan was checked
+        self._courteous_until_s = 0.0
+
+    # -- state
+
+    @property
+    def is_open(self) -> bool:
+        return self.state is OPEN
+
+    @property
+    def is_committing(self) -> bool:
+        return self.state is State.COMMITTING
+
+    @property
+    def is_in_statement(self) -> bool:
+        return bool(self._marks)
+
+    @property
+    def has_written(self) -> bool:
+        return bool(self.changes.tail or self.changes.spilled)
+
+    def has_changed(self, table: Table) -> bool:
+        mine = self.footprints.get(table)
+        return mine is not None and (bool(mine.changes) or mine.is_whole)
+
+    @property
+    def written(self) -> Sequence[int]:
+        return sorted({table.shard.number for table in self.footprints if self.has_changed(table)}) if self.has_written else ()
+
+    @property
+    def is_large(self) -> bool:
+        changes = self.changes
+        return len(changes.tail) + changes.spilled > _INLINE_ROWS_MAX or changes.size > _INLINE_BYTES_MAX
+
+    @property
+    def changes_count(self) -> int:
+        return len(self.changes)
+
+    @property
+    def locks_count(self) -> int:
+        return sum([len(each.rows) + len(each.shares) + each.is_whole for each in list(self.footprints.values())])
+
+    @property
+    def weight(self) -> int:
+        return len(self.changes) + len(self.footprints)
+
+    @property
+    def lock_wait(self) -> LockWait | None:
+        wait = self.wait
+        return wait.report() if wait is not None and wait.is_waiting else None
+
+    @property
+    def slots(self) -> SlotMap | None:
+        return self.snapshot.slots if self.snapshot is not None else None
+
+    def writer(self, shard: int) -> Statements:
+        statements = self._statements.get(shard)
+        if statements is None:
+            statements = self._statements[shard] = Statements(self, self.engine.shards[shard])
+        return statements
+
+    reader = writer
+
+    # -- plain reads
+
+    def open_snapshot(self, inline: bool = False) -> None:
+        if self.snapshot is None and not self.reads_latest and self.terms.isolation is not SERIALIZABLE:
+            self.snapshot = self.engine.open_snapshot(inline, self)
+            self.stale = StaleReads(self.snapshot.position)
+
+    def note_read(self, statement: Planned, params: Any, inline: bool) -> Snapshot | None:
+        """Record a plain read, and return the snapshot that it sees."""
+        if self.wait is not None or self.state is not OPEN:
+            self.resume()
+        if self.reads_latest:
+            return None
+        if self.engine.wanted:
+            self._let_ddl_go_first(statement.tables)
+        if self.stale is None:
+            self.open_snapshot(inline)
+        stale = self.stale
+        assert stale is not None
+        stale.reads.append((statement, params))
+        if len(stale.reads) > READS_MAX:
+            stale.forget_parameters()
+        return self.snapshot
+
+    def has_read(self, tables: Collection[str]) -> bool:
+        return self.stale is not None and self.stale.has_read(tables)
+
+    # -- the start and the end of a statement
+
+    def lock(self) -> None:
+        if self.wait is not None or self.state is not OPEN:
+            self.resume()
+        if self._planned == _UNPLANNED:
+            self._planned = self.engine.definitions
+
+    def resume(self) -> None:
+        """Raise the outcome of the last wait, unless it was granted."""
+        if self.state is not OPEN:
+            raise has_ended()
+        wait = self.wait
+        if wait is not None:
+            if not wait.done():
+                raise MustWait(wait)
+            self.wait = None
+            if self.watch is not None and self.watch.waited is not None and wait.blocked.table is not None:
+                self.watch.waited(time.monotonic() - wait.since_s)
+            try:
+                wait.check()
+            except SqlError as problem:
+                self.fail(problem)
+
+    def fail(self, problem: BaseException) -> NoReturn:
+        """Raise a statement's error. Error 1213 ends the transaction."""
+        if isinstance(problem, SqlError) and problem.errno == _DEADLOCK:
+            self.rollback()
+        raise problem
+
+    def pause(self) -> None:
+        self._planned = _UNPLANNED
+        if len(self._searches) > self._kept:
+            if self.reads_latest:
+                with self.engine.mutex:
+                    self._drop_searches()
+            self._kept = len(self._searches)
+
+    def stop_waiting(self) -> None:
+        wait, self.wait = self.wait, None
+        if wait is not None:
+            self.engine.waits.end(wait, "LOCK_WAIT_TIMEOUT")
+
+    def begin_statement(self) -> None:
+        self._marks.append(len(self.changes))
+
+    def end_statement(self, *, keep: bool) -> None:
+        mark = self._marks.pop() if self._marks else len(self.changes)
+        if not keep and self.state is OPEN:
+            self.undo(mark)
+
+    def nested_statements(self) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def savepoint(self, name: str) -> None:
+        if self.state is not OPEN:
+            raise has_ended()
+        self._savepoints[name] = len(self.changes)
+
+    def rollback_to(self, name: str) -> None:
+        if self.state is not OPEN:
+            raise has_ended()
+        if name not in self._savepoints:
+            raise error("SAVEPOINT_DOES_NOT_EXIST", name)
+        self.undo(self._savepoints[name])
+
+    def release(self, name: str) -> None:
+        self._savepoints.pop(name, None)
+
+    # -- locks, which require the latch and the mutex
+
+    def footprint(self, table: Table) -> Footprint:
+        mine = self.footprints.get(table)
+        if mine is None:
+            mine = self.footprints[table] = table.users[self] = Footprint(table, self)
+            self.engine.open[self] = None
+        return mine
+
+    def _enter(self, table: Table) -> Footprint:
+        """Become a user of a table, whose definition then stays as it is."""
+        if table.redefined_at > self._planned:
+            self._plan_again()
+        if self.engine.wanted:
+            self._let_ddl_go_first((table.name,))
+        return self.footprint(table)
+
+    def _plan_again(self) -> NoReturn:
+        self._planned = _UNPLANNED
+        raise PlanOutdated
+
+    def _let_ddl_go_first(self, tables: Collection[str]) -> None:
+        """Queue briefly behind DDL that waits for the users of a table. Otherwise there might always be another user."""
+        with self.engine.mutex:
+            for ddl, wanted in self.engine.wanted.items():
+                if wanted.isdisjoint(tables) or self.has_read(wanted) or any(table.name in wanted for table in self.footprints):
+                    continue
+                now_s = time.monotonic()
+                self._courteous_until_s = self._courteous_until_s or now_s + _COURTESY_S
+                if now_s < self._courteous_until_s and not self.has_written_in_statement:
+                    left_s = self._courteous_until_s - now_s
+                    raise MustWait(self.engine.waits.begin(self, Blocked(None, (ddl,)), left_s, self.watch, is_courtesy=True))
+
+    @property
+    def has_written_in_statement(self) -> bool:
+        return bool(self._marks) and len(self.changes) > self._marks[0] + _INLINE_ROWS_MAX
+
+    def wait_for(self, blocked: Blocked, timeout_s: float | None = None) -> NoReturn:
+        """Raise MustWait, or error 1205 or 1213. The caller undoes the statement, which will lock its searches again."""
+        waits = self.engine.waits
+        timeout_s = self.lock_wait_timeout_s if timeout_s is None else timeout_s
+        if timeout_s <= 0:
+            raise error("LOCK_WAIT_TIMEOUT")
+        self._drop_searches()
+        while (victim := waits.victim(self, blocked)) is not None:
+            if self.is_alone:  # it starts again anyway, so it gives way without an error
+                self._yields = True
+                self._give_way()
+                break
+            if victim is self or not isinstance(victim, Transaction):
+                raise error("LOCK_DEADLOCK")
+            assert victim.wait is not None
+            waits.end(victim.wait, "LOCK_DEADLOCK")
+        raise MustWait(waits.begin(self, blocked, timeout_s, self.watch))
+
+    def _give_way(self) -> None:
+        if self._yields and not self.has_written:
+            self._yields = False
+            for mine in self.footprints.values():
+                mine.rows, mine.shares, mine.is_whole = {}, set(), False
+            self.engine.waits.serve(self)
+
+    def _drop_searches(self) -> None:
+        searches = self._searches
+        if len(searches) > self._kept:
+            while len(searches) > self._kept:
+                searches.pop().pop()
+            if self.waiters:
+                self.engine.waits.serve(self)
+
+    def lock_range(self, table: Table, wanted: Range, *, shared: bool, keeps: bool = True) -> None:
+        """Take step 1 for one search."""
+        mine = self.footprints.get(table) or self._enter(table)
+        if self.engine.moved_at > self._planned:
+            self._plan_again()
+        if len(table.users) > 1:
+            others = table.others(self)
+            blocked = table.blocks_search(others, wanted, shared=shared)
+            if blocked is None and shared and keeps:
+                blocked = _locked_row_in(table, others, wanted)
+            if blocked is not None:
+                self.wait_for(blocked)
+        if keeps and not mine.is_whole:
+            mine.keep(wanted, self._searches)
+
+    def lock_rows(self, table: Table, keys: Iterable[Hashable], *, shared: bool, waits_in_turn: bool = True) -> None:
+        """Lock rows, or other keys of a table. Unless it `waits_in_turn`, the waiter does not get the lock but tries again."""
+        mine = self.footprints.get(table) or self._enter(table)
+        others = table.others(self) if len(table.users) > 1 else ()
+        for key in keys:
+            if others and (blocked := table.blocks_row(others, mine, key, shared=shared)) is not None:
+                self.wait_for(blocked if waits_in_turn else blocked._replace(key=None))
+            if mine.is_whole:
+                continue
+            if not shared:
+                mine.rows.setdefault(key)
+                if len(mine.rows) > LOCKS_MAX + len(mine.changes):
+                    mine.become_whole()
+            elif len(mine.shares) < LOCKS_MAX:
+                mine.shares.add(key)
+            elif key not in mine.shares:
+                mine.keep(all_rows(), [])
+
+    def lock_table(self, table: Table) -> None:
+        mine = self.footprints.get(table) or self._enter(table)
+        if others := table.others(self):
+            self.wait_for(Blocked(table, [each.owner for each in others]))
+        mine.become_whole()
+
+    def lock_changes(self, changes: list[Change]) -> None:
+        """Take step 3 for changed rows."""
+        if self.engine.moved_at > self._planned:
+            self._plan_again()
+        known: Table | None = None
+        for change in changes:
+            table, key, old, new = change
+            if table is not known:
+                known, mine = table, self.footprints.get(table) or self._enter(table)
+                others = table.others(self) if len(table.users) > 1 else ()
+            if others and (blocked := table.blocks_change(others, mine, change)) is not None:
+                self.wait_for(blocked)
+            is_first = mine.rows.get(key) is None
+            if old is not None:
+                if new is None or (key_columns := table.shape.key_columns)(old) != key_columns(new):
+                    mine.frees = True
+                for reference in table.children:
+                    if new is None or (pick := table.picker(reference.columns))(old) != pick(new) or not reference.columns:
+                        self.await_related(table, reference, old)
+                if is_first and self.snapshot is not None and table.last_commit > self.snapshot.position:
+                    self.must_be_fresh(table, key, old)
+            if not mine.is_whole:
+                mine.changes.append(change)
+                if is_first:
+                    mine.rows[key] = change
+
+    def await_related(self, table: Table, reference: Reference, row: Row) -> None:
+        """Wait for uncommitted changes of the rows that a foreign key relates to this one."""
+        other = table.shard.tables.get(reference.other)
+        if other is not None and len(other.users) > (self in other.users):
+            wanted = other.with_values(reference.other_columns, (table.picker(reference.columns)(row),))
+            if (blocked := other.blocks_search(other.others(self), wanted, shared=True)) is not None:
+                self.wait_for(blocked._replace(key=None))
+
+    def must_be_fresh(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> None:
+        checks = self.terms.checks_writes
+        if self.stale is not None and checks is not None and checks() and self.stale.refuses(table, key, latest):
+            raise error("SNAPSHOT_CONFLICT")
+
+    def lock_matched(self, table: Table, rowid: int) -> None:
+        """Lock a row that an UPDATE has left as it is. Its new values may still rest on a stale read."""
+        self.lock_rows(table, (rowid,), shared=False)
+        if self.snapshot is not None and table.last_commit > self.snapshot.position:
+            if self.footprints[table].rows.get(rowid) is None:
+                self.must_be_fresh(table, rowid, partial(table.shard.image.row, table, rowid))
+
+    def spill(self) -> None:
+        """Move the changes to a file, and lock the tables that have many of them as a whole."""
+        with self.engine.mutex:
+            for mine in self.footprints.values():
+                if len(mine.changes) > _LISTED_ROWS_MAX or size_of_changes(mine.changes) > _LISTED_BYTES_MAX:
+                    mine.become_whole()
+        self.changes.spill()
+
+    # -- undoing and ending
+
+    def undo(self, mark: int, *, forced: bool = False) -> None:
+        """Undo the changes from `mark` on. If they are `forced`, SQLite may have undone them already."""
+        changes, engine = self.changes, self.engine
+        if len(changes) <= mark:
+            return
+        with engine.latch:
+            is_long = len(changes) - mark > max(ROWS_IN_MEMORY, mark)  # then redoing the rest is cheaper
+            for chunk in changes.chunks(mark, backward=True):
+                for shard in {change[0].shard for change in chunk} if len(engine.shards) > 1 else engine.shards:
+                    shard.image.drop() if is_long else shard.image.undo(chunk, forced=forced)
+                with engine.mutex:
+                    for change in chunk:
+                        if (mine := self.footprints.get(change[0])) is not None:
+                            mine.take_back(change)
+            changes.cut_back(mark)
+            self.undos += 1
+            with engine.mutex:
+                self._give_way()
+                if self.waiters:
+                    engine.waits.serve(self)
+
+    def leave(self) -> None:
+        """Stop reading and waiting, and hand the changes and locks to the engine."""
+        self.state = State.ENDING
+        if self.wait is not None:
+            self.stop_waiting()
+        if self.snapshot is not None:
+            self.snapshot.close()
+            self.stale = None
+        if self.has_views:
+            for shard in self.engine.shards:
+                shard.views.take_from(self)
+        self._statements = {}  # they refer to it
+
+    def release_locks(self) -> None:
+        """End the transaction, whose changes are visible or undone. Requires the mutex."""
+        self.state = State.ENDED
+        for table in self.footprints:
+            del table.users[self]
+        self.footprints = {}
+        self.engine.open.pop(self, None)
+        if self.waiters:
+            self.engine.waits.serve(self)
+
+    def commit(self) -> Ticket:
+        if self.state is not OPEN:
+            raise has_ended()
+        self.leave()
+        if self.changes.tail or self.changes.spilled or self.counters or self.has_passed:
+            return self.engine.commit(self)
+        if self.footprints or self.waiters:
+            with self.engine.mutex:
+                self.release_locks()
+        self.state = State.ENDED
+        return done_ticket()
+
+    def rollback(self) -> None:
+        if self.state is OPEN:
+            self.leave()
+            self.engine.roll_back(self)
+
+
+def _locked_row_in(table: Table, others: Sequence[Footprint], wanted: Range) -> Blocked | None:
+    """Find a row of a range that another transaction has locked in order to change it. Sharing that would lead to a deadlock."""
+    for other in others:
+        if len(other.changes) < len(other.rows) <= _LOCKED_ROWS_TESTED_MAX:
+            for key, change in other.rows.items():
+                if change is None and type(key) is int and wanted.has(table.shard.image.row(table, key)):
+                    return Blocked(table, (other.owner,), key, True)
+    return None

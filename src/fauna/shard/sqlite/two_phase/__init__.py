@@ -1,1 +1,0 @@
-"""The participant side of two-phase commit: durable prepared transactions."""
