@@ -14,7 +14,7 @@ from fauna.verification.findings import CannotVerify, Stopped
 from fauna.verification.scope import Scope
 from fauna.verification.shard_findings import ShardResults
 
-_META: Final = frozenset({"format", "database", "shard", "chain"})
+_META: Final = frozenset({"commit", "format", "database", "shard", "chain"})
 """The keys of `fauna_meta`."""
 
 
