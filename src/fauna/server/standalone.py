@@ -14,7 +14,6 @@ import shutil
 import signal
 import sys
 from collections.abc import Coroutine, Mapping, Sequence
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import uvloop
@@ -30,6 +29,7 @@ from fauna.access.password_cache import PasswordCache
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
+from fauna.nodes import replace
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
 from fauna.scheduler.memory import allow_deep_calls, pin_mmap_threshold

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, Final
 
 from fauna.catalog.charsets import COLLATIONS_BY_ID, must_charset, must_collation
@@ -178,6 +179,11 @@ def sql_mode(name: str, value: Value) -> str:
         raise error("WRONG_VALUE_FOR_VAR", "sql_mode", "NULL")
     if len(value) > _SQL_MODE_MAX:
         raise error("WRONG_VALUE_FOR_VAR", "sql_mode", value[:200])
+    return _normalized_modes(value)
+
+
+@lru_cache(maxsize=64)
+def _normalized_modes(value: str) -> str:
     modes: set[str] = set()
     for part in value.split(","):
         mode = part.strip().upper()

@@ -110,7 +110,7 @@ class Scope:
     pending     those of the tables before the item of FROM being bound, until their join is finished
     inserted    finds the value of VALUES(column), in ON DUPLICATE KEY UPDATE
     select      the SELECT's state, in its own scope
-    selected    finds a column of the select list for a subquery, given the name and the clause of the subquery
+    selected    finds a column of the select list for a subquery, given this scope, the name and the subquery's clause
     row_number  the number of the VALUES row being bound; 0 elsewhere
     unassigned  the only source of an UPDATE as it was before SET replaced its columns with new values
     """
@@ -127,7 +127,7 @@ class Scope:
     inserted: Callable[[str], Typed] | None = None
     pending: tuple[Allowed, ...] = ()
     select: SelectState | None = None
-    selected: Callable[[str, str], Typed | None] | None = None
+    selected: Callable[[Scope, str, str], Typed | None] | None = None
     row_number: int = 0
     unassigned: ScopeSource | None = None
 
@@ -183,7 +183,7 @@ class Scope:
             if isinstance(node, ColumnRef):
                 return replace(node, outer=True)
             if len(parts) == 1 and scope.selected is not None and (node is None or has_aggregate(node)):
-                node = scope.selected(parts[0], self.clause) or node
+                node = scope.selected(scope, parts[0], self.clause) or node
             if node is not None:
                 return with_outer(node, scope.aliases(), True)  # type: ignore[no-any-return]
             scope = scope.parent

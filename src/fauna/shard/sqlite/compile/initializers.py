@@ -28,6 +28,8 @@ def initializers_first(select: BoundSelect) -> tuple[BoundSelect, list[BoundCte]
     SQLite fills a derived table only when its loop is reached.  It computes LIMIT before all loops, so that expression
     reads the CTEs."""
     ctes: list[BoundCte] = []
+    if select.source is None or not has_initializer(select.source):
+        return select, ctes
 
     def moved(source: Source) -> Source:
         if isinstance(source, JoinSource):
@@ -37,8 +39,6 @@ def initializers_first(select: BoundSelect) -> tuple[BoundSelect, list[BoundCte]
         ctes.append(BoundCte(f"first_{source.alias}", tuple([each.alias for each in source.query.outputs]), source.query))
         return CteSource(ctes[-1].name, source.alias)
 
-    if select.source is None or not has_initializer(select.source):
-        return select, ctes
     source = moved(select.source)
     limit = select.limit or Const(BIGINT_TYPE, False, -1)
     for cte in ctes:

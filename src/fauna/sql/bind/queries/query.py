@@ -212,8 +212,7 @@ class QueryBinder:
         if select.rollup or select.group_by and "ONLY_FULL_GROUP_BY" in self.context.scope.sql_mode:
             select = with_shared_literals(select, self.context.slots)
         state = SelectState(select.items, select.rollup)
-        scope = Scope(parent=parent, clause="FROM", select=state)
-        scope.selected = partial(selected_column, self.context, scope)
+        scope = Scope(parent=parent, clause="FROM", select=state, selected=partial(selected_column, self.context))
         needed = self.context.needed
         before, needed.columns = needed.columns, {}
         if select.locking is not None or self.context.policies.locked and parent is None:

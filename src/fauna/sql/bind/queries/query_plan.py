@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
+from types import NoneType
 from typing import Final
 
 from fauna.errors import unsupported
@@ -14,12 +16,12 @@ from fauna.ir.expressions import (
     ColumnRef,
     Const,
     DerivedSource,
+    JoinSource,
     Op,
     OutputColumn,
     SessionValue,
     Slot,
     TableSource,
-    Typed,
 )
 from fauna.ir.operations import Count
 from fauna.parser import ast
@@ -138,19 +140,21 @@ def _searching(query: BoundSelect | BoundSetOperation) -> BoundQuery:
     return replace(query, outputs=(), order_by=()) if isinstance(query, BoundSelect) and not query.distinct else query
 
 
-def may_overflow(tree: BoundQuery | Typed) -> bool:
+def may_overflow(tree: object) -> bool:
     """Tell whether a DECIMAL that is computed in 64 bits may not fit."""
-    if isinstance(tree, BoundSelect) and isinstance(tree.source, TableSource) and not tree.ctes:
-        parts = [*computed_outputs(tree), tree.where, tree.having, *[key.expr for key in (*tree.group_by, *tree.order_by)]]
-    elif isinstance(tree, Op):
+    parts: Sequence[object]
+    if isinstance(tree, Op):
         if _may_overflow(tree):
             return True
-        parts = list(tree.args)
+        parts = tree.args
+    elif isinstance(tree, BoundSelect):
+        keys = [key.expr for key in (*tree.group_by, *tree.order_by)]
+        parts = (*computed_outputs(tree), tree.source, tree.where, tree.having, *keys, *tree.ctes)
+    elif isinstance(tree, JoinSource):
+        parts = tree.left, tree.right, tree.on
     else:
-        if isinstance(tree, BoundSelect):
-            tree = replace(tree, outputs=tuple([output for output in tree.outputs if type(output.expr) is not ColumnRef]))
         return any(map(_may_overflow, [node for node in everything(tree) if isinstance(node, (Op, AggregateOp))]))
-    return any(map(may_overflow, [part for part in parts if part is not None and not isinstance(part, (ColumnRef, Slot))]))
+    return any(map(may_overflow, [part for part in parts if not isinstance(part, (ColumnRef, Slot, TableSource, NoneType))]))
 
 
 def _may_overflow(node: Op | AggregateOp) -> bool:
