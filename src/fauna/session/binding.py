@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Final
 
 from fauna.errors import SqlError
@@ -27,6 +27,8 @@ from fauna.sqltypes import SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
+
+_KEPT_CHARACTERS_MAX: Final = 1024
 
 
 def bind(
@@ -103,9 +105,14 @@ def _constant_value(session: State, expr: ast.Expr) -> Stored:
 
 def _parse_query(text: str) -> ast.Query:
     """Parse the query of a view or stored expression, whose text is in the default sql_mode."""
-    statement = parse(text, 0)
+    statement = _parse_short(text) if len(text) <= _KEPT_CHARACTERS_MAX else parse(text, 0)
     assert isinstance(statement, ast.QueryStatement)
     return statement.query
+
+
+@lru_cache(maxsize=512)
+def _parse_short(text: str) -> ast.Statement:
+    return parse(text, 0)
 
 
 def _variable_type(session: State, name: str) -> SqlType:
