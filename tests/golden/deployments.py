@@ -130,7 +130,6 @@ CLUSTER_SHARDS: Differences = {
 # Scripts that are not run.
 NOT_ON_SHARDS = {
     "write/generated_child_keys": "a foreign key of generated columns is error 1235 on several shards",
-    "transactions/isolation_serializable": "who waits for whom depends on the shards that the rows are on",
     **{
         name: "a body's own statements run by themselves, like those of the other scripts"
         for name in script.names() if name.startswith("routines/") and "function" not in name

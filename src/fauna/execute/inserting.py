@@ -142,6 +142,7 @@ class Inserter:
         try:
             written = self._write_many(home, map(self._numbered, rows))
         except EngineError as problem:
+            self.run.context.row = problem.row or self.run.context.row  # later rows may have been computed
             if problem.row == 1:
                 numbering.refused(problem)
             raise self.run.explain(problem, plan.table, problem.values or numbering.last, plan.columns) from None

@@ -64,7 +64,7 @@ def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> l
     session.new_context(storing=False)
     shard = session.storage.shards[SINGLE_SHARD]
     try:
-        rows = list(shard.autocommit_query(kept.plan.statement.sql, values, inline=False, watch=session.watch))
+        rows = list(shard.query(kept.plan.statement, values, inline=False, watch=session.watch))
     except Exception as problem:  # noqa: BLE001 (the usual way meets the same, and says it)
         if session.watch.interrupted:
             raise failed(session, problem) from None

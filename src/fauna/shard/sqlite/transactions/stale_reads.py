@@ -79,7 +79,7 @@ class StaleReads:
         """Begin with the snapshot at this position."""
         self._position = position
         self.reads: list[Read] = []
-        self.refreshed: dict[tuple[str, Hashable], int] = {}  # (table, key or None for all) -> the number of earlier reads
+        self.refreshed: set[tuple[str, Hashable]] = set()  # the rows that were read with a lock; None for all of a table
         self._indexed = 0
         self._by_table: dict[str, list[int]] = {}
         self._versions: dict[str, _Versions] = {}
@@ -87,7 +87,6 @@ class StaleReads:
     def forget_parameters(self) -> None:
         """Bound the memory: each statement counts as one read of its whole tables."""
         self.reads = [(statement, None) for statement in {id(each): each for each, _ in self.reads}.values()]
-        self.refreshed = dict.fromkeys(self.refreshed, len(self.reads))
         self._indexed, self._by_table = 0, {}
 
     def has_read(self, tables: Collection[str]) -> bool:
@@ -96,6 +95,8 @@ class StaleReads:
     def refuses(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> bool:
         """Return whether a write of this row, which the transaction has locked but not changed before, is error 1213."""
         reads, engine = self.reads, table.shard.engine
+        if (table.name, key) in self.refreshed or (table.name, None) in self.refreshed:
+            return False
         if self._indexed < len(reads):
             for at in range(self._indexed, len(reads)):
                 for name in reads[at][0].tables:
@@ -107,16 +108,15 @@ class StaleReads:
         versions = self._versions.get(name) or self._versions.setdefault(name, _Versions(self._position))
         if versions.position < table.last_commit:
             versions.catch_up(table, engine.position)
-        fresh = max(self.refreshed.get((name, key), 0), self.refreshed.get((name, None), 0))
         if versions.unknown:
-            return any(self._by_table.get(other, (-1,))[-1] >= fresh for other in versions.unknown)
+            return not versions.unknown.isdisjoint(self._by_table)
         row = latest() if callable(latest) else latest
         _, seen, home = versions.first.get(identity(table, key, row), (0, None, table)) if row is not None else (0, None, table)
         if seen is None or row is None:
             return False
         if home is not table:  # its later reads would find the row on both shards
             return True
-        return any(_is_stale(reads[at], table, seen, row) for at in self._by_table.get(name, ()) if at >= fresh)
+        return any(_is_stale(reads[at], table, seen, row) for at in self._by_table.get(name, ()))
 
 
 def _is_stale(read: Read, table: Table, seen: Row, latest: Row) -> bool:

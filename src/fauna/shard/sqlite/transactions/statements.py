@@ -269,8 +269,7 @@ class Statements:
     def _refresh(self, table: str, rowids: Iterable[Hashable]) -> None:
         stale = self.branch.stale
         if stale is not None:
-            for rowid in rowids:
-                stale.refreshed[table, rowid] = len(stale.reads)
+            stale.refreshed.update([(table, rowid) for rowid in rowids])
 
     def _lock_free(
         self, statement: Planned, params: Params, matches: Sequence[MatchCheck], shared: bool, inline: bool, refreshes: bool

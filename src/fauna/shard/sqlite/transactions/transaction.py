@@ -140,7 +140,7 @@ class Transaction:
 
     @property
     def weight(self) -> int:
-        return len(self.changes) + len(self.footprints)
+        return sum([1 + len(each.changes) + each.is_whole * len(self.changes) for each in self.footprints.values()])
 
     @property
     def lock_wait(self) -> LockWait | None:
