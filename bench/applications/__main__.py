@@ -13,7 +13,6 @@ from bench import applications, page
 from bench.applications import orm, tpcc, tpch
 from bench.applications.measuring import Cost, Pair
 from bench.figures import BINLOG_OPTIONS, WITH_BINLOG
-from fauna import native
 from fauna.session import session
 from tests.harness import NotAvailable, faunadb, mariadb
 
@@ -30,8 +29,6 @@ WORKLOADS: Final = {
 
 
 def _build() -> str:
-    if native.compiled() is None:
-        return "without C"
     return "default" if session.__file__.endswith(".py") else "mypyc"
 
 

@@ -215,14 +215,6 @@ class Settings:
         high=4096,
     )
 
-    native: bool = _setting(True, "on/off", "use the compiled C extension; off: use the Python equivalents in the whole process")
-    private_views: bool = _setting(
-        True,
-        "on/off",
-        "speed up concurrent transactions by keeping each one's uncommitted changes separate (docs/guide/transactions.md); "
-        "requires the C extension (native)",
-    )
-
     # backup
     archive_target: str = _setting(
         "",

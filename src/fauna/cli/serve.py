@@ -31,7 +31,7 @@ from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 _NOT_FOR_QUERY_NODES: Final = {
     "give it to the data nodes": ("shards", "chain"),
     "set it in the data nodes' mariadb.cnf": ("innodb_ft_min_token_size", "innodb_ft_max_token_size", "innodb_stats_auto_recalc"),
-    "it applies only to a standalone server": ("online_ddl_min_rows", "private_views", "ngram_token_size"),
+    "it applies only to a standalone server": ("online_ddl_min_rows", "ngram_token_size"),
 }
 
 

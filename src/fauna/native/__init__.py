@@ -1,10 +1,8 @@
-"""The native extension, which runs the hot paths in C. `library` returns the compiled module, or None.
+"""The C extension, which runs the hot paths. FaunaDB requires it; `tools/compile.py --native` builds it in a checkout.
 
-It encodes rows as packets, computes sort keys and common SQL functions, writes rows, syncs the log and serves clients for a busy
-event loop. It makes no decisions.
-
-`tools/compile.py --native` builds the module if there is a C compiler; a build older than its sources is not used. The
-setting `native` turns it off. Every caller has a Python fallback, and the same tests pass both ways.
+It encodes rows as packets, computes sort keys and common SQL functions, applies and seals changes, syncs the log and serves
+clients for a busy event loop. It makes no decisions. The threads that serve sockets exist only on Linux (`HAS_SOCKET_THREADS`);
+the rest is POSIX.
 
 Invariants: C code holds the GIL unless it says otherwise, and never waits for a connection's mutex while holding it, because
 SQLite calls back into Python. It leaves unsupported cases to Python before it has done anything.
@@ -22,8 +20,6 @@ if TYPE_CHECKING:
     import apsw
 
 
-
-
 try:
     from fauna.native import library as _compiled
 except ImportError as missing:
@@ -31,7 +27,8 @@ except ImportError as missing:
 
 _ENTRY_POINT: Final = "sqlite3_fauna_init"
 
-
+HAS_SOCKET_THREADS: Final[bool] = hasattr(_compiled, "ReaderThread")
+"""Whether the module has `ReaderThread`, `RelayThread`, `ProxyThread` and `Sender`. Otherwise the event loop does their work."""
 
 
 def compiled() -> ModuleType:
@@ -73,16 +70,6 @@ GenerationCheck = tuple[Generation, int]
 """A condition that holds while the generation has this number."""
 
 
-class _Unwatched:
-    """A no-op generation, used when there are no threads in C."""
-
-    def unsettle(self) -> None: ...
-    def rise(self) -> None: ...
-
-    def number(self) -> int:
-        return 0
-
-
 def generation() -> Generation:
     """Create a generation."""
-    return _compiled.Generation() if _compiled is not None else _Unwatched()
+    return _compiled.Generation()

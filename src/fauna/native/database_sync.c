@@ -10,7 +10,7 @@ static PyObject *sync_database(PyObject *module, PyObject *connection) {
   Py_BEGIN_ALLOW_THREADS
   File *file = NULL;
   failed = sqlite3_file_control(database, "main", FCNTL_FILE_POINTER, &file);
-  if (!failed && file != NULL && file->methods != NULL) failed = file->methods->sync(file, SYNC_NORMAL);
+  if (!failed && file != NULL && file->methods != NULL) failed = file->methods->sync(file, SYNC_FULL);
   Py_END_ALLOW_THREADS
   return PyLong_FromLong(failed);
 }

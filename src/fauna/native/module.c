@@ -60,20 +60,21 @@ static int (*const parts[])(PyObject *) = {
     add_plain_replies,
     add_private_views,
     add_progress,
-    add_proxy_threads,
     add_queries,
     add_read_transactions,
-    add_reader_threads,
-    add_relay_threads,
     add_scalars,
-    add_senders,
     add_sorts,
     add_stores,
-    add_stored_arguments,
     add_syncs,
     add_tls_records,
     add_trees,
     add_values,
+#ifdef FAUNA_LINUX
+    add_proxy_threads,
+    add_reader_threads,
+    add_relay_threads,
+    add_senders,
+#endif
 };
 
 PyMODINIT_FUNC PyInit_library(void) {

@@ -5,6 +5,11 @@
 #define Py_LIMITED_API 0x030e0000
 #include <Python.h>
 
+/* Code outside `#ifdef FAUNA_LINUX` needs only POSIX. -DFAUNA_PORTABLE builds on Linux what other systems get. */
+#if defined(__linux__) && !defined(FAUNA_PORTABLE)
+#define FAUNA_LINUX
+#endif
+
 #include "buffer.h"
 #include "sqlite_api.h"
 
@@ -30,7 +35,6 @@ int add_log_writes(PyObject *module);
 int add_private_views(PyObject *module);
 int add_progress(PyObject *module);
 int add_queries(PyObject *module);
-int add_stored_arguments(PyObject *module);
 int add_stores(PyObject *module);
 int add_syncs(PyObject *module);
 int add_trees(PyObject *module);

@@ -1,3 +1,6 @@
+#include "module.h"
+#ifdef FAUNA_LINUX
+
 #include "offload.h"
 
 #include "packet_arguments.h"
@@ -112,3 +115,5 @@ PyObject *Offload_is_over(PyObject *object, PyObject *nothing) {
   (void)nothing;
   return PyBool_FromLong(((Offload *)object)->is_over);
 }
+
+#endif

@@ -1,3 +1,6 @@
+#include "module.h"
+#ifdef FAUNA_LINUX
+
 #include "offload_worker.h"
 
 #include <sys/epoll.h>
@@ -154,3 +157,5 @@ PyObject *Worker_offloads(PyObject *object, PyObject *nothing) {
   (void)nothing;
   return PyLong_FromLong(((OffloadWorker *)object)->offload_count);
 }
+
+#endif

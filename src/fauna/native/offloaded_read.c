@@ -1,3 +1,6 @@
+#include "module.h"
+#ifdef FAUNA_LINUX
+
 #include "offloaded_read.h"
 
 #include "statement_stats.h"
@@ -87,3 +90,5 @@ int write_reply(OffloadedRead *read, sqlite3 *database, const unsigned char *byt
   reply->data[reply->size - (size_t)read->end_size + SEQUENCE_AT] = (unsigned char)(read->wanted.sequence + result->count);
   return 1;
 }
+
+#endif

@@ -5,6 +5,9 @@
    so whatever it passes on was produced while the fence was open.
 
    A socket is not read while the other one has unsent bytes, so an offload holds at most one read in each direction. */
+#include "module.h"
+#ifdef FAUNA_LINUX
+
 #include "offload_worker.h"
 
 #include <errno.h>
@@ -286,3 +289,5 @@ int add_proxy_threads(PyObject *module) {
   if (ProxyOffloadType == NULL || PyModule_AddObjectRef(module, "ProxyFence", (PyObject *)ProxyFenceType) < 0) return -1;
   return PyModule_AddIntConstant(module, "OFFLOADS_MAX", OFFLOADS_MAX) < 0 ? -1 : add_type(module, "ProxyThread", &ProxyThread_spec);
 }
+
+#endif

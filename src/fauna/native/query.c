@@ -4,6 +4,7 @@
 #include "short_result.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <structmember.h>
 
 typedef struct {
@@ -141,7 +142,7 @@ static int bind_all(Query *self, PyObject *arguments) {
   return 1;
 }
 
-/* The last five arguments of `rows` and `answer`. */
+/* The last five arguments of `rows`. */
 static int read_wanted(PyObject *const *given, Wanted *wanted) {
   if (!PyObject_TypeCheck(given[0], FormatType)) {
     PyErr_SetString(PyExc_TypeError, "expected a Format");
@@ -201,22 +202,6 @@ static PyObject *Query_rows(PyObject *object, PyObject *const *given, Py_ssize_t
   if (!read_wanted(given + 1, &wanted)) return NULL;
   if (!begin_run(self, &wanted)) Py_RETURN_NONE;
   return finish_run(self, &wanted, bind_all(self, given[0]));
-}
-
-static PyObject *Query_answer(PyObject *object, PyObject *const *given, Py_ssize_t number) {
-  Query *self = (Query *)object;
-  Wanted wanted;
-  char *packet, *codes, *types;
-  Py_ssize_t size, code_count, types_size;
-  if (number != 8) {
-    PyErr_SetString(PyExc_TypeError, "answer(packet, codes, types, format, sequence, rows_max, bytes_max, sort)");
-    return NULL;
-  }
-  if (!read_wanted(given + 3, &wanted) || PyBytes_AsStringAndSize(given[0], &packet, &size) < 0 ||
-      PyBytes_AsStringAndSize(given[1], &codes, &code_count) < 0 || PyBytes_AsStringAndSize(given[2], &types, &types_size) < 0)
-    return NULL;
-  if (code_count != self->parameters || types_size != 2 * code_count || !begin_run(self, &wanted)) Py_RETURN_NONE;
-  return finish_run(self, &wanted, bind_packet(self->statement, packet, (size_t)size, codes, types, (size_t)code_count));
 }
 
 /* --- Rows in pieces ------------------------------------------------------------------------------------------------- */
@@ -302,7 +287,6 @@ static PyObject *Query_stop(PyObject *object, PyObject *nothing) {
 
 static PyMethodDef Query_methods[] = {
     {"rows", (PyCFunction)(void (*)(void))Query_rows, METH_FASTCALL, "Return all rows as packets, or None if the fast path does not apply."},
-    {"answer", (PyCFunction)(void (*)(void))Query_answer, METH_FASTCALL, "Do `rows` for the arguments in a COM_STMT_EXECUTE."},
     {"start", Query_start, METH_O, "Start the query for `fetch`. Return False if the fast path does not apply."},
     {"fetch", (PyCFunction)(void (*)(void))Query_fetch, METH_FASTCALL, "Return the next packets, or None after the SQLite error in `problem`."},
     {"stop", Query_stop, METH_NOARGS, "Discard the remaining rows."},

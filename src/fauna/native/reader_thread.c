@@ -2,6 +2,9 @@
 
    It leaves slow statements to the event loop; only a read is ever done twice. SQLite may call Python for a collation while
    the thread holds the connection, so code that waits for the thread must release the GIL. */
+#include "module.h"
+#ifdef FAUNA_LINUX
+
 #include "offload_worker.h"
 #include "callback.h"
 #include "offloaded_read.h"
@@ -273,3 +276,5 @@ int add_reader_threads(PyObject *module) {
   ReadOffloadType = (PyTypeObject *)PyType_FromSpec(&ReadOffload_spec);
   return ReadOffloadType == NULL ? -1 : add_type(module, "ReaderThread", &ReaderThread_spec);
 }
+
+#endif

@@ -3,6 +3,9 @@
 
    The client gets nothing of a reply until it is complete and plain. Whenever an offload ends, the event loop can thus
    continue as if it had sent the command itself and only now read the start of the reply. */
+#include "module.h"
+#ifdef FAUNA_LINUX
+
 #include "durations.h"
 #include "offload_worker.h"
 #include "plain_reply.h"
@@ -303,3 +306,5 @@ int add_relay_threads(PyObject *module) {
   RelayOffloadType = (PyTypeObject *)PyType_FromSpec(&RelayOffload_spec);
   return RelayOffloadType == NULL ? -1 : add_type(module, "RelayThread", &RelayThread_spec);
 }
+
+#endif

@@ -8,6 +8,9 @@
    transport has buffered bytes. Bytes that a socket does not accept at once go to its transport, which can wait.
 
    A loop that is not busy also sends here, which spares it the bookkeeping of the transport's `write`. */
+#include "module.h"
+#ifdef FAUNA_LINUX
+
 #include "threads.h"
 
 #include <errno.h>
@@ -399,3 +402,5 @@ int add_senders(PyObject *module) {
   TURN = PyUnicode_InternFromString("turn");
   return SocketWriterType == NULL || TURN == NULL ? -1 : add_type(module, "Sender", &Sender_spec);
 }
+
+#endif

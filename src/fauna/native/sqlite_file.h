@@ -27,6 +27,6 @@ struct Methods {
 
 /* For sqlite3_file_control, which then gives the file of a database, or that of its log. */
 enum { FCNTL_FILE_POINTER = 7, FCNTL_JOURNAL_POINTER = 28 };
-enum { SYNC_NORMAL = 2 };
+enum { SYNC_FULL = 3 }; /* F_FULLFSYNC where it exists, otherwise an ordinary sync */
 
 #endif

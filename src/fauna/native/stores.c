@@ -71,17 +71,6 @@ static PyObject *real(const Store *store, const char *text, size_t size, int mad
   return real_of(store, value, made);
 }
 
-PyObject *store_argument(const Store *store, const Argument *argument) {
-  switch (argument->kind) {
-    case IS_NULL: return store_null(store);
-    case IS_INTEGER:
-      return is_exact(store) ? scaled(store, argument->integer, 0, 1) : NULL;
-    case IS_REAL: return store->kind == STORES_DOUBLE || store->kind == STORES_FLOAT ? real_of(store, argument->real, 1) : NULL;
-    case IS_TEXT: return store_string(store, argument->text, argument->size, 1);
-  }
-  return NULL;
-}
-
 PyObject *store_number(const Store *store, const char *text, size_t size, int made) {
   if (is_exact(store)) return integer(store, text, size, made);
   if (store->kind == STORES_DOUBLE || store->kind == STORES_FLOAT) return real(store, text, size, made);

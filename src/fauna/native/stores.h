@@ -3,7 +3,7 @@
 #ifndef FAUNA_STORES_H
 #define FAUNA_STORES_H
 
-#include "packet_arguments.h"
+#include "module.h"
 
 /* As fauna.sql.convert.plain numbers them. */
 typedef enum {
@@ -48,7 +48,6 @@ typedef struct {
 PyObject *store_number(const Store *store, const char *text, size_t size, int made);
 PyObject *store_string(const Store *store, const char *text, size_t size, int made);
 PyObject *store_null(const Store *store);
-PyObject *store_argument(const Store *store, const Argument *argument);
 
 /* A tuple of stored values from those of the fields and `constants`, a tuple as wide as the row. */
 PyObject *stored_row(const Stores *stores, PyObject **fields, PyObject *constants);

@@ -6,7 +6,6 @@
 
    A fast disk would sync nearly every commit of a busy loop by itself, which costs more CPU time than the commit. The thread
    therefore pauses briefly after a sync, until as many commits are waiting as the loop's notifier asks for. */
-#define _GNU_SOURCE /* sync_file_range */
 #include "module.h"
 #include "threads.h"
 
@@ -14,9 +13,11 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
+#ifdef FAUNA_LINUX
+#include <sys/eventfd.h>
+#endif
 
 enum { NOTIFIERS_MAX = 4 };
 static const double LOOKED_AT_SIGNALS_S = 0.1, PAUSE_S = 0.0003;
@@ -25,27 +26,43 @@ static const double LOOKED_AT_SIGNALS_S = 0.1, PAUSE_S = 0.0003;
 
 typedef struct {
   PyObject_HEAD
-  int descriptor;
+  int descriptor, signalled; /* the ends that are read and written; an eventfd is both */
   uint64_t group; /* the number of commits that are worth waiting for; used only under the GIL */
 } Notifier;
 
 static PyTypeObject *NotifierType = NULL;
 static PyTypeObject *SyncsType = NULL;
 
+/* Open the two ends of a notifier, which never block. Return -1 with errno set on failure. */
+static int open_ends(int *ends) {
+#ifdef FAUNA_LINUX
+  return ends[0] = ends[1] = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+#else
+  if (pipe(ends) != 0) return -1;
+  for (int i = 0; i < 2; i++) fcntl(ends[i], F_SETFD, FD_CLOEXEC), fcntl(ends[i], F_SETFL, O_NONBLOCK);
+  return 0;
+#endif
+}
+
+static void close_ends(int descriptor, int signalled) {
+  close(descriptor);
+  if (signalled != descriptor) close(signalled);
+}
+
 static PyObject *Notifier_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
   (void)arguments;
   (void)named;
-  int descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (descriptor < 0) return PyErr_SetFromErrno(PyExc_OSError);
+  int ends[2];
+  if (open_ends(ends) < 0) return PyErr_SetFromErrno(PyExc_OSError);
   Notifier *self = (Notifier *)PyType_GenericAlloc(type, 0);
-  if (self == NULL) close(descriptor);
-  else self->descriptor = descriptor;
+  if (self == NULL) close_ends(ends[0], ends[1]);
+  else self->descriptor = ends[0], self->signalled = ends[1];
   return (PyObject *)self;
 }
 
 static void Notifier_dealloc(PyObject *object) {
   PyTypeObject *type = Py_TYPE(object);
-  close(((Notifier *)object)->descriptor);
+  close_ends(((Notifier *)object)->descriptor, ((Notifier *)object)->signalled);
   PyObject_Free(object);
   Py_DECREF(type);
 }
@@ -57,8 +74,8 @@ static PyObject *Notifier_fileno(PyObject *object, PyObject *nothing) {
 
 static PyObject *Notifier_acknowledge(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  eventfd_t times;
-  return PyBool_FromLong(eventfd_read(((Notifier *)object)->descriptor, &times) == 0);
+  uint64_t signals[64]; /* a pipe that holds more stays readable */
+  return PyBool_FromLong(read(((Notifier *)object)->descriptor, signals, sizeof signals) > 0);
 }
 
 static PyObject *Notifier_group_by(PyObject *object, PyObject *given) {
@@ -111,7 +128,9 @@ static int is_over(Syncs *self, uint64_t number) {
 }
 
 static void ring(const int *descriptors, int count) {
-  for (int i = 0; i < count; i++) eventfd_write(descriptors[i], 1); /* fails only after 2^64 unread signals */
+  const uint64_t one = 1;
+  for (int i = 0; i < count; i++)
+    while (write(descriptors[i], &one, sizeof one) < 0 && errno == EINTR) continue; /* a full notifier is readable already */
 }
 
 /* Collect the notifiers that must be signalled now, and return their count. */
@@ -122,9 +141,22 @@ static int due(Syncs *self, int *descriptors) {
     Listener *listener = &self->listeners[i];
     if (listener->asked <= listener->notified || (synced <= listener->notified && !failed)) continue;
     listener->notified = failed ? listener->asked : synced;
-    descriptors[count++] = listener->notifier->descriptor;
+    descriptors[count++] = listener->notifier->signalled;
   }
   return count;
+}
+
+/* Make a file's content durable. Return -1 with errno set on failure. */
+static int sync_data(int descriptor) {
+#ifdef FAUNA_LINUX
+  return fdatasync(descriptor);
+#else
+#ifdef F_FULLFSYNC /* on macOS, fsync leaves the data in the drive's cache; some file systems have nothing else */
+  if (fcntl(descriptor, F_FULLFSYNC) != -1) return 0;
+  if (errno != ENOTSUP && errno != ENOTTY && errno != EINVAL) return -1;
+#endif
+  return fsync(descriptor);
+#endif
 }
 
 /* Sync the log. Requires the lock, which is released meanwhile, and that no other sync is running. */
@@ -133,7 +165,7 @@ static void sync_log(Syncs *self) {
   int descriptor = self->descriptor, problem, ringing[NOTIFIERS_MAX];
   self->busy = 1;
   pthread_mutex_unlock(&self->lock);
-  do problem = fdatasync(descriptor) == 0 ? 0 : errno;
+  do problem = sync_data(descriptor) == 0 ? 0 : errno;
   while (problem == EINTR);
   self->times++;
   pthread_mutex_lock(&self->lock);
@@ -150,13 +182,21 @@ static void sync_log(Syncs *self) {
   pthread_mutex_lock(&self->lock);
 }
 
-static struct timespec after(double seconds) {
-  struct timespec ends;
-  clock_gettime(CLOCK_MONOTONIC, &ends);
-  ends.tv_sec += (time_t)seconds;
-  ends.tv_nsec += (long)((seconds - (double)(time_t)seconds) * 1e9);
-  if (ends.tv_nsec >= 1000000000) ends.tv_sec++, ends.tv_nsec -= 1000000000;
-  return ends;
+static double now_s(clockid_t clock) {
+  struct timespec now;
+  clock_gettime(clock, &now);
+  return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
+static double after(double seconds) { return now_s(CLOCK_MONOTONIC) + seconds; }
+
+/* Wait for `ended`, and return 0 if the monotonic time `ends` came first. */
+static int await_end(Syncs *self, double ends) {
+#ifndef FAUNA_LINUX /* on macOS, a condition variable cannot have another clock */
+  ends += now_s(CLOCK_REALTIME) - after(0);
+#endif
+  struct timespec until = {.tv_sec = (time_t)ends, .tv_nsec = (long)((ends - (double)(time_t)ends) * 1e9)};
+  return pthread_cond_timedwait(&self->ended, &self->lock, &until) != ETIMEDOUT;
 }
 
 static int has_group(Syncs *self) {
@@ -164,25 +204,20 @@ static int has_group(Syncs *self) {
 }
 
 /* Wait until a group of commits is ready, but not beyond `ends`. Requires the lock, which is released meanwhile. */
-static void await_group(Syncs *self, const struct timespec *ends) {
+static void await_group(Syncs *self, double ends) {
   self->pausing = 1;
-  while (!has_group(self) && !self->closed && pthread_cond_timedwait(&self->ended, &self->lock, ends) != ETIMEDOUT) continue;
+  while (!has_group(self) && !self->closed && await_end(self, ends)) continue;
   self->pausing = 0;
-}
-
-static int has_passed(const struct timespec *time) {
-  struct timespec now = after(0);
-  return now.tv_sec > time->tv_sec || (now.tv_sec == time->tv_sec && now.tv_nsec >= time->tv_nsec);
 }
 
 static void *run(void *given) {
   Syncs *self = given;
-  struct timespec pause_ends = {0, 0};
+  double pause_ends = 0;
   pthread_mutex_lock(&self->lock);
   while (!self->closed) {
     if (!self->busy && !is_over(self, self->asked)) {
-      if (!has_group(self) && !has_passed(&pause_ends)) {
-        await_group(self, &pause_ends);
+      if (!has_group(self) && after(0) < pause_ends) {
+        await_group(self, pause_ends);
         continue;
       }
       sync_log(self);
@@ -204,7 +239,7 @@ static void *run(void *given) {
 
 /* Wait for a commit, and return whether it was over in time. Called without the GIL. */
 static int wait_for(Syncs *self, uint64_t number, uint64_t latest, double seconds) {
-  struct timespec ends;
+  double ends = 0;
   int expired = 0, timed = 0;
   pthread_mutex_lock(&self->lock);
   if (self->named < latest) self->named = latest;
@@ -216,7 +251,7 @@ static int wait_for(Syncs *self, uint64_t number, uint64_t latest, double second
     }
     if (!timed) ends = after(seconds), timed = 1;
     self->waiting++;
-    expired = pthread_cond_timedwait(&self->ended, &self->lock, &ends) == ETIMEDOUT;
+    expired = !await_end(self, ends);
     self->waiting--;
   }
   pthread_mutex_unlock(&self->lock);
@@ -247,8 +282,10 @@ static int Syncs_init(PyObject *object, PyObject *arguments, PyObject *named) {
     PyErr_SetString(PyExc_RuntimeError, "Syncs is already initialized, or memory ran out");
     return -1;
   }
+#ifdef FAUNA_LINUX
   pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
-  pthread_mutex_init(&self->lock, NULL); /* on Linux none of these fails */
+#endif
+  pthread_mutex_init(&self->lock, NULL); /* none of these fails with valid attributes */
   thread_init(&self->thread);
   pthread_cond_init(&self->ended, &clock);
   pthread_condattr_destroy(&clock);

@@ -23,9 +23,9 @@ from functools import partial
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
-from fauna import native
 from fauna.errors import SqlError
 from fauna.long_strings import PIECE, split_in_steps
+from fauna.native.library import split_literals
 from fauna.parser.lexer import (
     ANSI_QUOTES,
     GAP,
@@ -207,8 +207,7 @@ _SKIPS_CACHE: Final = re.compile(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.
 
 
 def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> Normalized | None:
-    library = native.compiled()
-    plain = library.split_literals(text) if library is not None else None
+    plain = split_literals(text)
     if plain is not None:
         return tuple.__new__(Normalized, (plain[0], plain[1], text, 1, (), ()))  # its constructor is interpreted code
     quiet, full = _SPLITTERS.get(flags) or _splitters(flags)

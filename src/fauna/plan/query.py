@@ -28,14 +28,14 @@ class ShortSort:
     rows through its sorter.  Measured for 100 rows of 120 characters: 65 µs instead of 180.
 
     statement   the query without ORDER BY and DISTINCT
-    in_c        the equivalent `native.library.Sort`, or None
+    in_c        the equivalent `native.library.Sort`, for rows that C encodes as packets
     keys        most significant first; with `distinct` there is one, which is the whole row
     """
 
     statement: ShardStatement
     keys: tuple[SortKey, ...]
     distinct: bool
-    in_c: Any = None
+    in_c: Any
 
 
 @dataclass(frozen=True, slots=True)

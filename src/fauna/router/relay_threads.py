@@ -72,7 +72,7 @@ class RelayThreads:
     def __init__(self) -> None:
         self._library = native.compiled()
         self._threads: list[RelayThread] = []
-        self._threads_max = threads_max() if self._library is not None else 0
+        self._threads_max = threads_max() if native.HAS_SOCKET_THREADS else 0
         self._until_s = 0.0
 
     def allow(self, for_s: float) -> None:
@@ -107,7 +107,6 @@ class RelayThreads:
 
     def _start(self) -> None:
         """Start a thread.  If file descriptors have run out, the existing threads and the loop carry on."""
-        assert self._library is not None
         try:
             thread: RelayThread = self._library.RelayThread()
         except OSError:

@@ -19,8 +19,7 @@ class Offloads:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._open: dict[Offload, Callable[[], None]] = {}
-        library = native.compiled()
-        self.notifier: Any = library.Notifier() if library is not None else None
+        self.notifier: Any = native.compiled().Notifier() if native.HAS_SOCKET_THREADS else None
         if self.notifier is not None:
             loop.add_reader(self.notifier.fileno(), self._on_signal)
 

@@ -8,9 +8,9 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
-from fauna import native
+from fauna.native.library import Notifier
 from fauna.sqltypes import Ticket
 
 log = logging.getLogger("fauna")
@@ -32,10 +32,8 @@ class Wakeups:
         self._syncing: list[tuple[Ticket, Callable[[], None]]] = []
         self._committers: set[int] = set()
         self._commits = 0
-        library = native.compiled()
-        self._notifier: Any = library.Notifier() if library is not None else None
-        if self._notifier is not None:
-            loop.add_reader(self._notifier.fileno(), self._on_signal)
+        self._notifier = Notifier()
+        loop.add_reader(self._notifier.fileno(), self._on_signal)
 
     def post(self, callback: Callable[[], None]) -> None:
         self._posted.append(callback)
@@ -55,13 +53,12 @@ class Wakeups:
         self._committers.add(client)
         self._commits += 1
         if self._commits == _COMMITS_COUNTED:
-            if self._notifier is not None:
-                self._notifier.group_by(len(self._committers) // 2)
+            self._notifier.group_by(len(self._committers) // 2)
             self._committers, self._commits = set(), 0
 
     def when_done(self, ticket: Ticket, callback: Callable[[], None]) -> None:
         """Schedule `callback` for when the ticket is done. Call this from the loop."""
-        if self._notifier is not None and ticket.signal_natively(self._notifier):
+        if ticket.signal_natively(self._notifier):
             self._syncing.append((ticket, callback))
         else:
             ticket.on_done(partial(self.post, callback))

@@ -37,9 +37,8 @@ class SocketWriters:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._sender: Any = None
-        library = native.compiled()
-        if library is not None and processors() > 1:
-            self._sender = library.Sender(loop.call_soon)
+        if native.HAS_SOCKET_THREADS and processors() > 1:
+            self._sender = native.compiled().Sender(loop.call_soon)
             loop.add_reader(self._sender.fileno(), self._sender.rung)
 
     def of(self, transport: asyncio.Transport) -> SocketWriter:

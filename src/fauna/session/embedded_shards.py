@@ -41,7 +41,12 @@ class EmbeddedShards:
         self, transaction: Transaction | None, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool,
     ) -> Rows:  # fmt: skip
         session = self._session
-        if transaction is None and session.transactions.shares_snapshot and statement.tables and not session.statement.past_states:
+        if (
+            transaction is None
+            and session.transactions.shares_snapshot
+            and statement.tables
+            and not session.statement.past_states
+        ):
             if inline:
                 raise MustMove
             return self._on_shared_snapshot(step, statement, args)
@@ -102,7 +107,7 @@ class EmbeddedShards:
         if form is None:
             return None
         statement, sort = plan.statement, plan.short_sort
-        if sort is not None and sort.in_c is not None:
+        if sort is not None:
             statement, form.sort = sort.statement, sort.in_c
         params = statement.params
         values = args if params.as_given == len(args) else params.build(args, session.supply)
@@ -199,8 +204,6 @@ class EmbeddedShards:
         return writing.delete_rowwise(run, plan, args)
 
 
-
-
 def _nothing() -> None:
     pass
 
@@ -209,8 +212,6 @@ def _reads_past(session: State) -> scatter_gather.Read:
     """Return a reader outside any transaction, because a transaction's connections may see outdated history."""
     shards, watch = session.storage.shards, session.watch
     return lambda n, statement, params: shards[n].autocommit_query(statement.sql, params, inline=False, watch=watch)
-
-
 
 
 def _kept(session: State, states: Sequence[tuple[int, int]], rows: Rows) -> Rows:
@@ -235,10 +236,6 @@ def _slots_read(session: State, transaction: Transaction | None) -> SlotMap:
     """Return the slot map of the data that has just been read."""
     slots = transaction.slots if transaction is not None else None
     return slots if slots is not None else session.storage.visible_slots()
-
-
-
-
 
 
 def _rows(

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from os import SEEK_CUR
 from typing import Final
 
-from fauna import native
 from fauna.chain.encoding import varint
 from fauna.encryption.sealed_files import temporary_file
+from fauna.native.library import split_changes
 
 _PIECE_BYTES: Final = 1 << 18
 
@@ -40,7 +40,6 @@ class Spool:
         tail += change
         if len(tail) >= _PIECE_BYTES:
             self._store()
-
 
     def add_pieces(self, pieces: Sequence[bytes]) -> None:
         """Add a large change without joining its pieces."""
@@ -106,27 +105,3 @@ def _head(data: bytes) -> tuple[int, int]:
         if byte < 128:
             return length, at
     return 0, 0
-
-
-def split_changes(data: bytes) -> tuple[list[bytes], int]:
-    """Return the complete length-prefixed changes at the start of `data`, and the offset of the rest."""
-    library = native.compiled()
-    if library is not None:
-        found: tuple[list[bytes], int] = library.split_changes(data)
-        return found
-    changes: list[bytes] = []
-    at, end = 0, len(data)
-    while True:
-        start, length, shift = at, 0, 0
-        while at < end and data[at] > 127:
-            length |= (data[at] & 127) << shift
-            shift += 7
-            at += 1
-        if at == end:
-            return changes, start
-        length |= data[at] << shift
-        at += 1
-        if at + length > end:
-            return changes, start
-        changes.append(data[at : at + length])
-        at += length

@@ -45,7 +45,7 @@ class Execution:
         reply = self._reply
         known = self._packed = self.formats.known.get(id(columns)) or self.formats.of(columns)
         format = known.in_c or known.native()
-        return None if format is None else PacketForm(format, reply.sequence + len(columns) + (1 if reply.deprecate_eof else 2))
+        return PacketForm(format, reply.sequence + len(columns) + (1 if reply.deprecate_eof else 2))
 
     def run(self, execute: Callable[..., Result | LocalInfile]) -> None:
         """Run `execute(inline=…)` inline or in a worker thread, and send its result."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from fauna import native
+from fauna.native.library import Format
 from fauna.parser.normalize import INT32, STRING
 from fauna.parser.text_template import FIXED_INT32, FIXED_STRING
 from fauna.session.charset import Charset
@@ -21,22 +21,16 @@ from fauna.wire.protocol import (
 )
 from fauna.wire.row_codec import BYTE_KINDS, CHAR_KINDS, TEXT_TYPES, CellEncoder
 
-if TYPE_CHECKING:
-    from fauna.native.library import Format
-
 UNKNOWN: Final = b"?\0"
 """The kind of a column whose values are all written by its Python encoder."""
 _WIDTHS: Final = {Kind.TINYINT: 1, Kind.SMALLINT: 2, Kind.MEDIUMINT: 4, Kind.INT: 4, Kind.BIGINT: 8}
 _MOMENTS: Final = frozenset({Kind.DATE, Kind.DATETIME, Kind.TIMESTAMP})
 
 
-def native_format(
-    columns: Sequence[tuple[SqlType, Charset]], encoders: tuple[CellEncoder, ...], *, binary: bool
-) -> Format | None:
-    """Return the C format for columns given as (type, output character set), or None without the compiled module."""
+def native_format(columns: Sequence[tuple[SqlType, Charset]], encoders: tuple[CellEncoder, ...], *, binary: bool) -> Format:
+    """Return the C format for columns given as (type, output character set)."""
     kinds = b"".join([_kind(sql_type, charset, binary=binary) for sql_type, charset in columns])
-    library = native.compiled()
-    return library.Format(kinds, encoders, binary) if library is not None else None
+    return Format(kinds, encoders, binary)
 
 
 def _kind(sql_type: SqlType, charset: Charset, *, binary: bool) -> bytes:

@@ -76,7 +76,7 @@ class ReadOffloader:
     def _of_prepared(self, statement: PreparedStatement, types: bytes, columns: tuple[ResultColumn, ...]) -> _Found | None:
         client, formats = self._charsets.client, self._charsets.binary.of(columns)
         codes, format = argument_codes(types, client), formats.native()
-        if codes is None or format is None or types != statement.types or not statement.is_plain(client):
+        if codes is None or types != statement.types or not statement.is_plain(client):
             return None
         query = PacketQuery(types, codes, PacketForm(format, self._reply.first_row(1, len(columns))))
         plan = self._session.prepared_read(statement.statement_id, columns, query)
@@ -85,7 +85,7 @@ class ReadOffloader:
     def _of_text(self, text: str, columns: tuple[ResultColumn, ...]) -> _Found | None:
         formats = self._charsets.text.of(columns)
         format = formats.native()
-        if format is None or not (self._charsets.client_utf8 or text.isascii()):
+        if not (self._charsets.client_utf8 or text.isascii()):
             return None
         query = PacketQuery(b"", b"", PacketForm(format, self._reply.first_row(1, len(columns))))
         found = self._session.text_read(text, columns, query)

@@ -344,8 +344,8 @@ class ResultFormat:
         between = _pack_eof(5 | (packets.sequence - 1 & 0xFF) << 24, 0xFE, warnings, status)
         return b"".join((head, between, packets.data, _pack_eof(5 | last, 0xFE, warnings, status)))
 
-    def native(self) -> Format | None:
-        """Return the format of the C row encoder, or None if it is unavailable."""
+    def native(self) -> Format:
+        """Return the format of the C row encoder."""
         if self.in_c is None:
             self.in_c = native_format(self._sent, self.encoders, binary=self.binary)
         return self.in_c

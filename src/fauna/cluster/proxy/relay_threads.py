@@ -39,17 +39,17 @@ class Leftover(NamedTuple):
 class ProxyThreads:
     """The relay threads of a proxy: up to one for two processors, and more if those are full. Only the event loop uses it.
 
-    are_available  False without the native library
+    are_available  False without `native.HAS_SOCKET_THREADS`, and after `close`
     """
 
     def __init__(self, fence_state: FenceState) -> None:
         self._library: Any = native.compiled()
-        self.are_available = self._library is not None
+        self.are_available = native.HAS_SOCKET_THREADS
         self._threads: list[ProxyThread] = []
         self._threads_max = (threads_max() + 1) // 2  # the server needs the other processors, and fewer threads sleep less often
         self._recalls: dict[ProxyOffload, Callable[[], None]] = {}
         self._loop: asyncio.AbstractEventLoop | None = None  # set once it watches the notifier
-        if self._library is not None:
+        if self.are_available:
             self._notifier = self._library.Notifier()
             self._fence = self._library.ProxyFence()
             fence_state.mirror_to(self._fence.set)

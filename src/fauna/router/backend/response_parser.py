@@ -5,10 +5,9 @@ https://mariadb.com/kb/en/result-set-packets/
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Final
 
-from fauna import native
+from fauna.native.library import past_rows
 
 PACKET_BYTES_MAX: Final = 0xFFFFFF
 MORE_RESULTS_EXIST: Final = 8
@@ -55,8 +54,6 @@ class ResponseParser:
         self._skip = 0  # remaining bytes of a packet that need not be parsed
         self._continues = False  # the next packet continues the previous one
         self._kept = b""
-        library = native.compiled()
-        self._past_rows: Callable[[bytes, int], int] | None = library.past_rows if library is not None else None
 
     def begin(self, kind: int) -> None:
         """Start parsing the reply to a new command."""
@@ -90,8 +87,8 @@ class ResponseParser:
                 first = data[position + 4]
                 if step == ROWS and (first < 0xFE or (first == 0xFE and size > self._end_bytes_max)):
                     self._continues = size == PACKET_BYTES_MAX
-                    if self._past_rows is not None and not self._continues and after + _ROWS_IN_C_BYTES_MIN < end:
-                        after = self._past_rows(data, after)
+                    if not self._continues and after + _ROWS_IN_C_BYTES_MIN < end:
+                        after = past_rows(data, after)
                 elif step == COLUMNS:
                     self._count -= 1
                     if not self._count:

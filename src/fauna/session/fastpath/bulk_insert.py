@@ -52,8 +52,8 @@ class BulkInsert(NamedTuple):
 def bulk_insert(session: State, text: str) -> BulkInsert | None:
     """Plan a multi-row INSERT; return None if this path does not apply."""
     library, statement = native.compiled(), session.statement
-    first = first_row(text, session.scope.flags) if library is not None else None
-    if library is None or first is None or statement.wide or statement.constants_by_row:
+    first = first_row(text, session.scope.flags)
+    if first is None or statement.wide or statement.constants_by_row:
         return None
     if statement.inline and len(text) > INLINE_CHARACTERS_MAX:
         raise MustMove

@@ -39,7 +39,7 @@ class OffloadedPlan(NamedTuple):
 def _run_by(plan: QueryPlan, query: PacketQuery) -> Parameters:
     """Set up `query` to run the plan in C, and return the parameters that it takes."""
     runs, sort = plan.statement, plan.short_sort
-    if sort is not None and sort.in_c is not None:
+    if sort is not None:
         runs, query.form.sort = sort.statement, sort.in_c
     query.sql = runs.sql
     return runs.params

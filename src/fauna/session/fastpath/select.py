@@ -36,7 +36,7 @@ def select(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Result:
     context = session.new_context(storing=False)
     transaction = session.transactions.for_reading()
     statement, sort = plan.statement, plan.short_sort
-    if form is not None and sort is not None and sort.in_c is not None:
+    if form is not None and sort is not None:
         statement, form.sort = sort.statement, sort.in_c
     params = statement.params
     values = args if params.as_given == len(args) else params.build(args, session.supply)

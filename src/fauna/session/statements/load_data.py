@@ -342,7 +342,7 @@ class _Load:
         """Return the plan that takes stored rows, and the reader of plain lines, if all fields go to columns."""
         library, layout = native.compiled(), self.layout
         columns = [target.column for target in self.targets if target.column is not None]
-        if library is None or self.copies or self.statement.assignments or len(columns) < len(self.targets):
+        if self.copies or self.statement.assignments or len(columns) < len(self.targets):
             return plan, None
         if plan.table.columns != self.table.columns:  # a view
             return plan, None

@@ -60,8 +60,6 @@ class Mode(IntEnum):
     LATER_WRITE = 2  # the transaction
 
 
-
-
 class Guard:
     """The cancellation guard of one connection, for the inline budget, KILL QUERY and max_statement_time.
 
@@ -329,7 +327,7 @@ def open_connection(
         if writer and not is_view:
             library.gather_log_writes(connection)
         else:
-            handle.in_c = PacketReader(library, connection, guard, kept_max=kept_max, rows_max=settings.inline_rows)
+            handle.in_c = PacketReader(connection, guard, kept_max=kept_max, rows_max=settings.inline_rows)
         return handle
     except BaseException:
         connection.close(True)
@@ -348,8 +346,6 @@ def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) ->
     except BaseException:
         connection.close(True)
         raise
-
-
 
 
 def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_kib: int, *, writer: bool) -> None:

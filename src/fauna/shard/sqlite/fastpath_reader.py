@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import Any, Final, Protocol
 
 import apsw
 
 from fauna.metrics.engine_counters import SORTED, StatementStats
+from fauna.native.library import Query
 from fauna.result.packets import PacketForm, Packets
-
-if TYPE_CHECKING:
-    from fauna.native.library import Query
 
 PACKETS_BYTES_MAX: Final = 256 * 1024
 """The size limit of one result. A longer result is streamed."""
@@ -27,11 +25,10 @@ class StatsCounter(Protocol):
 class PacketReader:
     """The query runner in C. Its methods return None, having done nothing, when the query must take the general path."""
 
-    __slots__ = ("_connection", "_counter", "_kept_max", "_library", "_queries", "_rows_max")
+    __slots__ = ("_connection", "_counter", "_kept_max", "_queries", "_rows_max")
 
-    def __init__(self, library: Any, connection: apsw.Connection, counter: StatsCounter, *, kept_max: int, rows_max: int) -> None:
-        """Create the runner. `library` is from `fauna.native`; `kept_max` is the number of cached prepared queries."""
-        self._library = library
+    def __init__(self, connection: apsw.Connection, counter: StatsCounter, *, kept_max: int, rows_max: int) -> None:
+        """Create the runner. `kept_max` is the number of cached prepared queries."""
         self._connection = connection
         self._counter = counter
         self._queries: dict[str, Query] = {}
@@ -45,7 +42,6 @@ class PacketReader:
             return None
         data = query.rows(params, form.format, form.sequence, self._rows_max, PACKETS_BYTES_MAX, form.sort)
         return self._answered(data, query, form)
-
 
     def _answered(self, data: bytes | None, query: Query, form: PacketForm) -> Packets | None:
         if data is None:
@@ -66,10 +62,9 @@ class PacketReader:
     def once(self, sql: str) -> Query | None:
         """Prepare a query without caching it."""
         try:
-            query: Query = self._library.Query(self._connection, sql)
+            return Query(self._connection, sql)
         except ValueError:  # the general path reports SQLite's error
             return None
-        return query
 
     def close(self) -> None:
         """Finalize the cached queries, so that the connection can be closed."""

@@ -30,7 +30,7 @@ class ReaderThreads:
         self._library = native.compiled()
         self._threads: list[ReaderThread] = []
         self._connections: list[apsw.Connection] = []
-        self._threads_max = threads_max() if self._library is not None else 0
+        self._threads_max = threads_max() if native.HAS_SOCKET_THREADS else 0
         self._keep_transactions = True
 
     def offload_socket(
@@ -48,7 +48,6 @@ class ReaderThreads:
 
     def _start(self) -> None:
         """Start a thread. If descriptors or memory have run out, the existing threads and the event loop do the work."""
-        assert self._library is not None
         try:
             connection = self._connect()
         except apsw.Error:

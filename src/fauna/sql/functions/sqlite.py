@@ -265,7 +265,7 @@ def register_all(connection: apsw.Connection) -> None:
         bound, lookup = MethodType(call, pace), _LOOKUPS.get(main)
         register_scalar(connection, name, bound, deterministic=deterministic, synonym_of=main, meter=pace, lookup=lookup)
     for name, aggregate in AGGREGATES.items():
-        if library is not None and name in VARIANCES:
+        if name in VARIANCES:
             library.register_variance(connection, f"a_{name.lower()}", *VARIANCES[name])
         else:
             connection.create_window_function(f"a_{name.lower()}", _window_factory(aggregate, pace))

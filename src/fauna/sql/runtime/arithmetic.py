@@ -255,29 +255,6 @@ def _refuse_sum() -> None:
     raise _out_of_range("DECIMAL")
 
 
-class DecSum:
-    """The state of dec_sum, which is NULL until the first value."""
-
-    def __init__(self) -> None:
-        self.total = 0
-        self.count = 0
-
-    def step(self, value: Any) -> None:
-        if value is not None:
-            self.total += value if type(value) is int else _any_integer(value)
-            self.count += 1
-
-    def inverse(self, value: Any) -> None:
-        if value is not None:
-            self.total -= value if type(value) is int else _any_integer(value)
-            self.count -= 1
-
-    def value(self) -> bytes | None:
-        return _wide(self.total) if self.count else None
-
-    final = value
-
-
 # ── BIGINT UNSIGNED ────────────────────────────────────────────────────────────────────────────────────────────
 
 
@@ -405,8 +382,4 @@ def register_arithmetic(connection: apsw.Connection) -> None:
     """Make the functions of this module known to the connection."""
     for name, arguments, function in FUNCTIONS:
         register_scalar(connection, name, function, arguments)
-    library = native.library(connection)
-    if library is None:
-        connection.create_window_function("dec_sum", DecSum, 1)
-    else:
-        library.register_decimal_sum(connection, _refuse_sum)
+    native.library(connection).register_decimal_sum(connection, _refuse_sum)

@@ -1,4 +1,4 @@
-"""SQLite callbacks for strings: collations under MySQL's names, and functions.  C versions are used if compiled.
+"""SQLite callbacks for strings: collations under MySQL's names, and functions.  Python gets the calls that C declines.
 
 sk(collation, text)                     sort key, for ORDER BY, GROUP BY and DISTINCT
 lk(collation, text, pattern, escape)    LIKE
@@ -27,7 +27,7 @@ def offer_collations(connection: apsw.Connection) -> None:
 
     def needed(wanting: apsw.Connection, name: str) -> None:
         collation = collation_in_c(name)
-        if library is None or collation is None:
+        if collation is None:
             wanting.create_collation(name, compare(name))
         else:
             library.register_collation(wanting, name, collation)
@@ -39,19 +39,13 @@ def register_collations(connection: apsw.Connection) -> None:
     """Register the collations and their related functions."""
     offer_collations(connection)
     library = native.library(connection)
-    functions: tuple[tuple[str, Callable[..., Any], int, Callable[[str], Any]], ...] = (
-        ("sk", _sk, 2, collation_in_c),
-        ("lk", partial(_lk, work_meter_of(connection)), -1, folding_in_c),
+    functions: tuple[tuple[str, Callable[..., Any], Callable[[str], Any]], ...] = (
+        ("sk", _sk, collation_in_c),
+        ("lk", partial(_lk, work_meter_of(connection)), folding_in_c),
     )
-    for name, function, arguments, collation_of in functions:
-        if library is None:
-            connection.create_scalar_function(name, function, arguments, deterministic=True)
-        else:
-            library.register_function(connection, name, function, collation_of)
-    if library is None:
-        connection.create_scalar_function("is_new", lambda *values: 1, -1)
-    else:
-        library.register_is_new(connection)
+    for name, function, collation_of in functions:
+        library.register_function(connection, name, function, collation_of)
+    library.register_is_new(connection)
 
 
 def _sk(collation: str, value: Any) -> Any:

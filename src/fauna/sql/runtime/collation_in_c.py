@@ -5,30 +5,22 @@ from __future__ import annotations
 from functools import cache
 from typing import Any
 
-from fauna import native
+from fauna.native.library import Collation
 from fauna.sql.runtime.collation import contractions_of, folds_of_pages, levels_of, weights_of_pages
 
 
 def collation_in_c(name: str) -> Any:
-    """Return the C implementation of a collation, or None if C is unavailable or the collation has several levels."""
-    return None if native.compiled() is None or levels_of(name) else _made(name)
+    """Return the C implementation of a collation, or None if it has several levels."""
+    return None if levels_of(name) else _made(name)
 
 
 @cache  # a connection may have any of them for ever
 def _made(name: str) -> Any:
-    library = native.compiled()
-    assert library is not None
     contractions = contractions_of(name)
-    return library.Collation(*weights_of_pages(name), sorted(contractions.weights.items()) if contractions else [])
-
-
-def folding_in_c(name: str) -> Any:
-    """Return the C collation for LIKE, in which equal characters have the weight of one representative."""
-    return None if native.compiled() is None else _made_to_fold(name)
+    return Collation(*weights_of_pages(name), sorted(contractions.weights.items()) if contractions else [])
 
 
 @cache
-def _made_to_fold(name: str) -> Any:
-    library = native.compiled()
-    assert library is not None
-    return library.Collation(folds_of_pages(name), False)
+def folding_in_c(name: str) -> Any:
+    """Return the C collation for LIKE, in which equal characters have the weight of one representative."""
+    return Collation(folds_of_pages(name), False)

@@ -20,8 +20,8 @@ def register_scalar(
     meter   counts the large arguments that C handles
     lookup  supplies C with time zone offsets or compiled patterns
     """
-    library, implementation = native.compiled(), synonym_of or name
-    if library is not None and implementation in library.SCALARS and native.library(connection) is not None:
+    library, implementation = native.library(connection), synonym_of or name
+    if implementation in library.SCALARS:
         library.register_scalar(connection, name, implementation, arguments, deterministic, function, meter, lookup)
     else:
         connection.create_scalar_function(name, function, arguments, deterministic=deterministic)

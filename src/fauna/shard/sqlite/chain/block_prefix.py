@@ -16,8 +16,8 @@ from fauna.shard.sqlite.chain.block_sealer import pack_parts
 
 def encode_changes(kind: int, table: str, rows: list[tuple[Any, ...]]) -> list[bytes]:
     """Encode rows, each after its rowid, as changes of a kind that has one image."""
-    name, library = text(table), native.compiled()
-    changes: list[bytes] | None = library.encode_changes(bytes((kind,)) + name, rows) if library is not None else None
+    name = text(table)
+    changes: list[bytes] | None = native.compiled().encode_changes(bytes((kind,)) + name, rows)
     return changes if changes is not None else [encode_change(kind, name, row[0], encode_row(row[1:]), b"") for row in rows]
 
 

@@ -29,8 +29,7 @@ DDL: Final = re.compile(
 
 def _encoded(values: Any, before: Any = None) -> bytes:
     """Encode a row from the hook. For the new row of an UPDATE, `before` supplies the values that are `no_change`."""
-    library = native.compiled()
-    row: bytes | None = library.encode_row(values, before, no_change) if library is not None else None
+    row: bytes | None = native.compiled().encode_row(values, before, no_change)
     if row is not None:
         return row
     return encode_row(values) if before is None else encode_rows(before, values, no_change)[1]
@@ -101,11 +100,6 @@ class Captured:
         self.size += len(before) + len(after)
         self._add((kind, table, update.rowid, update.rowid_new, before, after))
 
-
-
-
-
-
     def define(self, sql: str) -> None:
         """Record a DDL statement that has run."""
         found = DDL.match(sql)
@@ -147,7 +141,6 @@ class Captured:
         spilled = len(self._offsets)
         return self._offsets[mark] if mark < spilled else mark - spilled
 
-
     def savepoint(self, name: str) -> None:
         self._marks[name] = self.mark
 
@@ -155,9 +148,6 @@ class Captured:
         self.cut_back(self._marks[name])
 
     # -- many changes
-
-
-
 
     def _spill(self) -> None:
         """Move the changes to a file, where later ones go too."""

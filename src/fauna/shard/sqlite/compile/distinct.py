@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna import native
 from fauna.ir.expressions import AggregateOp, BoundSelect, ColumnRef, indexed
 from fauna.ir.operations import Count
 from fauna.sqltypes import CHARS
@@ -13,11 +12,9 @@ from fauna.sqltypes import CHARS
 def prefilter_duplicates(rows: str, names: Sequence[str]) -> str:
     """Wrap a query that runs once, so that most duplicate rows are dropped before the sorter removes the rest.
 
-    The LIMIT makes the engine compute the rows, with all their conditions, before it calls `is_new`. The plan is the same
-    without C, so that rows which tie in ORDER BY come in the same order.
+    The LIMIT makes the engine compute the rows, with all their conditions, before it calls `is_new`.
     """
-    asked = f" WHERE is_new(0, {', '.join(names)})" if native.compiled() is not None else ""
-    return f"SELECT * FROM ({rows} LIMIT -1){asked}"
+    return f"SELECT * FROM ({rows} LIMIT -1) WHERE is_new(0, {', '.join(names)})"
 
 
 def counts_texts(select: BoundSelect) -> bool:

@@ -10,7 +10,6 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fauna import native
 from fauna.catalog.sqlite.columns import ROWID, column_collation
 from fauna.catalog.sqlite.encrypted_columns import granted, looked_for, revealed
 from fauna.ir.ciphertext import searched
@@ -495,7 +494,7 @@ class Emitter:
 
     def _select(self, select: BoundSelect) -> str:
         self._note_nested_tables(select.source)
-        if select is self.whole and native.compiled() is not None and counts_texts(select):
+        if select is self.whole and counts_texts(select):
             return self._count_of_texts(select)
         grouped = select.distinct and not select.aggregate and self._distinct_by_key(select)
         if grouped and not select.order_by:
@@ -599,8 +598,6 @@ class Emitter:
         if query.order_by:
             first = query.limit is not None and isinstance(query, BoundSelect) and not (query.group_by or query.distinct)
             terms = [self._compared(key) if first else self.key(key) for key in query.order_by]
-            if native.compiled() is None:  # comparisons in Python are slow; the later terms stay, and so does the plan
-                terms[0] = self.key(query.order_by[0])
             if self._has_sorted and isinstance(query, BoundSelect) and query.distinct:
                 terms.append("NULL")  # or SQLite turns DISTINCT into GROUP BY; see `_unordered`
             self._has_sorted = True

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna import native
 from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, Typed, indexed, place_of
+from fauna.native.library import Sort
 from fauna.plan.query import ShortSort, SortKey
 from fauna.sql.bind.context import BindContext
 from fauna.sql.runtime.collation import is_supported, levels_of, sort_keys
@@ -32,9 +32,7 @@ def short_sort(context: BindContext, query: BoundQuery) -> ShortSort | None:
         keys.append(SortKey(position, sort_keys(collation), expr.nullable, key.descending))
         in_c.append((position, collation_in_c(collation), key.descending))
     unsorted = context.compiler.statement(replace(query, order_by=(), distinct=False))
-    library = native.compiled()
-    sort = library.Sort(tuple(in_c), query.distinct) if library is not None else None
-    return ShortSort(unsorted, tuple(keys), query.distinct, sort)
+    return ShortSort(unsorted, tuple(keys), query.distinct, Sort(tuple(in_c), query.distinct))
 
 
 def _is_text(node: Typed) -> bool:
