@@ -15,9 +15,9 @@ pytestmark = pytest.mark.configurations("server")
 ROWS = 3000
 
 
-@pytest.fixture(scope="module", params=["on", "off"])
+@pytest.fixture(scope="module", params=["fast", "general"])
 def server(request: pytest.FixtureRequest) -> Iterator[Server]:
-    with faunadb.start("--native", request.param, "--max-allowed-packet", "64m") as server:
+    with faunadb.start("--max-allowed-packet", "64m", fast_paths=request.param == "fast") as server:
         with server.connect() as connection, connection.cursor() as cursor:
             cursor.execute("CREATE DATABASE long_results")
             cursor.execute("CREATE TABLE long_results.t (id INT PRIMARY KEY, name VARCHAR(100), x LONGBLOB)")

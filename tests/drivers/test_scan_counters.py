@@ -16,7 +16,7 @@ STATS = ("Select_scan", "Handler_read_rnd_next", "Sort_scan", "Sort_range", "Sel
 NONE = dict.fromkeys(STATS, 0)
 
 
-@pytest.fixture(scope="module", params=[("--native", "on"), ("--native", "off"), ("--shards", "3")], ids=" ".join)
+@pytest.fixture(scope="module", params=[("--shards", "1"), ("--shards", "3")], ids=" ".join)
 def running(request):
     """Start a server without the statistics thread, whose reads and writes would be counted too."""
     with faunadb.start(*request.param, "--innodb-stats-auto-recalc", "off") as server:
@@ -86,10 +86,10 @@ def test_the_server_counts_a_sessions_last_statement(running, cursor):
 
 
 def test_what_a_reader_thread_answers(running, cursor):
-    times = STREAK_MAX // 2 + 50 if running.options == ("--native", "on") else 20
+    times = STREAK_MAX // 2 + 50 if running.options == ("--shards", "1") else 20
     found = stats(cursor, *["SELECT n FROM small ORDER BY n", "SELECT n FROM small WHERE id = 1"] * times)
     assert found == {**NONE, "Select_scan": times, "Sort_scan": times, "Handler_read_rnd_next": 50 * times}
-    is_offloaded = running.options == ("--native", "on") and native.compiled() is not None
+    is_offloaded = running.options == ("--shards", "1") and native.HAS_SOCKET_THREADS
     assert (status(cursor)["Fauna_reader_thread_selects"] != "0") == is_offloaded
 
 

@@ -15,6 +15,8 @@ from tests.harness.server import PASSWORD, Server, free_port
 
 ROOT = Path(__file__).resolve().parents[2]
 READY = "ready for connections"
+GENERAL_PATHS = {"PYTHONPATH": os.pathsep.join([str(ROOT / "src"), str(ROOT / "tests" / "harness" / "general_paths"), str(ROOT)])}
+"""The environment of a server that takes no fast path in C."""
 
 
 def command(data: Path, port: int, *options: str) -> list[str]:
@@ -32,13 +34,14 @@ def environment() -> dict[str, str]:
     }
 
 
-def start(*options: str, data: Path | None = None, port: int | None = None) -> Server:
+def start(*options: str, data: Path | None = None, port: int | None = None, fast_paths: bool = True) -> Server:
     """Start one; `options` are further flags of `faunadb serve`.  With `data` given that directory is kept."""
     directory = data or Path(tempfile.mkdtemp(prefix="fauna-faunadb-"))
     port = port or free_port()
     run = functools.partial(
         subprocess.Popen, command(directory, port, *options), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, text=True, env=environment(), cwd="/", preexec_fn=end_with_parent,
+        stderr=subprocess.STDOUT, text=True, env=environment() | ({} if fast_paths else GENERAL_PATHS), cwd="/",
+        preexec_fn=end_with_parent,
     )  # fmt: skip
     server = Server("faunadb", port, run(), directory, run, _said_ready, keep_directory=data is not None)
     return server.wait_ready()

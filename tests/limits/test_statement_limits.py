@@ -14,7 +14,6 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
-from fauna import native
 from fauna.long_strings import PIECE
 from tests.harness import Server
 from tests.limits import sweep
@@ -251,7 +250,6 @@ def test_an_aggregate_that_needs_too_much_is_stopped(cursor: Any) -> None:
     assert answer(cursor, text) == (1041, [])
 
 
-@pytest.mark.skipif(native.compiled() is None, reason="only the progress handler in C looks at the clock")
 @pytest.mark.parametrize("start", ["SELECT COUNT(*) FROM n", "UPDATE n SET i = -i", "INSERT INTO n SELECT -i FROM n"])
 def test_few_steps_on_large_values_are_stopped(cursor: Any, start: str) -> None:
     cursor.execute("SET @large = REPEAT('a', 1000000), max_statement_time = 0.05")

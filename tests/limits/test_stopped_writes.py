@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from fauna import database, native
+from fauna import database
 from fauna.database import Database
 from fauna.settings import Settings
 
@@ -101,7 +101,6 @@ def test_a_statement_that_is_stopped_anywhere(db: Database, beginning: str, roun
     assert any(stopped)
 
 
-@pytest.mark.skipif(native.compiled() is None, reason="only the progress handler in C can fail a write alone")
 @pytest.mark.parametrize("text", ENDLESS_WRITES, ids=range(len(ENDLESS_WRITES)))
 def test_a_long_write_in_a_large_transaction(db: Database, text: str) -> None:
     assert is_stopped_alone(db, "large", text, 0.02)

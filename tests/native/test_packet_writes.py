@@ -1,6 +1,6 @@
-"""The write fast path: every column with values of its own and other types, in the protocol types that clients send.
+"""Prepared writes: every column with values of its own and other types, in the protocol types that clients send.
 
-The server without C converts each argument separately; replies and rows must be the same.
+Replies and rows must be the same with and without the fast paths in C.
 """
 
 from __future__ import annotations

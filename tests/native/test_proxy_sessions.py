@@ -45,9 +45,9 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(params=["c-tls", "c-plain", "python-tls", "python-plain"])
 def proxy(request: pytest.FixtureRequest, certificates: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[RunningProxy]:
     if request.param.startswith("python"):
-        monkeypatch.setattr(native, "_compiled", None)
-    elif native.compiled() is None:
-        pytest.skip("the C extension is not compiled")
+        monkeypatch.setattr(native, "HAS_SOCKET_THREADS", False)
+    elif not native.HAS_SOCKET_THREADS:
+        pytest.skip("the threads exist only on Linux")
     running = RunningProxy(certificates if request.param.endswith("tls") else None)
     yield running
     running.close()

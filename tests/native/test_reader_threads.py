@@ -24,7 +24,7 @@ from tests.native.conversation import CLOSED, Client
 from tests.unit.wire.raw_client import ServerError
 
 pytestmark = [
-    pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled"),
+    pytest.mark.skipif(not native.HAS_SOCKET_THREADS, reason="the threads exist only on Linux"),
     pytest.mark.configurations("server"),
 ]
 BY_KEY = "SELECT n FROM offload.t WHERE id = ?"

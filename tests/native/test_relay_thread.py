@@ -22,7 +22,7 @@ from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
 from tests.unit.cluster.certificates import cluster as certificates_in
 from tests.unit.router.responses import CASES, COLUMN, END, ok, packets
 
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+pytestmark = pytest.mark.skipif(not native.HAS_SOCKET_THREADS, reason="the threads exist only on Linux")
 STATEMENTS = (Relayed(0, 0, b"", b"SELECT \x01, \x07", True), Relayed(5, 9, b"\x08\0", b"", False))
 QUERY = packets(b"\x03SELECT 1, 'a'", first=0)
 EXECUTE = packets(b"\x17\5\0\0\0\0\1\0\0\0" + b"\0\1\x01\0" + b"\7", first=0)

@@ -1,55 +1,13 @@
-"""Repeated autocommit INSERTs store and refuse the same values with and without C."""
+"""Repeated autocommit INSERTs in an embedded database, beside other statements and threads."""
 
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from datetime import date, datetime, timedelta
-from decimal import Decimal
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from fauna import Error, database, native
-from fauna.settings import Settings
-from tests.native.random_statements import COLUMNS
-
-VALUES: tuple[Any, ...] = (
-    0, 1, -1, 255, 2**31, 2**63, 2**64, True, 1.5, -0.0, 1e300, float("inf"), None, "", "1", "-1", "1.50", " 7", "7 ", "x", "a ", "é", "字",
-    "😀", "\ud800", "x" * 300, "2024-02-29", "2023-02-29", "2024-01-01 10:00:00", "10:00:00", b"", b"ab", b"\xff", Decimal("1.25"),
-    date(2024, 2, 29), datetime(2024, 1, 1, 10, 0, 0, 5), timedelta(hours=3),
-)  # fmt: skip
-
-
-def outcome(db: database.Database, sql: str, params: Any) -> object:
-    try:
-        return db.execute(sql, params), [tuple(row) for row in db.query("SELECT ROW_COUNT()")], len(db.query("SHOW WARNINGS"))
-    except (Error, OverflowError, ValueError) as problem:
-        return type(problem).__name__, str(problem)
-
-
-def story(path: Path, *, in_c: bool, mode: str) -> list[object]:
-    found: list[object] = []
-    with database.connect(path=path, database="d", settings=Settings(shards=1, native=in_c)) as db:
-        db.execute(f"SET sql_mode = {mode}")
-        db.execute("SET timestamp = 1700000000")  # NULL in a TIMESTAMP NOT NULL column stores the current time
-        for column in COLUMNS:
-            db.execute(f"CREATE TABLE {column.name} (id INT PRIMARY KEY, a {column.type} NOT NULL, b {column.type})")
-            sql = f"INSERT INTO {column.name} VALUES (%s, %s, %s)"
-            for number, value in enumerate(VALUES):
-                found.append((column.type, value, outcome(db, sql, (number, value, None if number % 2 else value))))
-            found += [tuple(row) for row in db.query(f"SELECT * FROM {column.name} ORDER BY id")]
-        assert (native.compiled() is not None) == in_c
-    return found
-
-
-@pytest.mark.skipif(native.compiled() is None, reason="the compiled module is not there")
-@pytest.mark.parametrize("mode", ["DEFAULT", "''"])
-def test_every_column(tmp_path: Path, mode: str) -> None:
-    with_c, without = story(tmp_path / "c", in_c=True, mode=mode), story(tmp_path / "python", in_c=False, mode=mode)
-    native.turn(True)
-    for one, other in zip(with_c, without, strict=True):
-        assert repr(one) == repr(other)
+from fauna import Error, database
 
 
 def test_what_lies_between_two_of_them(tmp_path: Path) -> None:
@@ -86,80 +44,6 @@ def test_a_locked_row_is_waited_for(tmp_path: Path) -> None:
                 db.execute("INSERT INTO t VALUES (%s, %s)", (7, 1))
         with pytest.raises(Error, match="Duplicate entry '7'"):
             db.execute("INSERT INTO t VALUES (%s, %s)", (7, 1))
-
-
-NUMBERED = """
-CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9) NOT NULL DEFAULT 'd', b INT DEFAULT 5)
-CREATE TABLE small (id TINYINT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9)) AUTO_INCREMENT = 124
-CREATE TABLE big (a VARCHAR(9), id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY)
-CREATE TABLE keyed (id INT AUTO_INCREMENT PRIMARY KEY, a VARCHAR(9) UNIQUE)
-"""
-# Text, parameters, and how often.
-STEPS: tuple[tuple[str, Any, int], ...] = (
-    ("INSERT INTO t (a) VALUES (%s)", ("x",), 3),
-    ("INSERT INTO t (b) VALUES (%s)", (7,), 3),
-    ("INSERT INTO t (id, a) VALUES (%s, %s)", (None, "n"), 3),
-    ("INSERT INTO t (id, a) VALUES (%s, %s)", (0, "z"), 3),
-    ("INSERT INTO t (id, a) VALUES (%s, %s)", (50, "own"), 1),
-    ("INSERT INTO t (id, a) VALUES (%s, %s)", (40, "behind"), 1),
-    ("INSERT INTO t (a) VALUES (%s)", ("x",), 2),
-    ("INSERT INTO t (a) VALUES (%s)", ("much too long",), 1),
-    ("INSERT INTO t (a) VALUES (%s)", (None,), 1),
-    ("INSERT INTO t (a) VALUES (%s)", ("after",), 1),
-    ("SET insert_id = 70", None, 1),
-    ("INSERT INTO t (a) VALUES (%s)", ("forced",), 2),
-    ("SET auto_increment_increment = 10", None, 1),
-    ("INSERT INTO t (a) VALUES (%s)", ("tens",), 2),
-    ("SET auto_increment_increment = 1", None, 1),
-    ("SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'", None, 1),
-    ("INSERT INTO t (id, a) VALUES (%s, %s)", (0, "zero"), 2),
-    ("SET sql_mode = DEFAULT", None, 1),
-    ("DELETE FROM t WHERE id > 60", None, 1),
-    ("INSERT INTO small (a) VALUES (%s)", ("s",), 6),
-    ("INSERT INTO big (a) VALUES (%s)", ("b",), 3),
-    ("INSERT INTO keyed (a) VALUES (%s)", ("k",), 3),
-)  # fmt: skip
-
-
-def numbered(path: Path, *, in_c: bool) -> list[object]:
-    found: list[object] = []
-
-    def ask(db: database.Database, sql: str, params: Any = None) -> None:
-        try:
-            answer = db._link.run(sql, params)
-            found.append((sql, params, answer.affected_rows, answer.insert_id, [tuple(row) for row in answer.rows]))
-        except Error as problem:
-            found.append((sql, params, str(problem)))
-
-    def look(db: database.Database) -> None:
-        for table in ("t", "small", "big", "keyed"):
-            ask(db, f"SELECT * FROM {table}")
-            ask(db, f"SHOW CREATE TABLE {table}")
-
-    settings = Settings(shards=1, native=in_c)
-    with database.connect(path=path, database="d", settings=settings) as db:
-        for text in NUMBERED.strip().splitlines():
-            db.execute(text)
-        for sql, params, times in STEPS:
-            for _ in range(times):
-                ask(db, sql, params)
-                ask(db, "SELECT LAST_INSERT_ID(), ROW_COUNT()")
-        look(db)
-    with database.connect(path=path, database="d", settings=settings) as db:  # the counters are as they were
-        for sql, params, _ in STEPS:
-            ask(db, sql, params)
-        look(db)
-        assert [row.state for row in db.verify()] == ["ok"]
-        assert (native.compiled() is not None) == in_c
-    return found
-
-
-@pytest.mark.skipif(native.compiled() is None, reason="the compiled module is not there")
-def test_numbers(tmp_path: Path) -> None:
-    with_c, without = numbered(tmp_path / "c", in_c=True), numbered(tmp_path / "python", in_c=False)
-    native.turn(True)
-    for one, other in zip(with_c, without, strict=True):
-        assert one == other
 
 
 def test_numbers_of_several_threads(tmp_path: Path) -> None:

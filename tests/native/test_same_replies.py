@@ -1,4 +1,4 @@
-"""Replies from C and from Python are byte-identical."""
+"""Replies from the fast paths in C and from the general paths are byte-identical."""
 
 from __future__ import annotations
 

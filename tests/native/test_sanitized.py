@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 import sys
@@ -13,12 +14,13 @@ import pytest
 from tests.native.sources import ROOT, copy_to, without_paths
 
 SANITIZED: Final = "-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer"
+USES_IT: Final = re.compile(r"fauna import native|fauna\.native")
 SAID_S: Final = 3600
 
 
 def files_about_it() -> list[str]:
     """Return the test files that use the C extension directly or through relay threads, and the others of this package."""
-    found = [path for path in (ROOT / "tests" / "unit").rglob("test_*.py") if "fauna import native" in path.read_text("utf-8")]
+    found = [path for path in (ROOT / "tests" / "unit").rglob("test_*.py") if USES_IT.search(path.read_text("utf-8"))]
     found += [path for path in Path(__file__).parent.glob("test_*.py") if path != Path(__file__)]
     found += (ROOT / "tests" / "router").rglob("test_relay*.py")
     return [str(path.relative_to(ROOT)) for path in sorted(found)]
@@ -52,7 +54,7 @@ def test_nothing_is_found(tmp_path: Path) -> None:
     }
     loaded = [sys.executable, "-c", "import sys, fauna.native.library; print(sys.modules['fauna.native.library'].__file__)"]
     told = subprocess.run(loaded, cwd=copy / "src", env=plain | watched, capture_output=True, text=True)
-    assert told.stdout.startswith(str(copy)), told.stderr  # else all would be done in Python
+    assert told.stdout.startswith(str(copy)), told.stderr
     run = [sys.executable, "-m", "pytest", "-x", "-q", "-p", "no:cacheprovider", "-m", "not long", *files_about_it()]
     done = subprocess.run(run, cwd=copy, env=plain | watched, capture_output=True, text=True, timeout=SAID_S)
     found = [path.read_text("utf-8", "replace") for path in sorted(tmp_path.glob("found*"))]

@@ -17,7 +17,7 @@ from fauna.scheduler.writer import SocketWriters
 from tests.harness import faunadb
 
 pytestmark = pytest.mark.skipif(
-    native.compiled() is None or len(os.sched_getaffinity(0)) < 2, reason="the C is not compiled, or there is one processor"
+    not native.HAS_SOCKET_THREADS or len(os.sched_getaffinity(0)) < 2, reason="the sender needs Linux and two processors"
 )
 LOOPS = {"uvloop": uvloop.new_event_loop, "asyncio": asyncio.new_event_loop}
 

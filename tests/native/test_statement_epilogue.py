@@ -17,7 +17,7 @@ from tests.harness.statement_log import Seen, StatementLog
 from tests.native.batches import SELECT, TABLE, check_batches, execute, prepare, send
 from tests.native.conversation import Client
 
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+pytestmark = pytest.mark.skipif(not native.HAS_SOCKET_THREADS, reason="the threads exist only on Linux")
 INSERT = "INSERT INTO t VALUES (?, 0)"
 DELETE = "DELETE FROM t WHERE id = ?"
 

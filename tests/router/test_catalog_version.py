@@ -121,7 +121,7 @@ def test_a_refused_execution_keeps_its_types_and_long_data(group: Cluster, node:
         assert (client.value(BY_KEY.format(1)), client.value("SELECT wide FROM t WHERE id = 2")) == ("2", "abcd")
 
 
-@pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+@pytest.mark.skipif(not native.HAS_SOCKET_THREADS, reason="the threads exist only on Linux")
 def test_a_relay_thread_is_refused_too(group: Cluster, node: Server) -> None:
     with Asker(node) as client:
         number = client.prepare(ADDS.format("?"))

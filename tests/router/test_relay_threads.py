@@ -14,14 +14,14 @@ from fauna import native
 from fauna.router.shards.groups import SHARED_MAX
 from fauna.wire import protocol
 from tests.extent import extent
-from tests.harness import NotAvailable, mariadb
+from tests.harness import NotAvailable, faunadb, mariadb
 from tests.harness.local_cluster import until
 from tests.native.conversation import CLOSED
 from tests.router.cluster import cluster
 from tests.router.relaying import ADDS, BY_KEY, LONGLONG, STRING, TINY, Asker, fill, refusal, runs_there
 from tests.unit.cluster.certificates import cluster as certificates_in
 
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+pytestmark = pytest.mark.skipif(not native.HAS_SOCKET_THREADS, reason="the threads exist only on Linux")
 WAITS = "SELECT SLEEP({}) FROM t WHERE id = 1"
 LOCKS = BY_KEY + " FOR UPDATE"
 
@@ -83,8 +83,8 @@ def conversation(node, seed, capabilities):
     "capabilities", [0, protocol.CLIENT_DEPRECATE_EOF | protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_SSL]
 )
 @pytest.mark.configurations("capabilities")
-def test_the_bytes_are_those_of_a_node_without_c(group, capabilities):
-    with group.start_node(f"python{capabilities}", FAUNADB_NATIVE="off") as in_python:
+def test_the_bytes_are_those_of_a_node_without_threads(group, capabilities):
+    with group.start_node(f"python{capabilities}", **faunadb.GENERAL_PATHS) as in_python:
         wanted, none = conversation(in_python, capabilities, capabilities)
     found, relayed = conversation(group.node, capabilities, capabilities)
     assert none == 0 and relayed > 100

@@ -71,7 +71,7 @@ def test_prepared_statements(wire):
     assert settled(client, log) == [Seen(SELECT)]
 
 
-@pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+@pytest.mark.skipif(not native.HAS_SOCKET_THREADS, reason="the threads exist only on Linux")
 def test_relay_threads(wire, observed):
     client, log = wire
     number = prepare(client, SELECT)

@@ -43,7 +43,7 @@ def test_statements_count_on_the_loop_and_in_threads(cursor, scope, times):
             cursor.execute(sql)
     after = status(cursor, scope)
     assert gained(before, after, *COMMANDS, "Questions") == [times, 2 * times, times, 0, times, times, 6 * times + 1]
-    assert (gained(before, after, RELAYED) != [0]) == (times > 1 and native.compiled() is not None)
+    assert (gained(before, after, RELAYED) != [0]) == (times > 1 and native.HAS_SOCKET_THREADS)
 
 
 def test_each_question_counts_once(cursor):

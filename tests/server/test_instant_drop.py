@@ -23,7 +23,7 @@ DROPPED = "x VARCHAR(9) NOT NULL DEFAULT 'hidden', j JSON NOT NULL DEFAULT '[1]'
 EVERYTHING = "SELECT * FROM test.t ORDER BY id"
 
 
-@pytest.fixture(params=["--shards 1", "--shards 3", "--native off"])
+@pytest.fixture(params=["--shards 1", "--shards 3"])
 def server(request: pytest.FixtureRequest) -> Iterator[Server]:
     with faunadb.start(*request.param.split()) as started:
         started.query("CREATE DATABASE test")

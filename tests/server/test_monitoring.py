@@ -49,7 +49,7 @@ def test_every_way_of_running_a_statement_counts_in_one_digest(server: Server) -
     row = digest(server, "SELECT s FROM d.t WHERE id = ?")
     assert (row["database"], row["count"], row["errors"]) == (None, 401, 0)
     assert 0 < row["p50_ms"] <= row["p95_ms"] <= row["p99_ms"] <= row["max_ms"] <= row["total_ms"]
-    if native.compiled() is not None:
+    if native.HAS_SOCKET_THREADS:
         assert int(server.query("SHOW GLOBAL STATUS LIKE 'Fauna_reader_thread_selects'")[0][1]) > 100
 
 

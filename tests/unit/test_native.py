@@ -1,4 +1,4 @@
-"""The compiled module by itself.  Its tests are skipped where there is no compiler: Python does the same there."""
+"""The compiled module by itself."""
 
 from __future__ import annotations
 
@@ -11,6 +11,9 @@ import apsw
 import pytest
 
 from fauna import native
+from fauna.chain.encoding import encode_row, split_payload
+from fauna.chain.merkle import Frontier, leaf_hash, root_of
+from fauna.shard.sqlite.chain.leaves import add_changes
 
 ROOT = Path(native.__file__).parent
 HEADER = Path("/usr/include/sqlite3ext.h")
@@ -19,10 +22,30 @@ HEADER = Path("/usr/include/sqlite3ext.h")
 @pytest.fixture
 def connection() -> apsw.Connection:
     connection = apsw.Connection(":memory:")
-    if native.library(connection) is None:
-        pytest.skip("there is no compiled module")
+    native.library(connection)
     connection.execute("CREATE TABLE t (id INTEGER PRIMARY KEY, a, b)")
     return connection
+
+
+def test_rows_of_the_hook_are_encoded_as_in_python() -> None:
+    in_c, same = native.compiled().encode_row, apsw.no_change
+    row = (None, 0, -1, 2**63 - 1, -(2**63), -0.0, 1e300, "", "é\0" * 200, b"", b"\xff" * 20_000)
+    assert in_c(row, None, same) == in_c((same,) * len(row), row, same) == encode_row(row)
+    assert in_c((same, None), (1, 2), same) == encode_row((1, None))
+    assert [in_c(each, None, same) for each in ([1], ("\ud800",), (2**64,), (same,))] == [None] * 4
+
+
+@pytest.mark.parametrize("directly", [True, False])
+def test_leaves_are_hashed_as_in_python(directly: bool) -> None:
+    library, dice = native.compiled(), random.Random(1)
+    changes, frontier = [dice.randbytes(dice.choice((1, 55, 64, 300))) for _ in range(77)], Frontier()
+    library.calls_openssl(directly)
+    try:
+        payload = add_changes(frontier, changes[:30]) + add_changes(frontier, changes[30:])
+    finally:
+        library.calls_openssl(True)
+    assert [*split_payload(payload)] == changes
+    assert frontier.root() == root_of([leaf_hash(change) for change in changes])
 
 
 def told(value: object) -> bytes:
@@ -45,7 +68,6 @@ def test_the_places_of_sqlites_functions() -> None:
 
 def test_rows_as_text(connection: apsw.Connection) -> None:
     library = native.library(connection)
-    assert library is not None
     connection.execute("INSERT INTO t VALUES (1, 'é', x'00ff'), (2, NULL, 1.5), (-3, 'a', 7)")
     query = library.Query(connection, "SELECT id, a, b FROM t WHERE id <= ? ORDER BY id DESC")
     format = library.Format(b"i\x08t\0b\0", (told, told, told), False)
@@ -84,7 +106,6 @@ def test_rows_as_text(connection: apsw.Connection) -> None:
 )
 def test_cells(connection: apsw.Connection, kind: bytes, binary: bool, value: object, cell: bytes) -> None:
     library = native.library(connection)
-    assert library is not None
     query = library.Query(connection, "SELECT ?")
     rows = query.rows((value,), library.Format(kind, (told,), binary), 0, 1, 1000, None)
     assert rows is not None
@@ -93,7 +114,6 @@ def test_cells(connection: apsw.Connection, kind: bytes, binary: bool, value: ob
 
 def test_what_a_function_raises_stops_the_query(connection: apsw.Connection) -> None:
     library = native.library(connection)
-    assert library is not None
 
     def stop() -> None:
         raise KeyError("enough")
@@ -109,7 +129,6 @@ def test_what_a_function_raises_stops_the_query(connection: apsw.Connection) -> 
 
 def test_a_connection_closes_when_its_queries_have(connection: apsw.Connection) -> None:
     library = native.library(connection)
-    assert library is not None
     query = library.Query(connection, "SELECT 1")
     query.close()
     assert query.rows((), library.Format(b"i\x08", (told,), False), 0, 1, 1000, None) is None
@@ -121,7 +140,6 @@ def test_a_connection_closes_when_its_queries_have(connection: apsw.Connection) 
 @pytest.mark.parametrize("distinct", [False, True])
 def test_rows_in_order(connection: apsw.Connection, distinct: bool) -> None:
     library = native.library(connection)
-    assert library is not None
     texts = ["b", "A", None, "a", "c", "B ", None, "b"]
     connection.executemany("INSERT INTO t (a) VALUES (?)", [(text,) for text in texts])
     collation = library.Collation(lambda page: [chr(256 * page + i).upper() for i in range(256)], True)

@@ -28,10 +28,7 @@ SEPARATORS: Final = [(b"\t", b"\n", b"", b"\\"), (b",", b"\r\n", b'"', b"\\"), (
 
 @pytest.fixture
 def library() -> Any:
-    found = native.library(apsw.Connection(":memory:"))
-    if found is None:
-        pytest.skip("the C of fauna.native is not compiled")
-    return found
+    return native.library(apsw.Connection(":memory:"))
 
 
 def test_values_and_lines_at_random(library: Any) -> None:

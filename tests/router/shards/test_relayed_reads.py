@@ -13,7 +13,7 @@ from fauna.wire.offload import STREAK_MIN
 from tests.router.relaying import LONGLONG, STRING, Asker, runs_there
 from tests.router.shards.support import ON, run, until
 
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+pytestmark = pytest.mark.skipif(not native.HAS_SOCKET_THREADS, reason="the threads exist only on Linux")
 KEYS = [key for keys in ON for key in keys[:4]]
 BY_KEY = "SELECT name FROM t WHERE id = {}".format
 

@@ -7,7 +7,6 @@ from itertools import pairwise
 
 import pytest
 
-from fauna import native
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, MORE, ResponseParser
 from tests.unit.router.responses import CASES, COLUMN, END, ERROR, eof, ok, packets
 
@@ -49,18 +48,15 @@ def test_a_row_of_more_than_a_packet() -> None:
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_many_rows_are_followed_alike_with_c_and_without(seed: int) -> None:
+def test_many_rows_are_followed(seed: int) -> None:
     dice = random.Random(seed)
     deprecate_eof, fails = dice.random() < 0.5, dice.random() < 0.3
     rows = [bytes([dice.choice([0, 1, 0xFB, 0xFC, 0xFD])]) + dice.randbytes(dice.choice([0, 3, 40, 700])) for _ in range(300)]
     last = ERROR if fails else ok(3, head=b"\xfe") if deprecate_eof else eof(3)
     reply = packets(b"\x01", COLUMN, *([] if deprecate_eof else [eof()]), *rows, last)
     cuts = [0, *sorted(dice.sample(range(1, len(reply)), dice.choice([0, 3, 200]))), len(reply)]
-    for in_c in (False, True):
-        native.turn(in_c)
-        end = ResponseParser(deprecate_eof)
-        native.turn(True)
-        end.begin(FIRST)
-        verdicts = [end.feed(reply[start:stop]) for start, stop in pairwise(cuts)]
-        assert verdicts == [MORE] * (len(cuts) - 2) + [DONE]
-        assert (end.error, end.status) == ((1146, 2) if fails else (0, 3))
+    end = ResponseParser(deprecate_eof)
+    end.begin(FIRST)
+    verdicts = [end.feed(reply[start:stop]) for start, stop in pairwise(cuts)]
+    assert verdicts == [MORE] * (len(cuts) - 2) + [DONE]
+    assert (end.error, end.status) == ((1146, 2) if fails else (0, 3))

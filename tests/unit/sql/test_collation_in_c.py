@@ -1,8 +1,9 @@
-"""C makes the keys that Python makes, and compares as it does.  Skipped where there is no compiled module."""
+"""C makes the keys that Python makes, and compares as it does."""
 
 from __future__ import annotations
 
 import random
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,9 +15,9 @@ from fauna import native
 from fauna.catalog.charsets import COLLATIONS
 from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import SqlError
-from fauna.settings import Settings
+from fauna.shard.work_meter import work_meter_of
 from fauna.sql.runtime.collation import _must_table, _pads, _table, compare, is_supported, levels_of, sort_key, weights_of_pages
-from fauna.sql.runtime.collation_callbacks import register_collations
+from fauna.sql.runtime.collation_callbacks import _lk, _sk, register_collations
 from fauna.sql.runtime.collation_in_c import collation_in_c
 
 if TYPE_CHECKING:
@@ -33,8 +34,6 @@ CHARACTERS = (
 
 
 def in_c(name: str) -> Collation:
-    if native.compiled() is None:
-        pytest.skip("there is no compiled module")
     made: Collation = collation_in_c(name)
     return made
 
@@ -97,13 +96,13 @@ def test_what_is_no_text() -> None:
 
 def opened(path: str, in_c: bool) -> apsw.Connection:
     """A connection that compares texts in C, or in Python."""
-    native.turn(in_c)
-    try:
-        connection = apsw.Connection(path)
+    connection = apsw.Connection(path)
+    if in_c:
         register_collations(connection)
-        connection.execute("SELECT 'a' < 'b' COLLATE utf8mb4_bin").get  # noqa: B018
-    finally:
-        native.turn(True)
+    else:
+        connection.collation_needed(lambda wanting, name: wanting.create_collation(name, compare(name)))
+        connection.create_scalar_function("sk", _sk, 2)
+        connection.create_scalar_function("lk", partial(_lk, work_meter_of(connection)))
     return connection
 
 
@@ -168,7 +167,6 @@ def test_like_with_a_pattern_of_each_row() -> None:
         assert [row[0] for row in found] == [1, 0, 1, 1, 0]
 
 
-@pytest.mark.skipif(native.compiled() is None, reason="there is no compiled module")
 def test_bytes_that_are_no_text() -> None:
     """Functions have Python's error; comparisons give an answer, and the opposite one to the opposite question."""
     random_ = random.Random(9)
@@ -195,7 +193,7 @@ def test_no_sort_key() -> None:
             opened(":memory:", native_).execute("SELECT sk('x', 'a')")
 
 
-# DISTINCT and UNION of texts give the same rows in C and in Python, whatever is left out before they are sorted.
+# DISTINCT and UNION of texts give the same rows, whatever is left out before they are sorted.
 QUERIES = [
     "SELECT DISTINCT city FROM t",
     "SELECT DISTINCT city, k FROM t WHERE k < 3 LIMIT 7",
@@ -214,35 +212,32 @@ QUERIES = [
 ]
 
 
-def answers(path: Path, in_c: bool) -> list[object]:
+def answers(path: Path) -> list[object]:
     random_ = random.Random(3)
-    try:
-        with fauna.connect(path=path, settings=Settings(data=path, native=in_c)) as connection, connection.cursor() as cursor:
-            cursor.execute("CREATE DATABASE d")
-            cursor.execute("USE d")
-            cursor.execute("CREATE TABLE t (id INT PRIMARY KEY, k INT, city VARCHAR(20), name VARCHAR(20) NOT NULL)")
-            cities = ["Berlin", "berlin ", "BERLIN", "Köln", "koln", "", " ", None, "München", "x\tü"]
-            rows = [(i, random_.randrange(5), random_.choice(cities), f"n{random_.randrange(200)}") for i in range(600)]
-            cursor.executemany("INSERT INTO t VALUES (%s, %s, %s, %s)", rows)
-            found = []
-            for query in QUERIES * 2:  # the second time from the plan that was kept
-                cursor.execute(query)
-                found.append((query, cursor.fetchall()))
-            return found
-    finally:
-        native.turn(True)
+    with fauna.connect(path=path) as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE DATABASE d")
+        cursor.execute("USE d")
+        cursor.execute("CREATE TABLE t (id INT PRIMARY KEY, k INT, city VARCHAR(20), name VARCHAR(20) NOT NULL)")
+        cities = ["Berlin", "berlin ", "BERLIN", "Köln", "koln", "", " ", None, "München", "x\tü"]
+        rows = [(i, random_.randrange(5), random_.choice(cities), f"n{random_.randrange(200)}") for i in range(600)]
+        cursor.executemany("INSERT INTO t VALUES (%s, %s, %s, %s)", rows)
+        found = []
+        for query in QUERIES * 2:  # the second time from the plan that was kept
+            cursor.execute(query)
+            found.append((query, cursor.fetchall()))
+        return found
 
 
-def test_the_same_rows(tmp_path: Path) -> None:
-    for one, other in zip(answers(tmp_path / "c", True), answers(tmp_path / "python", False), strict=True):
-        assert one == other
+def test_the_same_rows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    filtered = answers(tmp_path / "filtered")
+    monkeypatch.setattr(native.compiled(), "register_is_new", lambda each: each.create_scalar_function("is_new", lambda *row: 1))
+    monkeypatch.setattr("fauna.shard.sqlite.compile.queries.counts_texts", lambda select: False)
+    assert answers(tmp_path / "unfiltered") == filtered
 
 
 def test_what_is_new() -> None:
     connection = apsw.Connection(":memory:")
     library = native.library(connection)
-    if library is None:
-        pytest.skip("there is no compiled module")
     library.register_is_new(connection)
     rows = "(VALUES (1), (1), (1.0), ('1'), (x'31'), ('1'), (NULL), (NULL), ('x'), (''), (x''), (''), (1))"
     found = connection.execute(f"SELECT is_new(0, column1, 2) FROM {rows}").fetchall()

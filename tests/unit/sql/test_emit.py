@@ -6,7 +6,6 @@ from collections.abc import Iterator
 
 import pytest
 
-from fauna import native
 from fauna.session.instance.instance import Instance
 from tests.unit.sql.bound import Bench
 
@@ -117,11 +116,6 @@ CASES = [
         "VALUES (1, 'a'), (2, 'b')",
         "SELECT 1 AS k1, 'a' AS k2 UNION ALL SELECT 2, 'b'",
     ),
-]
-
-
-# What is asked otherwise of C.
-CASES_IN_C = [
     (
         "SELECT DISTINCT name FROM item LIMIT 9",
         "SELECT k1 FROM (SELECT *, row_number() OVER () AS n FROM (SELECT * FROM (SELECT a1.name AS k1 FROM item AS a1 LIMIT -1) WHERE is_new(0, k1))) GROUP BY sk('utf8mb4_general_ci', k1) ORDER BY min(n) LIMIT 9",
@@ -147,14 +141,4 @@ CASES_IN_C = [
 
 @pytest.mark.parametrize(("text", "expected"), CASES, ids=[text for text, _ in CASES])
 def test_text(bench: Bench, text: str, expected: str) -> None:
-    native.turn(False)
-    try:
-        assert bench.sql(text) == expected
-    finally:
-        native.turn(True)
-
-
-@pytest.mark.skipif(native.compiled() is None, reason="there is no compiled module")
-@pytest.mark.parametrize(("text", "expected"), CASES_IN_C, ids=[text for text, _ in CASES_IN_C])
-def test_text_for_c(bench: Bench, text: str, expected: str) -> None:
     assert bench.sql(text) == expected

@@ -1,4 +1,4 @@
-"""Each SQL function in C against its Python fallback: equal values, warnings and errors for seeded random arguments."""
+"""Each SQL function in C against the Python function that gets the calls it declines."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from fauna.plan.context import SizeLimits, StatementContext, using
 from fauna.shard.interrupt import Watch
 from fauna.shard.work_meter import work_meter_of
 from fauna.sql.convert import Mode, StoreLabel, spec
+from fauna.sql.runtime.arithmetic import _any_integer, _wide
 from fauna.sqltypes import INTEGERS, Kind, MustMove, SqlType, integer_range, to_unsigned, to_wide
 
-pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
 Maker = Callable[[random.Random], Any]
 
 
@@ -209,6 +209,25 @@ def outcome(connection: apsw.Connection, sql: str, values: Any) -> tuple[str, li
             return type(problem).__name__ + str(getattr(problem, "message", "")), context.warnings
 
 
+class ExactSum:
+    """The oracle of dec_sum."""
+
+    def __init__(self) -> None:
+        self._values: list[Any] = []
+
+    def step(self, value: Any) -> None:
+        self._values.append(value)
+
+    def inverse(self, value: Any) -> None:
+        self._values.remove(value)
+
+    def value(self) -> bytes | None:
+        numbers = [_any_integer(each) for each in self._values if each is not None]
+        return _wide(sum(numbers)) if numbers else None
+
+    final = value
+
+
 @pytest.fixture
 def twins(monkeypatch: pytest.MonkeyPatch) -> Iterator[Twins]:
     found = Twins(apsw.Connection(":memory:"), apsw.Connection(":memory:"), Counter())
@@ -224,11 +243,11 @@ def twins(monkeypatch: pytest.MonkeyPatch) -> Iterator[Twins]:
 
     monkeypatch.setattr(library, "register_scalar", register_counted)
     configure(found.in_c)
-    native.turn(False)
-    try:
+    with monkeypatch.context() as patch:
+        patch.setattr(library, "SCALARS", frozenset())
+        patch.setattr("fauna.sql.functions.sqlite.VARIANCES", {})
         configure(found.in_python)
-    finally:
-        native.turn(True)
+    found.in_python.create_window_function("dec_sum", ExactSum, 1)
     yield found
     found.in_c.close()
     found.in_python.close()

@@ -38,11 +38,7 @@ class LocalFile:
         self._failed = ""
         self._closed = False
         self._connection, self._wal = _open(path, sync)
-        library = native.library(self._connection)
-        self._rows: Any = None
-        if library is not None:
-            self._rows = library.RowWriter(self._connection)
-            library.gather_log_writes(self._connection)
+        native.library(self._connection).gather_log_writes(self._connection)
 
     @contextmanager
     def locked(self) -> Iterator[apsw.Connection]:
@@ -83,8 +79,7 @@ class LocalFile:
         return changed
 
     def _run(self, sql: str, params: tuple[Stored, ...]) -> None:
-        if self._rows is None or not self._rows.run(sql, params):
-            self._connection.execute(sql, params)
+        self._connection.execute(sql, params)
 
     def _undo(self, connection: apsw.Connection, failed: BaseException) -> None:
         """Roll back, and translate a SQLite error into the error for the client."""
@@ -126,8 +121,6 @@ class LocalFile:
         with self._lock:
             if not self._closed:
                 self._closed = True
-                if self._rows is not None:
-                    self._rows.close()
                 self._connection.close(True)
                 os.close(self._wal)
 

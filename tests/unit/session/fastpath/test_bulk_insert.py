@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import random
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, Final
+from unittest import mock
 
 import pytest
 
@@ -73,6 +75,11 @@ def plain(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return found
 
 
+def general_path() -> AbstractContextManager[object]:
+    """Make C find no list of rows."""
+    return mock.patch.object(native.compiled(), "measure_values", lambda *given: (0, 0, 0))
+
+
 def outcome(session: Session, table: str, text: str) -> Any:
     try:
         result = session.execute(text.replace("INTO t", f"INTO {table}"), inline=False)
@@ -97,7 +104,6 @@ def statement(chosen: random.Random) -> str:
     return f"INSERT INTO t ({', '.join(names)}) VALUES {space.join(lines)}".ljust(1200)
 
 
-@pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
 @pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,NO_ZERO_DATE", "NO_BACKSLASH_ESCAPES,ANSI_QUOTES"])
 def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> None:
     chosen = random.Random(mode)
@@ -112,11 +118,8 @@ def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> Non
         ]
     for text in texts:
         in_c = outcome(session, "t", text)
-        native.turn(False)
-        try:
+        with general_path():
             in_python = outcome(session, "u", text)
-        finally:
-            native.turn(True)
         assert in_c == in_python, text
         query = "SELECT * FROM {} ORDER BY id DESC LIMIT 40"
         assert rows(session, query.format("t")) == rows(session, query.format("u")), text
@@ -144,7 +147,6 @@ def varied_statement(dice: random.Random, *, strict: bool) -> str:
     return dice.choice(FRAMES).format(f"(id, {', '.join(names)}) VALUES {listed}").ljust(1200)
 
 
-@pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
 @pytest.mark.parametrize("rounds", [extent(20, 40), pytest.param(600, marks=pytest.mark.long)])
 @pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO"])
 def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: str, rounds: int) -> None:
@@ -157,11 +159,8 @@ def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: st
         text = varied_statement(dice, strict=bool(mode))
         run(dice.choice(("BEGIN", "COMMIT")))
         in_c = unordered(outcome(session, "t", text))
-        native.turn(False)
-        try:
+        with general_path():
             assert in_c == unordered(outcome(session, "u", text)), text
-        finally:
-            native.turn(True)
         assert rows(session, "SELECT * FROM t") == rows(session, "SELECT * FROM u"), text
         for table in ("t", "u"):
             run(f"DELETE FROM {table} WHERE id > 60")
