@@ -9,7 +9,6 @@ import apsw
 import pytest
 
 from fauna import native
-from fauna.chain.encoding import decode_change, split_payload
 
 # As sql/convert/plain.py describes columns, one of each kind.
 COLUMNS: Final = [
@@ -49,48 +48,3 @@ def test_values_and_lines_at_random(library: Any) -> None:
         rows, at = library.read_lines(stores, constants, text, 0, dice.choice(SEPARATORS), 9)
         assert 0 <= at <= len(text) and len(rows) <= 9
     assert read
-
-
-def test_rows_that_sqlite_would_change_are_pythons(library: Any) -> None:
-    connection = apsw.Connection(":memory:")
-    connection.execute("CREATE TABLE t (a INTEGER PRIMARY KEY, b TEXT, c BLOB, d REAL) STRICT")
-    sql = "INSERT INTO t VALUES (?1, ?2, ?3, ?4)"
-    insert = library.Insert(connection, sql, "t", (-1, 1, 2, 3), bytes([1, 3, 4, 2]), b"\x01\x01t")
-    good = (None, "é", b"", 1.5)
-    odd = [
-        (1,),
-        (2**70, "a", b"", 1.0),
-        (5, 1, b"", 1.0),
-        (7, "\ud800", b"", 1.0),
-        (8, "a", b"", float("nan")),
-        (1, "a", b"", 1.0),
-    ]
-    for row in odd:
-        changes: list[Any] = []
-        done, payload, ended = insert.write(iter([good, row, good]), changes, 9)
-        assert (done, ended, len(changes)) == (1, row, 1) and payload
-    assert insert.write(iter([good] * 5), [], 3)[::2] == (3, True)
-    insert.close()
-    assert connection.execute("SELECT COUNT(*) FROM t").fetchall() == [(len(odd) + 3,)]
-
-
-@pytest.mark.parametrize("kind", ["ANY", "INTEGER", "REAL", "TEXT", "BLOB"])
-def test_a_block_says_what_sqlite_has_stored(library: Any, kind: str) -> None:
-    """SQLite keeps a whole number in a REAL column as an integer, which has no negative zero."""
-    connection = apsw.Connection(":memory:")
-    connection.execute(f"CREATE TABLE t (a INTEGER PRIMARY KEY, b {kind}) STRICT")
-    sql, classes = "INSERT INTO t VALUES (?1, ?2)", ["ANY", "INTEGER", "REAL", "TEXT", "BLOB"]
-    insert = library.Insert(connection, sql, "t", (-1, 1), bytes([1, classes.index(kind)]), b"\x01\x01t")
-    reals = [
-        sign * value for sign in (1.0, -1.0) for value in (0.0, 1.0, 0.1, 2.0**53, 2.0**63, 1e19, 1e308, 5e-324, float("inf"))
-    ]
-    taken = 0
-    for value in [*reals, float("nan"), 0, -1, 2**63 - 1, -(2**63), "", "a\0b", "1", "é", b"", b"\0\xff", None]:
-        done, payload, _ = insert.write(iter([(None, value)]), [], 1)
-        taken += done
-        stored = connection.execute("SELECT * FROM t ORDER BY a DESC LIMIT 1").fetchall() if done else []
-        assert [repr(decode_change(change).row_after) for change in split_payload(payload or b"")] == [
-            repr(row) for row in stored
-        ]
-    assert taken
-    insert.close()

@@ -50,7 +50,7 @@ CASES = [
     ),
     (
         "SELECT DISTINCT name FROM item",
-        "SELECT k1 FROM (SELECT *, row_number() OVER () AS n FROM (SELECT * FROM (SELECT a1.name AS k1 FROM item AS a1 LIMIT -1))) GROUP BY sk('utf8mb4_general_ci', k1) ORDER BY min(n)",
+        "SELECT k1 FROM (SELECT *, row_number() OVER () AS n FROM (SELECT * FROM (SELECT a1.name AS k1 FROM item AS a1 LIMIT -1) WHERE is_new(0, k1))) GROUP BY sk('utf8mb4_general_ci', k1) ORDER BY min(n)",
     ),
     (
         "SELECT DISTINCT n FROM item",
@@ -74,7 +74,7 @@ CASES = [
     ),
     (
         "SELECT name FROM item UNION SELECT code COLLATE utf8mb4_bin FROM item",
-        "SELECT k1 FROM (SELECT *, row_number() OVER () AS n FROM (SELECT * FROM (SELECT a1.name AS k1 FROM item AS a1 UNION ALL SELECT a2.code COLLATE utf8mb4_bin AS k1 FROM item AS a2 LIMIT -1))) GROUP BY sk('utf8mb4_bin', k1) ORDER BY min(n)",
+        "SELECT k1 FROM (SELECT *, row_number() OVER () AS n FROM (SELECT * FROM (SELECT a1.name AS k1 FROM item AS a1 UNION ALL SELECT a2.code COLLATE utf8mb4_bin AS k1 FROM item AS a2 LIMIT -1) WHERE is_new(0, k1))) GROUP BY sk('utf8mb4_bin', k1) ORDER BY min(n)",
     ),
     (
         "SELECT n FROM item UNION ALL SELECT id FROM part ORDER BY 1 LIMIT 3",

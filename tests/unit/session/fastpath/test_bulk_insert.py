@@ -13,6 +13,7 @@ import pytest
 from fauna import native
 from fauna.errors import SqlError
 from fauna.execute.bulk_insert import BulkRows
+from fauna.scheduler.blocking_calls import BlockingCalls
 from fauna.session.session import Session
 from tests.extent import extent
 from tests.unit.session.conftest import rows
@@ -75,6 +76,11 @@ def plain(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return found
 
 
+def run_text(session: Session, text: str) -> Any:
+    """Run a statement over the text protocol, and wait for its commit."""
+    return BlockingCalls().result(partial(session.execute, text, inline=False))
+
+
 def general_path() -> AbstractContextManager[object]:
     """Make C find no list of rows."""
     return mock.patch.object(native.compiled(), "measure_values", lambda *given: (0, 0, 0))
@@ -82,7 +88,7 @@ def general_path() -> AbstractContextManager[object]:
 
 def outcome(session: Session, table: str, text: str) -> Any:
     try:
-        result = session.execute(text.replace("INTO t", f"INTO {table}"), inline=False)
+        result = run_text(session, text.replace("INTO t", f"INTO {table}"))
     except SqlError as problem:
         return problem.errno, problem.message.replace("`u", "`t")
     said = session.diagnostics.context.warnings
@@ -108,9 +114,9 @@ def statement(chosen: random.Random) -> str:
 def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> None:
     chosen = random.Random(mode)
     columns = ", ".join(f"{name} {declared}" for name, (declared, _) in COLUMNS.items())
-    session.execute(f"SET sql_mode = '{mode}', time_zone = '{'Europe/Berlin' if mode else '+00:00'}'", inline=False)
+    run_text(session, f"SET sql_mode = '{mode}', time_zone = '{'Europe/Berlin' if mode else '+00:00'}'")
     for table in ("t", "u"):
-        session.execute(f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, {columns})", inline=False)
+        run_text(session, f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, {columns})")
     texts = [statement(chosen) for _ in range(20)]
     for name, (_, values) in COLUMNS.items():
         texts += [
@@ -150,7 +156,7 @@ def varied_statement(dice: random.Random, *, strict: bool) -> str:
 @pytest.mark.parametrize("rounds", [extent(20, 40), pytest.param(600, marks=pytest.mark.long)])
 @pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO"])
 def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: str, rounds: int) -> None:
-    dice, run = random.Random(mode), partial(session.execute, inline=False)
+    dice, run = random.Random(mode), partial(run_text, session)
     columns = ", ".join(f"{name} {declared}" for name, (declared, _) in COLUMNS.items())
     run(f"SET sql_mode = '{mode}', timestamp = 1700000000.25, max_error_count = 1000")
     for table in ("t", "u"):
@@ -170,15 +176,15 @@ def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: st
 
 
 def test_a_plan_is_not_reused_for_another_pinned_literal(session: Session) -> None:
-    session.execute("CREATE TABLE t (a VARCHAR(9))", inline=False)
-    session.execute("INSERT INTO t VALUES (ROUND(1.25, 0)), ('x'), (ROUND(1.25, 1))", inline=False)
-    session.execute("INSERT INTO t VALUES (ROUND(1.25, 1))", inline=False)
+    run_text(session, "CREATE TABLE t (a VARCHAR(9))")
+    run_text(session, "INSERT INTO t VALUES (ROUND(1.25, 0)), ('x'), (ROUND(1.25, 1))")
+    run_text(session, "INSERT INTO t VALUES (ROUND(1.25, 1))")
     assert rows(session, "SELECT a FROM t") == [("1",), ("x",), ("1.3",), ("1.3",)]
 
 
 @pytest.mark.parametrize("length", [0, 1200])
 def test_messages_of_an_upsert(session: Session, length: int) -> None:
-    session.execute("CREATE TABLE t (id INT PRIMARY KEY, a TINYINT)", inline=False)
+    run_text(session, "CREATE TABLE t (id INT PRIMARY KEY, a TINYINT)")
 
     def upsert(values: str, value: str) -> Any:
         return outcome(session, "t", f"INSERT IGNORE INTO t VALUES {values} ON DUPLICATE KEY UPDATE a = {value}".ljust(length))
@@ -189,20 +195,18 @@ def test_messages_of_an_upsert(session: Session, length: int) -> None:
 
 
 def test_each_row_has_its_own_uuid(session: Session) -> None:
-    session.execute(
-        "CREATE TABLE t (a CHAR(36) NOT NULL, b INT NOT NULL, c DATETIME(6) NOT NULL, d UUID DEFAULT UUID())", inline=False
-    )
-    session.execute("INSERT INTO t VALUES " + ",".join(["(UUID(), 1, NOW(6), DEFAULT)"] * 100), inline=False)
-    session.execute("INSERT INTO t (a, b, c) VALUES " + ",".join(["('', 0, '2024-01-01 00:00:00')"] * 100), inline=False)
+    run_text(session, "CREATE TABLE t (a CHAR(36) NOT NULL, b INT NOT NULL, c DATETIME(6) NOT NULL, d UUID DEFAULT UUID())")
+    run_text(session, "INSERT INTO t VALUES " + ",".join(["(UUID(), 1, NOW(6), DEFAULT)"] * 100))
+    run_text(session, "INSERT INTO t (a, b, c) VALUES " + ",".join(["('', 0, '2024-01-01 00:00:00')"] * 100))
     assert rows(session, "SELECT COUNT(DISTINCT a), SUM(b), COUNT(DISTINCT c), COUNT(DISTINCT d) FROM t") == [(101, 100, 2, 200)]
 
 
 @pytest.mark.parametrize("generated", ["", ", g INT AS (a + b)"])
 @pytest.mark.parametrize("columns", ["", "(a, b)"])
 def test_a_view_with_exchanged_columns(session: Session, columns: str, generated: str) -> None:
-    session.execute(f"CREATE TABLE t (a INT, b INT{generated})", inline=False)
-    session.execute("CREATE VIEW v AS SELECT b AS a, a AS b FROM t", inline=False)
-    session.execute(f"INSERT INTO v {columns} VALUES " + ",".join(["(1, 2)"] * 200), inline=False)
+    run_text(session, f"CREATE TABLE t (a INT, b INT{generated})")
+    run_text(session, "CREATE VIEW v AS SELECT b AS a, a AS b FROM t")
+    run_text(session, f"INSERT INTO v {columns} VALUES " + ",".join(["(1, 2)"] * 200))
     assert rows(session, "SELECT DISTINCT a, b FROM t") == [(2, 1)]
 
 
@@ -212,32 +216,32 @@ def is_as_the_chain_says(session: Session) -> None:
 
 def test_many_rows_are_one_statement(session: Session) -> None:
     """Written at once or one by one: all or nothing, with the number that the refused row has."""
-    session.execute("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT UNIQUE, b VARCHAR(100))", inline=False)
+    run_text(session, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT UNIQUE, b VARCHAR(100))")
     values = [f"({number}, 'a text of some length')" for number in range(200)]
     insert = "INSERT INTO t (a, b) VALUES "
-    session.execute(insert + ", ".join(values), inline=False)
+    run_text(session, insert + ", ".join(values))
     with pytest.raises(SqlError, match="Duplicate entry '7' for key 'a'"):
-        session.execute(insert + ", ".join(["(300, 'new')"] * 1 + values[7:]), inline=False)
+        run_text(session, insert + ", ".join(["(300, 'new')"] * 1 + values[7:]))
     with pytest.raises(SqlError, match="Out of range value for column 'a' at row 151"):
-        session.execute(insert + ", ".join([f"({n}, 'new')" for n in range(400, 550)] + ["(99999999999, '')"]), inline=False)
+        run_text(session, insert + ", ".join([f"({n}, 'new')" for n in range(400, 550)] + ["(99999999999, '')"]))
     assert rows(session, "SELECT COUNT(*), SUM(a), MIN(id), MAX(id) FROM t") == [(200, 19900, 1, 200)]
-    session.execute("BEGIN", inline=False)
-    session.execute("UPDATE t SET b = 'changed' WHERE id = 5", inline=False)
-    session.execute(insert + ", ".join([f"({n}, 'in a transaction')" for n in range(1000, 1500)]), inline=False)
-    session.execute("SAVEPOINT s", inline=False)
-    session.execute(insert + ", ".join([f"({n}, 'undone')" for n in range(2000, 2500)]), inline=False)
-    session.execute("ROLLBACK TO s", inline=False)
-    session.execute("UPDATE t SET b = 'twice' WHERE a BETWEEN 1100 AND 1110", inline=False)
-    session.execute("DELETE FROM t WHERE a > 1490", inline=False)
-    session.execute("INSERT INTO t (a, b) SELECT a + 5000, b FROM t", inline=False)
-    session.execute("COMMIT", inline=False)
+    run_text(session, "BEGIN")
+    run_text(session, "UPDATE t SET b = 'changed' WHERE id = 5")
+    run_text(session, insert + ", ".join([f"({n}, 'in a transaction')" for n in range(1000, 1500)]))
+    run_text(session, "SAVEPOINT s")
+    run_text(session, insert + ", ".join([f"({n}, 'undone')" for n in range(2000, 2500)]))
+    run_text(session, "ROLLBACK TO s")
+    run_text(session, "UPDATE t SET b = 'twice' WHERE a BETWEEN 1100 AND 1110")
+    run_text(session, "DELETE FROM t WHERE a > 1490")
+    run_text(session, "INSERT INTO t (a, b) SELECT a + 5000, b FROM t")
+    run_text(session, "COMMIT")
     assert rows(session, "SELECT COUNT(*), COUNT(DISTINCT b) FROM t") == [(1382, 4)]
     is_as_the_chain_says(session)
 
 
 def test_changes_of_many_rows(session: Session) -> None:
     """Rows by a scan, by an index, moved, changed twice, and those that a foreign key changes besides: the chain has them all."""
-    run = partial(session.execute, inline=False)
+    run = partial(run_text, session)
     run("CREATE TABLE t (id INT PRIMARY KEY, a INT, b VARCHAR(40), r DOUBLE, KEY (a))")
     run("INSERT INTO t VALUES " + ", ".join([f"({n}, {n * 37 % 500}, 'text {n}', {n}.5)" for n in range(500)]))
     run("UPDATE t SET b = CONCAT(b, '!'), r = NULL WHERE id >= 0")
@@ -265,7 +269,7 @@ def test_changes_of_many_rows(session: Session) -> None:
 
 
 def test_a_column_is_added_to_rows_that_the_hook_cannot_show(session: Session) -> None:
-    run = partial(session.execute, inline=False)
+    run = partial(run_text, session)
     run("CREATE TABLE t (id INT PRIMARY KEY, a INT, twice INT AS (a * 2) VIRTUAL)")
     run("INSERT INTO t (id, a) VALUES (1, 2), (2, 3)")
     run("ALTER TABLE t ADD COLUMN b INT NOT NULL DEFAULT 7, ADD COLUMN c DATETIME DEFAULT CURRENT_TIMESTAMP")
