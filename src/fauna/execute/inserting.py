@@ -231,7 +231,7 @@ class Inserter:
         if not keys:
             return None
         run, named = self.run, self._named(row)
-        return claim(run, self.plan.table, keys, named, shards[0], inline=run.inline)
+        return claim(run, self.plan.table, keys, named, shards[0], inline=run.inline, updates=self.plan.upsert is not None)
 
     def _write(
         self, sql: str, row: Sequence[Stored], shards: Sequence[int], extra: Sequence[Stored] = (), *, inline: bool = False

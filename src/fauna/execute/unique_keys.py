@@ -1,11 +1,12 @@
-"""Unique keys across shards.  Before a row is written, its keys are locked on all shards and looked up on the others.
+"""Unique keys across shards.  Before a row is written, its keys are reserved and looked up on the other shards.
 
-The first shard's lock is taken first, so transactions that write the same key queue there instead of deadlocking.
+Once it is written, the lookups of other transactions wait for the row itself.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass
 
 from fauna.catalog.schema import Table
@@ -13,7 +14,7 @@ from fauna.execute.engine import equal_key
 from fauna.execute.run import Probe, Run
 from fauna.plan.placement import CrossShardKey
 from fauna.shard.engine_errors import UniqueViolation
-from fauna.shard.shard import Lookup
+from fauna.shard.shard import Lookup, MatchCheck, Params, Statements
 from fauna.shard.sqlite.shapes import key_prefix
 from fauna.sqltypes import Stored
 
@@ -44,19 +45,16 @@ def claim(
     shard: int,
     *,
     inline: bool = False,
+    updates: bool = False,
 ) -> Taken | None:
     """Reserve `keys` on all other shards for `row` (by lower-case column name), which goes to `shard`, or return the
-    conflict.  May raise MustWait.
+    conflict, whose row is locked: exclusively if the caller `updates` it.  May raise MustWait.
     """
     wanted = _values(run, table, keys, row)
-    if not wanted:
-        return None
-    taken = _taken_on(run, wanted, 0, inline=inline) if shard else None
-    run.transaction.writer(shard).claim(table.physical, [lock for _, _, lock in wanted], inline=inline)
-    for other in range(1, run.shards):
-        if taken is None and other != shard:
-            taken = _taken_on(run, wanted, other, inline=inline)
-    return taken
+    for other in range(run.shards) if wanted else ():
+        if other != shard and (taken := _taken_on(run, wanted, other, inline=inline, shared=not updates)) is not None:
+            return taken
+    return None
 
 
 def probe_batch(
@@ -79,16 +77,24 @@ def probe_batch(
     return probes
 
 
-def _taken_on(run: Run, wanted: Sequence[_Wanted], shard: int, *, inline: bool) -> Taken | None:
+def _taken_on(run: Run, wanted: Sequence[_Wanted], shard: int, *, inline: bool, shared: bool) -> Taken | None:
     writer = run.transaction.writer(shard)
     for key, values, lock in wanted:
-        lookup = Lookup(key.find, key.search)
-        if writer.finds(lookup, values, [lock], inline=inline):
-            writer.lock_first(lookup, values, inline=inline)  # the client will learn of that row
+        if _locks_row(writer, key, values, lock, inline=inline, shared=shared):
             return Taken(shard, key)
         if key.identifies:
-            writer.check_vacated(lookup, values)
+            writer.check_vacated(Lookup(key.find, key.search), values)
     return None
+
+
+def _locks_row(writer: Statements, key: CrossShardKey, values: Params, lock: Hashable, *, inline: bool, shared: bool) -> bool:
+    """Lock the row that has this value, and return whether there is one. A missing value gets no gap lock."""
+    lookup = Lookup(key.find, key.search)
+    if not writer.finds(lookup, values, [lock], inline=inline):
+        return False
+    match = MatchCheck(key.find, values, lookup.tables[0])
+    with closing(writer.lock_query(lookup, values, match=match, inline=inline, shared=shared)) as rows:
+        return bool(rows.fetch(1))
 
 
 def first_conflicting_shard(
@@ -97,7 +103,7 @@ def first_conflicting_shard(
     """Return the shard of the row that conflicts on the first violated key.  May raise MustWait."""
     for key, values, lock in _values(run, table, [key for key in keys if row.keys() >= {*key.columns}], row):
         for shard in range(run.shards):
-            if run.transaction.writer(shard).finds(Lookup(key.find, key.search), values, [lock], inline=inline):
+            if _locks_row(run.transaction.writer(shard), key, values, lock, inline=inline, shared=False):
                 return shard
     return None
 

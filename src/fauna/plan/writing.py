@@ -360,3 +360,10 @@ class RowwiseDeletePlan:
 
 RowwisePlan = RowwiseUpdatePlan | RowwiseDeletePlan
 ChangePlan = UpdatePlan | DeletePlan | RowwisePlan
+
+
+def has_lax_sources(plan: InsertPlan | ChangePlan) -> bool:
+    """Tell whether InnoDB reads a write's sources without locks at READ COMMITTED: in INSERT … SELECT and a one-table UPDATE."""
+    if isinstance(plan, InsertPlan):
+        return plan.selected is not None
+    return isinstance(plan, UpdatePlan) or isinstance(plan, RowwiseUpdatePlan) and not plan.joins

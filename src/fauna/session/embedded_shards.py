@@ -16,7 +16,7 @@ from fauna.execute.run import Counts, Run
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
-from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
+from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan, has_lax_sources
 from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.session import system_time
 from fauna.session.read_ahead import read_packets_ahead
@@ -190,11 +190,15 @@ class EmbeddedShards:
         self._session.must_be_current()
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
+        if plans[0][0].selected is not None:
+            self._choose_source_locks(plans[0][0])
         if plans[0][0].triggered:
             return triggered_inserting.insert(run, plans, tail)
         return inserting.insert(run, plans, tail)
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
+        if plan.requirements.calls or isinstance(plan, RowwiseUpdatePlan):
+            self._choose_source_locks(plan)
         if isinstance(plan, UpdatePlan):
             return writing.update(run, plan, args, step)
         if isinstance(plan, DeletePlan):
@@ -202,6 +206,11 @@ class EmbeddedShards:
         if isinstance(plan, RowwiseUpdatePlan):
             return writing.update_rowwise(run, plan, args)
         return writing.delete_rowwise(run, plan, args)
+
+    def _choose_source_locks(self, plan: InsertPlan | ChangePlan) -> None:
+        transactions = self._session.transactions
+        if not transactions.within:
+            self._session.statement.lax_sources = has_lax_sources(plan) and not transactions.guards_reads
 
 
 def _nothing() -> None:

@@ -54,7 +54,7 @@ class Statement:
     used              the tables of the enclosing statements, by database and name
     writes            it, or an enclosing statement, is a write that calls functions or fires triggers
     selects           it, or the statement whose function it is part of, is a SELECT that calls functions
-    lax_sources       on a cluster: it, or the write that it is part of, locks no source rows at READ COMMITTED
+    lax_sources       it, or the write that it is part of, locks no source rows at READ COMMITTED
     hides_values      its messages quote no values: see `plan.hidden_values`
     outermost         the client's statement, if this one is part of a routine
     taken_hashes      in a client's statement, the values of HASHED columns that a routine has read; see `routines.taken_hashes`

@@ -297,7 +297,7 @@ class Statements(Protocol):
         ...
 
     def finds(self, lookup: Planned, params: Params, claims: Sequence[Hashable] = (), *, inline: bool) -> bool:
-        """Claim keys, and return whether the query for rowids finds a committed or own row."""
+        """Reserve unique values for this statement, and return whether the query for rowids finds a committed or own row."""
         ...
 
     def lock_first(self, lookup: Planned, params: Params, *, inline: bool) -> bool:

@@ -16,7 +16,7 @@ from fauna.execute.row_buffer import buffered
 from fauna.execute.run import Args, Counts, Run
 from fauna.plan.parameters import Grouping, ShardStatement
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
-from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
+from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan, has_lax_sources
 from fauna.rowstore.store import RowStore, StoreTransaction
 from fauna.shard.engine_errors import NoSuchObject, PlanOutdated
 from fauna.shard.shard import READ_COMMITTED, REPEATABLE_READ, Isolation, Params, Rows, Transaction
@@ -221,7 +221,7 @@ class RemoteRows:
         tables = [plan.table] if isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)) else [each.table for each in plan.targets]
         statement = self._session.statement
         if not self._session.transactions.within:
-            statement.lax_sources = _has_lax_sources(plan) and transaction.skip_source_locks(_names_sources(plan))
+            statement.lax_sources = has_lax_sources(plan) and transaction.skip_source_locks(_names_sources(plan))
         self._store.report_lost_locks()
         self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
@@ -260,13 +260,6 @@ class RemoteRows:
 
 def _checked_by_store() -> None:
     """Do nothing: the row store compares a table's definition before each request."""
-
-
-def _has_lax_sources(plan: InsertPlan | ChangePlan) -> bool:
-    """Tell whether InnoDB reads a write's sources without locks at READ COMMITTED: in INSERT … SELECT and a one-table UPDATE."""
-    if isinstance(plan, InsertPlan):
-        return plan.selected is not None
-    return isinstance(plan, UpdatePlan) or isinstance(plan, RowwiseUpdatePlan) and not plan.joins
 
 
 def _names_sources(plan: InsertPlan | ChangePlan) -> bool:

@@ -14,7 +14,7 @@ import logging
 import os
 import threading
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import count
@@ -65,6 +65,7 @@ class Engine:
     committing   orders the commits
     gate         is held while a file's own commit becomes visible
     open         the transactions that hold locks
+    claims       the unique values that running statements are looking up on all shards, by table name and value
     wanted       the exclusive transactions that wait for the users of tables, with those tables
     position     that of the latest visible commit
     definitions  counts the commits that may outdate a plan; `moved_at` is its value after rows last moved between shards
@@ -86,6 +87,7 @@ class Engine:
         self.gate = CommitGate()
         self.waits = Waits(self.mutex, timer=threads)
         self.open: dict[Transaction, None] = {}
+        self.claims: dict[Hashable, Transaction] = {}
         self.wanted: dict[Exclusive, frozenset[str]] = {}
         self.snapshots: dict[Snapshot, Transaction | None] = {}
         self.recent = RecentCommits(self)

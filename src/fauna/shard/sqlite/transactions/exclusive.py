@@ -65,7 +65,7 @@ class Exclusive:
         self.script: list[tuple[str, Params]] = []  # if it is private
         self._depth = 0
         self._readers_until_s = 0.0
-        self._replaced: set[str] = set()
+        self.replaced: set[str] = set()
 
     @property
     def holds_lock(self) -> bool:
@@ -142,12 +142,12 @@ class Exclusive:
         try:
             with engine.mutex:
                 engine.wanted[self] = engine.wanted.get(self, frozenset()).union(names, replaced)
+                self.replaced.update(replaced)
                 for shard in self._shards:
                     for table in [shard.tables[name] for name in names if name in shard.tables]:
                         if table.users:
                             self._wait_for(Blocked(table, list(table.users)), self.lock_wait_timeout_s)
                 self._await_readers(replaced)
-                self._replaced.update(replaced)
         except MustWait:
             self._give_up()
             raise
@@ -291,7 +291,7 @@ class Exclusive:
         for shard in shards:
             shard.changed_on_file(names, position)
         for snapshot, reader in engine.snapshots.items():
-            if reader is not None and reader.has_read(self._replaced):
+            if reader is not None and reader.has_read(self.replaced):
                 snapshot.unreadable = {*snapshot.unreadable, *self.redefined}
         for table in tables:
             table.last_commit = position

@@ -299,15 +299,20 @@ class Statements:
         def work() -> bool:
             table = self._image.table(lookup.tables[0])
             with self._mutex:
-                self.branch.lock_rows(table, claims, shared=False)
+                self.branch.claim_values(table, claims)
             self._lock_searches(lookup.searches(), params, shared=True, keeps=False)
-            found = self._unlimited(lookup.sql, params, 1, inline=inline)
-            self._lock_found(table.name, found, True, False)
-            return bool(found)
+            return bool(self._unlimited(lookup.sql, params, 1, inline=inline))
 
         return self._locked(inline, work)
 
-    lock_first = finds
+    def lock_first(self, lookup: Planned, params: Params, *, inline: bool) -> bool:
+        def work() -> bool:
+            self._lock_searches(lookup.searches(), params, shared=True, keeps=False)
+            found = self._unlimited(lookup.sql, params, 1, inline=inline)
+            self._lock_found(lookup.tables[0], found, True, False)
+            return bool(found)
+
+        return self._locked(inline, work)
 
     def check_vacated(self, lookup: Planned, params: Params) -> None:
         pass

@@ -40,6 +40,7 @@ LOCKS_MAX: Final = 10_000
 _LISTED_ROWS_MAX: Final = 1_000  # of a table, in a transaction whose changes have spilled
 _LISTED_BYTES_MAX: Final = 64 << 20
 _LOCKED_ROWS_TESTED_MAX: Final = 64
+_CLAIMS_OF_ROW_MAX: Final = 64  # a table has no more keys
 _INLINE_ROWS_MAX: Final = 500  # of a transaction that ends on the event loop
 _INLINE_BYTES_MAX: Final = 1 << 20
 _COURTESY_S: Final = 1.0  # how long a transaction lets waiting DDL go first
@@ -67,6 +68,7 @@ class Transaction:
     """
 
     __slots__ = (
+        "_claims",
         "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "_statements", "_yields", "changes",
         "counters", "engine", "footprints", "has_passed", "has_views", "is_alone", "lock_wait_timeout_s", "reads_latest",
         "snapshot", "stale", "state", "terms", "undos", "wait", "waiters", "watch",
@@ -98,6 +100,7 @@ class Transaction:
         self._statements: dict[int, Statements] = {}
         self._planned = _UNPLANNED  # `Engine.definitions` when the running statement's plan was checked
         self._courteous_until_s = 0.0
+        self._claims: tuple[Hashable, ...] = ()
 
     # -- state
 
@@ -218,6 +221,9 @@ class Transaction:
 
     def pause(self) -> None:
         self._planned = _UNPLANNED
+        if self._claims:
+            with self.engine.mutex:
+                self._drop_claims()
         if len(self._searches) > self._kept:
             if self.reads_latest:
                 with self.engine.mutex:
@@ -264,13 +270,20 @@ class Transaction:
             self.engine.open[self] = None
         return mine
 
-    def _enter(self, table: Table) -> Footprint:
+    def _enter(self, table: Table, *, shared: bool = False) -> Footprint:
         """Become a user of a table, whose definition then stays as it is."""
         if table.redefined_at > self._planned:
             self._plan_again()
         if self.engine.wanted:
+            if not shared and self._holds_up_ddl(table.name):
+                raise error("LOCK_DEADLOCK")
             self._let_ddl_go_first((table.name,))
         return self.footprint(table)
+
+    def _holds_up_ddl(self, name: str) -> bool:
+        """Return whether DDL waits for it as a mere reader of this table. As in MariaDB, its write would wait for the DDL."""
+        is_wanted = any(name in ddl.replaced for ddl in self.engine.wanted)
+        return is_wanted and self.has_read((name,)) and not any(table.name == name for table in self.footprints)
 
     def _plan_again(self) -> NoReturn:
         self._planned = _UNPLANNED
@@ -299,6 +312,7 @@ class Transaction:
         if timeout_s <= 0:
             raise error("LOCK_WAIT_TIMEOUT")
         self._drop_searches()
+        self._drop_claims()
         while (victim := waits.victim(self, blocked)) is not None:
             if self.is_alone:  # it starts again anyway, so it gives way without an error
                 self._yields = True
@@ -326,8 +340,8 @@ class Transaction:
                 self.engine.waits.serve(self)
 
     def lock_range(self, table: Table, wanted: Range, *, shared: bool, keeps: bool = True) -> None:
-        """Take step 1 for one search."""
-        mine = self.footprints.get(table) or self._enter(table)
+        """Take step 1 for one search. Unless it `keeps` the range, it only waits for the changes there, and gets no lock."""
+        mine = self.footprints.get(table) or self._enter(table, shared=shared)
         if self.engine.moved_at > self._planned:
             self._plan_again()
         if len(table.users) > 1:
@@ -336,13 +350,13 @@ class Transaction:
             if blocked is None and shared and keeps:
                 blocked = _locked_row_in(table, others, wanted)
             if blocked is not None:
-                self.wait_for(blocked)
+                self.wait_for(blocked if keeps else blocked._replace(key=None))
         if keeps and not mine.is_whole:
             mine.keep(wanted, self._searches)
 
     def lock_rows(self, table: Table, keys: Iterable[Hashable], *, shared: bool, waits_in_turn: bool = True) -> None:
         """Lock rows, or other keys of a table. Unless it `waits_in_turn`, the waiter does not get the lock but tries again."""
-        mine = self.footprints.get(table) or self._enter(table)
+        mine = self.footprints.get(table) or self._enter(table, shared=shared)
         others = table.others(self) if len(table.users) > 1 else ()
         for key in keys:
             if others and (blocked := table.blocks_row(others, mine, key, shared=shared)) is not None:
@@ -357,6 +371,29 @@ class Transaction:
                 mine.shares.add(key)
             elif key not in mine.shares:
                 mine.keep(all_rows(), [])
+
+    def claim_values(self, table: Table, values: Iterable[Hashable]) -> None:
+        """Reserve unique values on all shards, from their lookup until their row is written or the statement waits."""
+        if table not in self.footprints:
+            self._enter(table)
+        claims = self.engine.claims
+        for value in values:
+            holder = claims.get(key := (table.name, value))
+            if holder is None:
+                claims[key] = self
+                self._claims += (key,)
+            elif holder is not self:
+                self.wait_for(Blocked(table, (holder,)))
+        if len(self._claims) > 2 * _CLAIMS_OF_ROW_MAX:
+            self._drop_claims(len(self._claims) - _CLAIMS_OF_ROW_MAX)
+
+    def _drop_claims(self, count: int | None = None) -> None:
+        dropped = self._claims[:count]
+        self._claims = self._claims[len(dropped) :]
+        for key in dropped:
+            del self.engine.claims[key]
+        if dropped and self.waiters:
+            self.engine.waits.serve(self)
 
     def lock_table(self, table: Table) -> None:
         mine = self.footprints.get(table) or self._enter(table)
@@ -444,6 +481,9 @@ class Transaction:
     def leave(self) -> None:
         """Stop reading and waiting, and hand the changes and locks to the engine."""
         self.state = State.ENDING
+        if self._claims:
+            with self.engine.mutex:
+                self._drop_claims()
         if self.wait is not None:
             self.stop_waiting()
         if self.snapshot is not None:
