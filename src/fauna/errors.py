@@ -426,12 +426,6 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "XAER_INVAL": (1398, "XAE05", "XAER_INVAL: Invalid arguments (or unsupported command)"),
     "XAER_RMFAIL": (1399, "XAE07", "XAER_RMFAIL: The command cannot be executed when global transaction is in the  {} state"),
     "XAER_OUTSIDE": (1400, "XAE09", "XAER_OUTSIDE: Some work is done outside global transaction"),
-    "TRANS_CACHE_FULL": (
-        1197,
-        "HY000",
-        "The transaction has changed more rows on one shard than can be committed together with other shards, or has created "
-        "a temporary table; change fewer rows in one transaction, and create the table before it",
-    ),
     "TABLE_DEF_CHANGED": (1412, "HY000", "Table definition has changed, please retry transaction"),
     "XA_RBROLLBACK": (1402, "XA100", "XA_RBROLLBACK: Transaction branch was rolled back"),
     "XA_RBTIMEOUT": (1613, "XA106", "XA_RBTIMEOUT: Transaction branch was rolled back: took too long"),

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from hashlib import blake2b
+from collections.abc import Iterable
 
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_queries import Turns
 from fauna.execute.run import Args, Run
 from fauna.plan.writing import InsertPlan, SelectedRows
 from fauna.shard.shard import Rows
-from fauna.sqltypes import Row, Stored
+from fauna.sqltypes import Row
 
 
 def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args, opened: list[Rows]) -> Iterable[Row]:
@@ -27,10 +26,3 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
         return RowBuffer(rows.fetch)
     opened.append(rows)
     return rows
-
-
-
-
-def unordered_digest(rows: Iterable[Sequence[Stored]]) -> int:
-    """Return a sum of hashes, which does not depend on the order of the rows."""
-    return sum(int.from_bytes(blake2b(ascii(tuple(row)).encode(), digest_size=16).digest()) for row in rows)

@@ -114,11 +114,5 @@ def must_not_be_used(session: State, plan: Plan) -> None:
             raise error("CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG", requirement.table)
 
 
-def shares_table(session: State, plan: Plan) -> bool:
-    """Tell whether a part of a function or trigger names a table of the statement around it."""
-    used = session.statement.used
-    return bool(used) and any((requirement.database, requirement.table) in used for requirement in _of_tables(plan))
-
-
 def _of_tables(plan: Plan) -> list[RequiredPrivilege]:
     return [requirement for requirement in plan.requirements.each() if not requirement.routine]

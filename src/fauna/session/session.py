@@ -220,7 +220,7 @@ class Session(State):
     ) -> Result:
         """Run a client's statement with its cached plan.  `guarded` plans and runs `source`, and takes over after any failure."""
         running = self.statement
-        if running.wide or running.constants_by_row or self.temporaries.missed:
+        if running.wide or running.constants_by_row:
             return guarded(source, None)
         saved, used = None, running.used
         try:
@@ -333,8 +333,6 @@ class Session(State):
             try:
                 if failures:
                     raise failures.pop()
-                if self.temporaries.missed:
-                    lost_temporary_tables.restore(self)
                 return attempt()
             except RestartCaller as restart:
                 prepare_restart(self, restart, wanted)

@@ -14,17 +14,16 @@ class TemporaryTables:
     """A session's temporary tables.
 
     version      identifies these definitions among those of all sessions, for the plan cache
-    missed       a table is missing because its creation was rolled back (see `ddl.lost_temporary_tables`)
-    uncommitted  the open transaction has created a table in the engine
+    uncommitted  the open transaction has created a table in the engine (see `ddl.lost_temporary_tables`)
     may_be_lost  a rollback has followed, and no write has checked the tables since
     """
 
-    __slots__ = ("_by_name", "may_be_lost", "missed", "uncommitted", "version")
+    __slots__ = ("_by_name", "may_be_lost", "uncommitted", "version")
 
     def __init__(self) -> None:
         self._by_name: dict[tuple[str, str], Table] = {}
         self.version = 0
-        self.missed = self.uncommitted = self.may_be_lost = False
+        self.uncommitted = self.may_be_lost = False
 
     @property
     def by_name(self) -> dict[tuple[str, str], Table]:

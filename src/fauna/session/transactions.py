@@ -262,11 +262,6 @@ class Transactions:
     def autocommit(self) -> bool:
         return bool(self._variables.values["autocommit"])
 
-    @property
-    def is_about_to_begin(self) -> bool:
-        """Return whether a statement would open a transaction that outlasts it."""
-        return self.current is None and (self.explicit or not self.autocommit)
-
     def for_reading(self, *, tables: bool = True) -> Transaction | None:
         """Return a query's transaction, or None to read the latest state.  `tables` says whether it reads any table."""
         if self.reads_latest:

@@ -244,5 +244,3 @@ class RemoteShard:
 
     def sync(self) -> None:
         """Do nothing: a sealed transaction is in the binlogs of two nodes."""
-
-    sync_pending = sync

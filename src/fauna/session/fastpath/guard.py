@@ -31,6 +31,4 @@ def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) ->
         or session.table_locks.active
     ):
         return False
-    return not (session.variables.values["max_statement_time"] or session.hashes.used or session.temporaries.missed)
-
-
+    return not (session.variables.values["max_statement_time"] or session.hashes.used)

@@ -82,9 +82,6 @@ class PacketStream:
             self._release_resources()
         return packets
 
-    def reads_from(self, handle: Handle) -> bool:
-        return self._handle is handle
-
     def detach(self, rows_max: int) -> None:
         """Free the connection by reading the remaining rows into memory. The result fails beyond `rows_max`."""
         try:

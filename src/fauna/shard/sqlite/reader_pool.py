@@ -67,10 +67,6 @@ class StreamRows:
             rows += self._read(_more_rows(rows, rows_max))
         return rows
 
-    def reads_from(self, handle: Handle) -> bool:
-        """Return whether the cursor is open on this connection."""
-        return self._cursor is not None and self._cursor.connection is handle.connection
-
     def close(self) -> None:
         cursor, self._cursor = self._cursor, None
         self._buffer = iter(_NO_ROWS)

@@ -21,11 +21,6 @@ def is_spread(catalog: Catalog, table: Table) -> bool:
     return catalog.slots.shards > 1 and not table.temporary and placement_of(table).kind != "SINGLE"
 
 
-def placed_by(catalog: Catalog, table: Table, column: Column) -> bool:
-    """Return whether this column alone determines a row's shard."""
-    return is_spread(catalog, table) and placement_of(table).columns == (column,)
-
-
 def spread_of(catalog: Catalog, table: Table) -> Spread:
     """Return how the table's rows are distributed."""
     if not is_spread(catalog, table):

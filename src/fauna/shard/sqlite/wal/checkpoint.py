@@ -47,7 +47,6 @@ class WalCheckpointer:
         self._pages = 0
         self._done_pages = 0
         self._moved_pages = 0  # log pages copied by the last checkpoint
-        self._left_pages = 0
         self.pages_flushed = 0  # total pages copied into the file
         # The latest failure, for status reports. A full disk is transient, and the log keeps everything meanwhile.
         self.failed: str = ""
@@ -131,7 +130,7 @@ class WalCheckpointer:
             self._shard.lasting_reads.end()
             pages, moved = self._connection.wal_checkpoint(mode=mode)
             self.pages_flushed += max(moved - self._moved_pages, 0)
-            self._moved_pages, self._left_pages = moved, pages - moved
+            self._moved_pages = moved
             self._shard.lasting_reads.end()  # new reads use the file, so the log can restart
             self.failed = ""
         except apsw.BusyError:
