@@ -34,6 +34,21 @@ class Counter:
         self.limit = limit
         self.lock = threading.Lock()
 
+    def take(self) -> int:
+        """Return the next value, or 0 near the end of the type."""
+        with self.lock:
+            number = self.next
+            if number >= self.limit:
+                return 0
+            self.next = self.after_generated = number + 1
+            return number
+
+    def give_back(self, number: int) -> None:
+        """Undo `take`, unless other statements have taken values since."""
+        with self.lock:
+            if self.next == number + 1:
+                self.next = number
+
     def seen(self, number: int) -> None:
         """Advance the counter past a value that a row was given explicitly."""
         with self.lock:
@@ -196,21 +211,17 @@ class AutoIncrement:
     """The counters of the instance's tables, by table id."""
 
     def __init__(self) -> None:
-        self._counters: dict[int, Counter] = {}
+        self.counters: dict[int, Counter] = {}
         self._lock = threading.Lock()
 
     def state(self, table: Table, transaction: Transaction, shards: int) -> Counter:
         """Return the table's counter, reading it from the files on first use."""
-        counter = self._counters.get(table.id)
+        counter = self.counters.get(table.id)
         if counter is None:
             read = self._read(table, transaction, shards if _is_spread(table) else 1)
             with self._lock:
-                counter = self._counters.setdefault(table.id, read)
+                counter = self.counters.setdefault(table.id, read)
         return counter
-
-
-
-
 
     def _read(self, table: Table, transaction: Transaction, shards: int) -> Counter:
         column = table.auto_column
@@ -245,7 +256,7 @@ class AutoIncrement:
 
     def peek(self, table: Table) -> int | None:
         """Return the next value if the counter is cached."""
-        counter = self._counters.get(table.id)
+        counter = self.counters.get(table.id)
         return counter.next if counter is not None else None
 
     def forget(self, before: Catalog, after: Catalog) -> None:
@@ -260,8 +271,8 @@ class AutoIncrement:
         A rollback or a routine can end a temporary table without notice, which leaves its counter here."""
         forgotten = [table.id for table in tables]
         with self._lock:
-            temporary = [number for number in self._counters if number >= TEMPORARY_IDS]
+            temporary = [number for number in self.counters if number >= TEMPORARY_IDS]
             if len(temporary) > _TEMPORARY_COUNTERS_MAX:
                 forgotten += temporary
             for number in forgotten:
-                self._counters.pop(number, None)
+                self.counters.pop(number, None)

@@ -18,14 +18,14 @@ from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_numbering import RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.run import Args, Counts, Run, assignments, find_row, replaced, upsert_affected, whole_row
+from fauna.execute.run import Args, Counts, Run, find_row, replaced, upsert_affected, whole_row
 from fauna.execute.source_rows import selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard, probe_batch
 from fauna.execute.writing import delete_row, depends_on_row, is_ignorable, update_row
 from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
-from fauna.plan.parameters import ConstantRefused
+from fauna.plan.parameters import ConstantRefused, assignments
 from fauna.plan.placement import CrossShardKey
 from fauna.plan.references import ParentCheck
 from fauna.plan.writing import InsertPlan, KeyLookup, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
@@ -150,8 +150,6 @@ class Inserter:
         self.counts.affected += written.changes
         if written.changes:
             self.counts.insert_id = numbering.own_id
-
-
 
     def _write_many(self, writer: Statements, rows: Iterable[Sequence[Stored]]) -> Written:
         # A short statement that fails leaves the counter where MariaDB does, which numbering its rows ahead would not.

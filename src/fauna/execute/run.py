@@ -17,7 +17,7 @@ from fauna.execute.triggers import Fire, no_triggers
 from fauna.ir.row_statements import ReadRow
 from fauna.plan.context import StatementContext
 from fauna.plan.distribution import Distribution
-from fauna.plan.parameters import ConstantRefused, Parameters, ShardStatement, Supply
+from fauna.plan.parameters import ShardStatement, Supply
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import MatchCheck, Params, Rows, Statements, Transaction, Written
 from fauna.sqltypes import Row, Stored
@@ -51,8 +51,6 @@ def update_counts(context: StatementContext, *, found_rows: bool) -> Counts:
 def upsert_affected(changed: int | None, *, found_rows: bool) -> int:
     """Return the affected rows for one row that ON DUPLICATE KEY UPDATE has matched.  changed: None if IGNORE has skipped it."""
     return 2 if changed else 1 if changed is not None and found_rows else 0
-
-
 
 
 class Read(Protocol):
@@ -132,14 +130,6 @@ def check(run: Run, statement: ShardStatement, args: Args, table: str) -> MatchC
         return MatchCheck(statement.sql, statement.params.build(args, run.supply), table)
     finally:
         run.context.muted = muted
-
-
-def assignments(params: Parameters, args: Args, supply: Supply) -> Sequence[Stored]:
-    """Build the parameters of a statement whose SET has constants; may raise ConstantRefused."""
-    try:
-        return params.build(args, supply)
-    except SqlError as problem:
-        raise ConstantRefused(problem) from None
 
 
 def replaced(written: Written) -> int:

@@ -17,11 +17,12 @@ from fauna.execute.references import apply_on_delete, hold_parents, parents_chan
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, Turns, must_be_in_view, query_row
-from fauna.execute.run import Args, Counts, Run, assignments, check, find_row, shard_after_move, update_counts, whole_row
+from fauna.execute.run import Args, Counts, Run, check, find_row, shard_after_move, update_counts, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
 from fauna.ir.row_statements import ReadOther, ReadRow
 from fauna.plan.context import IGNORING
+from fauna.plan.parameters import assignments
 from fauna.plan.placement import RowPlace
 from fauna.plan.steps import WriteOnShards
 from fauna.plan.writing import (
@@ -88,8 +89,6 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     return update_counts(context, found_rows=run.found_rows)
 
 
-
-
 def _write_matching(run: Run, writer: Statements, plan: UpdatePlan | DeletePlan, args: Args, params: Params) -> Written:
     """Run an UPDATE or DELETE as one statement of the engine or, so that others can write in between, in batches of rows."""
     statement, match = plan.statement, plan.match
@@ -141,12 +140,6 @@ def _write_in_batches(run: Run, writer: Statements, plan: UpdatePlan | DeletePla
 def depends_on_row(problem: EngineError | SqlError) -> bool:
     """Tell whether a write's failure may be due to the old values of a row."""
     return problem.errno not in STOPPED if isinstance(problem, SqlError) else not isinstance(problem, NoSuchObject)
-
-
-
-
-
-
 
 
 def _duplicate(run: Run, writer: Statements, plan: UpdatePlan, args: Args, problem: UniqueViolation) -> SqlError:
@@ -235,8 +228,6 @@ def _must_still_exist(run: Run, target: TargetUpdate, shard: int, rowid: Stored)
         raise error("KEY_NOT_FOUND", target.table.name)
 
 
-
-
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
     """Return all rows that a rowwise plan finds, with the hashes that it stores in HASHED columns.
 
@@ -258,14 +249,6 @@ def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
 
 def _rowid_at(target: TargetUpdate | TargetDelete) -> int:
     return target.first if isinstance(target, TargetUpdate) else target.position
-
-
-
-
-
-
-
-
 
 
 def _shards_of_found(run: Run, place: RowPlace | None, row: Row) -> Sequence[int]:
@@ -420,8 +403,6 @@ def _row_with(writer: Statements, target: TargetUpdate, values: Row) -> dict[str
     known = dict(zip([c.name.lower() for c in columns], rows[0], strict=False)) if rows else {}
     known.update(zip(target.columns, values[1:], strict=False))
     return known
-
-
 
 
 def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Counts:

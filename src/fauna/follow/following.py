@@ -43,7 +43,7 @@ def follow(
         if catalog is not None:
             if catalog.slots.shards > len(storage.shards):
                 storage.add_shards(applier.shards[len(storage.shards) : catalog.slots.shards], catalog)
-            storage.catalog = catalog
+            storage.publish(catalog)
             auto_increments.forget(before, catalog)
         if not applied.changed.isdisjoint(STORED_IN):
             accounts.reload()

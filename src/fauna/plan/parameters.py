@@ -59,6 +59,14 @@ def parameters(sources: Sequence[ParamSource]) -> Parameters:
     return Parameters(sources, lambda args, supply: [make(args, supply) for make in makers])
 
 
+def assignments(params: Parameters, args: Sequence[Stored], supply: Supply) -> Sequence[Stored]:
+    """Build the parameters of a statement whose SET has constants; may raise ConstantRefused."""
+    try:
+        return params.build(args, supply)
+    except SqlError as problem:
+        raise ConstantRefused(problem) from None
+
+
 def value_of(source: ParamSource) -> BuildOne:
     """Return a function that computes one value from a run's arguments and the session."""
     if isinstance(source, Const):

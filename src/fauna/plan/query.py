@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from fauna.plan.distribution import Distribution
@@ -96,6 +96,7 @@ class QueryPlan:
     has_from: bool = True
     may_overflow: bool = False
     all_locked: bool = False
+    path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
     @property
     def opens_tables(self) -> bool:

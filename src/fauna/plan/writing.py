@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Any
 
 from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import Typed
@@ -30,10 +31,6 @@ class RowProgram:
     reads_target: bool = False  # it has to see the rows before it
     assigns: bool = False  # it may set user variables
     nodes: tuple[Typed, ...] = ()  # the values, unless a default or a check reads the whole row
-
-
-
-
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,12 +202,12 @@ class InsertPlan:
     policy_check: RowQuery | None = None  # fails for a row that policies refuse as BEFORE triggers have left it
     has_unbounded_cost: bool = False  # writing a row computes a CHECK, a generated column or full-text entries
     echoed: tuple[int, ...] = ()  # RETURNING only repeats the values at these positions; `insert` then returns nothing
+    path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
     @property
     def reads_back(self) -> bool:
         """Return whether RETURNING needs each row from the engine, so that rows cannot be written in batches."""
         return self.returning is not None and not self.echoed
-
 
     def echo(self, row: Sequence[Stored]) -> tuple[Stored, ...]:
         """Return the RETURNING values of a numbered row, for a plan that has `echoed`."""
@@ -228,8 +225,6 @@ class InsertPlan:
         """Return whether it only inserts: no IGNORE, REPLACE, ON DUPLICATE KEY UPDATE, RETURNING, SELECT or triggers."""
         special = self.upsert is not None or self.replacement is not None or self.selected is not None or self.triggered
         return not (self.ignore or special) and self.returning is None and self.view_check is None
-
-
 
 
 @dataclass(frozen=True, slots=True)
@@ -257,6 +252,7 @@ class UpdatePlan:
     locks: tuple[InnerLock, ...] = ()
     typed: Update | None = None
     among_rowids: Callable[[], ShardStatement] | None = None
+    path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
 
 @dataclass(frozen=True, slots=True)
@@ -318,6 +314,7 @@ class RowwiseUpdatePlan:
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
     joins: bool = False  # it has several tables, in such a list or in a view
+    path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
 
 @dataclass(frozen=True, slots=True)
@@ -333,6 +330,7 @@ class DeletePlan:
     route: Route | None = None
     locks: tuple[InnerLock, ...] = ()
     typed: Delete | None = None  # as in `UpdatePlan`
+    path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
 
 @dataclass(frozen=True, slots=True)
@@ -356,6 +354,7 @@ class RowwiseDeletePlan:
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
     in_turn: InTurn | None = None
+    path: list[Any] = field(default_factory=list, compare=False)  # the function that runs it, once chosen
 
 
 RowwisePlan = RowwiseUpdatePlan | RowwiseDeletePlan

@@ -34,10 +34,14 @@ class Result:
     then      set if another result follows; call it like `execute` once this one has been sent
     """
 
-    __slots__ = (
-        "affected_rows", "close", "columns", "durable", "info", "insert_id", "packets", "ready", "rows", "source", "status",
-        "streamed_warnings", "then", "warnings",
-    )  # fmt: skip
+    # These defaults are the class's, so that creating a result costs little.
+    affected_rows: int = 0
+    insert_id: int = 0
+    info: str = ""
+    packets: Packets | None = None
+    source: PacketSource | None = None
+    streamed_warnings: Callable[[], int] | None = None
+    then: Callable[..., Result] | None = None
 
     def __init__(
         self,
@@ -51,18 +55,11 @@ class Result:
     ) -> None:
         self.columns = columns
         self.rows: Iterator[Row] = _NO_ROWS if rows is None else rows
-        self.affected_rows = 0
-        self.insert_id = 0
         self.warnings = warnings
-        self.info = ""
         self.status = status
         self.durable = durable
         self.close = close
         self.ready = ready
-        self.packets: Packets | None = None
-        self.source: PacketSource | None = None
-        self.streamed_warnings: Callable[[], int] | None = None
-        self.then: Callable[..., Result] | None = None
 
     def final_warnings(self) -> int:
         """Return the warning count of a result that has been read to its end."""

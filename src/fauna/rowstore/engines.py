@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, Final
 
 import apsw
@@ -49,7 +50,7 @@ class Engine:
             connection.create_scalar_function(name, lambda *row: 0, 2)
         FreeRows(connection)
         configure(connection)
-        connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
+        connection.create_scalar_function("fauna_replaying", partial(getattr, guard, "replaying"), 0)
         guard.install(connection, _STEPS)
         self.running: list[RowAccess] = []
         self._layouts: dict[int, Layout] = {}

@@ -113,7 +113,6 @@ class RemoteTransaction:
     def reads_latest(self) -> bool:
         return self.isolation < Isolation.REPEATABLE_READ
 
-
     # ── requests ──
 
     def request(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> list[Reply]:
@@ -278,7 +277,7 @@ class RemoteTransaction:
                 starting[-1] += ", WITH CONSISTENT SNAPSHOT"
             self.sent(self._server.run(starting, Effect.READS), with_savepoints=False)
 
-    def pause(self) -> None:
+    def pause(self, retried: bool = False) -> None:
         self.numbers.clear()
 
     def nested_statements(self) -> AbstractContextManager[None]:
@@ -286,8 +285,3 @@ class RemoteTransaction:
 
     def lock(self) -> None:
         pass
-
-    def stop_waiting(self) -> None:
-        pass
-
-

@@ -36,6 +36,7 @@ from fauna.session.ddl import lost_temporary_tables, run_ddl
 from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import failed, without_secrets_in_error
+from fauna.session.fastpath import write
 from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, BulkInsert, bulk_insert
 from fauna.session.fastpath.offload import OffloadedPlan, count_offloaded, offload_socket, prepared_read, text_read
 from fauna.session.fastpath.select import select
@@ -213,7 +214,9 @@ class Session(State):
     def _end(self, running: Statement, count: int) -> None:
         """End a statement. What a query node runs locally for a routed statement is a part of that."""
         lifecycle.end(self, running, count if self.routed is None else 0)
-        self.transactions.pause(retried=self.statement.retried)
+        transactions = self.transactions
+        if transactions.current is not None or transactions.gathering:
+            transactions.pause(retried=self.statement.retried)
 
     def _run_known[Source](
         self, plan: Plan, args: Sequence[Stored], guarded: Callable[[Source, Attempt | None], Result], source: Source
@@ -224,8 +227,11 @@ class Session(State):
             return guarded(source, None)
         saved, used = None, running.used
         try:
-            if type(plan) is QueryPlan and plan.in_c:
-                return select(self, plan, args)
+            if not plan.path:
+                plan.path.append(select if type(plan) is QueryPlan and plan.in_c else write.choose(plan))
+            if (path := plan.path[0]) is not None:
+                result: Result = path(self, plan, args)
+                return result
             saved = self.variables.save()
             return run_plans.run(self, plan, args, self.packet_forms)
         except Exception as problem:  # noqa: BLE001 (`guarded` raises it again)

@@ -57,8 +57,7 @@ class CommitAttachments:
         self._written = 0
 
     def write(self, transaction: Transaction) -> None:
-        """Write the pending statements; after MustWait, the repeated call writes the rest.
-"""
+        """Write the pending statements; after MustWait, the repeated call writes the rest."""
         shards = transaction.written or (SINGLE_SHARD,)
         for sql, params in self.lines[self._written :]:
             found = self.placed(params, shards) if shards else None
@@ -165,6 +164,8 @@ class Transactions:
         "within",
     )
 
+    is_xa = False
+
     def __init__(
         self, storage: Storage, user: str, variables: SessionVariables, watch: Watch, ended: Callable[..., None]
     ) -> None:
@@ -195,7 +196,6 @@ class Transactions:
     def takes_long(self) -> bool:
         """Return whether ending the transaction is too slow for the event loop."""
         return self.current is not None and self.current.is_large
-
 
     def set_next(self, isolation: str | None, read_only: bool | None) -> None:
         """Apply SET TRANSACTION without a scope."""
@@ -233,7 +233,9 @@ class Transactions:
             level = self.next.level if alone else isolation  # it decides about a single statement's locks on gaps and sources
             transaction = cast(Transaction, self.remote.begin(level, self._lock_wait_timeout_s(), alone=alone))
         else:
-            terms = TransactionOptions(isolation, False, self._lock_wait_timeout_s(), self._watch, alone, self._user, self._checks)
+            terms = TransactionOptions(
+                isolation, False, self._lock_wait_timeout_s(), self._watch, alone, self._user, self._checks
+            )
             transaction = self._storage.engine.begin(terms)
         if consistent_snapshot and isolation >= REPEATABLE_READ:
             transaction.open_snapshot()
@@ -286,7 +288,6 @@ class Transactions:
         """Treat a statement such as EXPLAIN as a read: it begins a transaction, or uses up SET TRANSACTION in autocommit mode."""
         if self.for_reading() is None and not self.within:
             self.end_autocommit_read()
-
 
     @property
     def is_read_only(self) -> bool:
@@ -421,10 +422,7 @@ class Transactions:
         if self.part:
             self._end_part(keep=True)
         if self.current is not None:
-            if not retried:
-                self.current.stop_waiting()
-            self.current.pause()
-
+            self.current.pause(retried)
 
     def end_statement(self) -> Ticket | None:
         """End a write, committing it in autocommit mode."""
@@ -480,10 +478,6 @@ class Transactions:
         if transaction is not None:
             transaction.rollback()
 
-    @property
-    def is_xa(self) -> bool:
-        return False
-
     def must_be_ordinary(self) -> None:
         """Check a statement that ends the transaction; `XaTransactions` refuses it, as only XA statements may do that."""
 
@@ -494,7 +488,6 @@ class Transactions:
 
     def must_open_tables(self) -> None:
         """Check a statement that reads a table outside the transaction; the state of an XA transaction may forbid it."""
-
 
     def leave(self) -> Transactions:
         """Roll back on disconnect or reset, and return the `Transactions` that the session uses from now on."""

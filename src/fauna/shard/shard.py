@@ -93,10 +93,6 @@ LATEST: Final = MatchCheck("", (), "", looks=True)
 """The check of a locking read that locks no row, because its rows are locked before or afterwards."""
 
 
-
-
-
-
 @dataclass(slots=True, unsafe_hash=True)
 class Written:
     """The result of a write. `changes` counts affected rows, without those of triggers; `rows` come from RETURNING."""
@@ -104,8 +100,6 @@ class Written:
     changes: int
     last_rowid: int
     rows: Sequence[Row] = ()
-
-
 
 
 class TransactionOptions(NamedTuple):
@@ -142,8 +136,6 @@ class Rows(Protocol):
         ...
 
     def close(self) -> None: ...
-
-
 
 
 class Transaction(Protocol):
@@ -197,12 +189,8 @@ class Transaction(Protocol):
         If the plan is outdated after that, the statement gets `PlanOutdated` before it uses the table."""
         ...
 
-    def pause(self) -> None:
-        """End a client's statement."""
-        ...
-
-    def stop_waiting(self) -> None:
-        """Withdraw the finished statement's lock request."""
+    def pause(self, retried: bool) -> None:
+        """End a client's statement. Unless that is `retried`, its lock request is withdrawn."""
         ...
 
     def open_snapshot(self) -> None:
@@ -272,7 +260,6 @@ class Statements(Protocol):
     def packets(self, statement: Planned, params: Params, form: PacketForm) -> Packets | None:
         """Run a query inline and encode all rows as packets. Return None, having done nothing, if `query` must run it."""
         ...
-
 
     def packet_source(self, statement: Planned, params: Params, form: PacketForm) -> ShardPacketSource | None:
         """Run a query like `packets`, for a long result that is streamed and not inline."""

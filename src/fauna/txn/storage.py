@@ -30,6 +30,7 @@ class Storage:
     """The open shards of an instance.
 
     shards     by number; the first has the catalog, the accounts and all single tables
+    catalog    only `publish` replaces it
     catalogs   a counter that increases with each new `catalog`
     gate       the commit gate; None while there is one shard
     publishing  held from the commit of DDL until `catalog` has its result
@@ -66,8 +67,8 @@ class Storage:
             self.database = name_database(self.shards[0])  # before the first block, whose genesis depends on it
             identify(self.shards[0], self.database, 0)
             _make_system_tables(self.shards[0])
-            self._catalog = self._load_catalog()
-            engine.slots, engine.references = lambda: self._catalog.slots, self._references
+            self.catalog = self._load_catalog()
+            engine.slots, engine.references = lambda: self.catalog.slots, self._references
             self._open_others(wanted)
             self.readings: Final = None if read_only else ClockReadings(directory.path)
             self.clock.record = self.readings.add if self.readings is not None else None
@@ -76,23 +77,18 @@ class Storage:
             self.close()
             raise
 
-    @property
-    def catalog(self) -> Catalog:
-        return self._catalog
-
-    @catalog.setter
-    def catalog(self, catalog: Catalog) -> None:
-        self._catalog = catalog
+    def publish(self, catalog: Catalog) -> None:
+        self.catalog = catalog
         self.catalogs.rise()
 
     def visible_slots(self) -> SlotMap:
         """Return the slot map, which changes in one step with the commit that moves rows."""
         with self.engine.mutex:
-            return self._catalog.slots
+            return self.catalog.slots
 
     def _references(self, name: str) -> tuple[list[Reference], list[Reference]]:
         """Return the foreign keys of a table, and those that refer to it."""
-        catalog = self._catalog
+        catalog = self.catalog
         table = catalog.table_by_id(int(name[1:])) if name[1:].isdigit() else None
         if table is None:
             return [], []
@@ -117,7 +113,7 @@ class Storage:
     def change_catalog(self, change: Callable[[Catalog], Catalog]) -> None:
         """Replace the catalog by one derived from it, for callers that no exclusive transaction keeps apart."""
         with self._changing:
-            self.catalog = change(self._catalog)
+            self.publish(change(self.catalog))
 
     def _open_others(self, wanted: int) -> None:
         """Open the shards in the slot map, creating them for a new database, and run crash recovery."""
@@ -145,10 +141,11 @@ class Storage:
         if self.read_only:
             return  # a follower leaves unfinished DDL to its source
         atomic_ddl.recover(self.shards, self._ddl_time)
-        self.catalog = self._load_catalog()
+        self.publish(self._load_catalog())
         if new:
             branch = locked(self.shards[0])
-            before, self.catalog = self.catalog, self.catalog.with_slots(SlotMap.even(count))
+            before = self.catalog
+            self.publish(before.with_slots(SlotMap.even(count)))
             branch.statements.execute_ddl(store.save_statements(before, self.catalog), ())
             branch.commit().wait()
             atomic_ddl.recover(self.shards)
@@ -166,9 +163,6 @@ class Storage:
         meta = list(self.shards[0].autocommit_query(store.LOAD_META, (), inline=False))
         entries = list(self.shards[0].autocommit_query(store.LOAD_ENTRIES, (), inline=False))
         return store.load(meta[0], entries)  # type: ignore[arg-type]
-
-
-
 
     def coordinator(self) -> LocalCoordinator:
         """Return the coordinator, creating it on first use."""
@@ -200,9 +194,7 @@ class Storage:
         """Add new shards to the database, together with the catalog that lists them."""
         self.shards.extend(new)
         self.gate = self.engine.gate
-        self.catalog = catalog
-
-
+        self.publish(catalog)
 
     def close(self) -> None:
         self.engine.close()

@@ -146,7 +146,6 @@ class ShardedTransaction:
     def reads_latest(self) -> bool:
         return self.isolation < Isolation.REPEATABLE_READ
 
-
     # ── snapshots ──
 
     @property
@@ -483,15 +482,12 @@ class ShardedTransaction:
 
     # ── hooks of the session ──
 
-    def pause(self) -> None:
+    def pause(self, retried: bool = False) -> None:
         for each in self.numbers:
             each.clear()
-
 
     def nested_statements(self) -> AbstractContextManager[None]:
         return nullcontext()
 
     def lock(self) -> None:
         pass
-
-    stop_waiting = lock

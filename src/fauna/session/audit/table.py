@@ -138,7 +138,7 @@ def _run(storage: Storage, text: str, wait_s: float) -> None:
     def define() -> None:
         transaction.lock()
         plan = plan_ddl(parse(text), storage.catalog, server_context())
-        transaction.published = lambda: setattr(storage, "catalog", plan.catalog)
+        transaction.published = lambda: storage.publish(plan.catalog)
         run_on_shards(storage, transaction, plan, range(len(storage.shards)))
 
     try:
@@ -158,8 +158,6 @@ def _change(storage: Storage, shard: int, sql: str, rows: Sequence[Sequence[Any]
     except BaseException:
         transaction.rollback()
         raise
-
-
 
 
 def server_context() -> DdlContext:

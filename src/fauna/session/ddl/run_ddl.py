@@ -174,8 +174,6 @@ def _online(session: State, statement: ast.Statement) -> OnlineDdl[Any] | None:
     return None
 
 
-
-
 def commits_first(session: State, statement: ast.Statement) -> bool:
     """Return whether DDL commits the open transaction.  On temporary tables, only CREATE and DROP TEMPORARY do not."""
     is_plain_drop = isinstance(statement, ast.DropTable) and not statement.temporary and not session.transactions.within
@@ -187,8 +185,14 @@ def _run_locked(
     session: State, statement: ast.Statement, online: OnlineDdl[Any] | None, *, temporary: bool, ends_transaction: bool
 ) -> Result:
     """Lock the shards, then plan, run and commit the statement."""
-    joins = temporary and session.remote is not None and not _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
-    transaction = cast(ExclusiveTransaction, session.transactions.for_writing()) if joins else session.transactions.for_definition()
+    joins = (
+        temporary
+        and session.remote is not None
+        and not _is_outside_transactions(session, statement, ends_transaction=ends_transaction)
+    )
+    transaction = (
+        cast(ExclusiveTransaction, session.transactions.for_writing()) if joins else session.transactions.for_definition()
+    )
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     transaction.lock()
     if session.remote is not None:
@@ -209,7 +213,7 @@ def _run_locked(
         counters.forget(session.storage.catalog, plan.catalog)
         counters.forget_tables([table for name, table in temporaries.items() if plan.temporaries.get(name) is not table])
         if plan.commits:
-            session.storage.catalog = plan.catalog
+            session.storage.publish(plan.catalog)
         if sequence is not None:
             session.instance.numbers.sequences.forget(sequence.id)
 
@@ -279,8 +283,6 @@ def _refuse_early(session: State, statement: ast.Statement) -> None:
     except SqlError as problem:
         if is_early(problem, statement):
             raise
-
-
 
 
 def _plan_without_rows(session: State, statement: ast.Statement, draft: Catalog) -> DdlPlan:
@@ -366,8 +368,6 @@ def _run_script(session: State, transaction: ExclusiveTransaction, plan: DdlPlan
         hooks.sealed(session)
 
 
-
-
 def _emptying(session: State, plan: DdlPlan) -> DdlPlan:
     """Have the script delete the rows of the temporary tables that it drops, on a query node.
 
@@ -422,10 +422,6 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     result = session.done(affected=affected, insert_id=insert_id, info=info)
     result.durable = durable
     return result
-
-
-
-
 
 
 def _fill_committed(session: State, plan: DdlPlan) -> tuple[int, int]:

@@ -32,6 +32,7 @@ class XaTransactions(Transactions):
     """The transaction state of a session in an XA transaction.  `own` is the XA state; `current` is set until it is prepared."""
 
     __slots__ = ("_claim", "_ordinary", "own")
+    is_xa = True
 
     def __init__(self, ordinary: Transactions, claim: Claim, own: Own) -> None:
         super().__init__(ordinary._storage, ordinary._user, ordinary._variables, ordinary._watch, ordinary._ended)
@@ -44,10 +45,6 @@ class XaTransactions(Transactions):
         self.read_only = ordinary.next.take_read_only()
         self.explicit = True
 
-    @property
-    def is_xa(self) -> bool:
-        return True
-
     # ── what the state allows ──
 
     def _must_be_active(self) -> None:
@@ -59,7 +56,6 @@ class XaTransactions(Transactions):
 
     def must_open_tables(self) -> None:
         self._must_be_active()
-
 
     def begin(self, *, read_only: bool | None = None, consistent_snapshot: bool = False) -> None:
         self.must_be_ordinary()

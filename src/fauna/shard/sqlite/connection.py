@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import IntEnum
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
@@ -74,7 +75,7 @@ class Guard:
     """
 
     __slots__ = (
-        "indexing",
+        "indexing", "_was_called",
         "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_checks", "_value_bytes", "inline", "interrupted",
         "checks_left", "mode", "pace", "replaying", "stop", "timed", "watch",
     )  # fmt: skip
@@ -91,7 +92,7 @@ class Guard:
         self.timed = False  # timed checks count; they also fire in the engine's own short statements
         self.replaying = False  # earlier changes are being replayed
         self.indexing = False  # see sorted_index.py
-        self._ticked = False
+        self._was_called = self._ticked = False
         self._timed_checks = 0
         self._pending: Exception | None = None
         self.interrupted = False
@@ -108,10 +109,10 @@ class Guard:
             if self._limit is not None:
                 self._limit(_LENGTH_LIMIT, _INLINE_VALUE_BYTES if inline else self._value_bytes)
         self.mode = mode
-        self._ticked = False
-        self._timed_checks = 0
-        self._pending = self.stop = None
-        self.interrupted = False
+        if self._was_called:
+            self._was_called = self._ticked = self.interrupted = False
+            self._timed_checks = 0
+            self._pending = self.stop = None
 
     def save(self) -> tuple[Any, ...]:
         """Return the state of the running statement, for `restore` after others have run in the middle of it."""
@@ -120,6 +121,7 @@ class Guard:
     def restore(self, saved: tuple[Any, ...]) -> None:
         self.start(saved[0], inline=saved[1], mode=saved[2])
         self.checks_left, self.timed, self._ticked, self._pending, self.replaying = saved[3:]
+        self._was_called = True
 
     @contextmanager
     def suspended(self) -> Iterator[None]:
@@ -139,7 +141,7 @@ class Guard:
 
     def on_progress(self, by_clock: bool = False) -> bool:
         """Check the statement, as SQLite's progress handler: raising interrupts it, and True fails a write."""
-        watch = self.watch
+        watch, self._was_called = self.watch, True
         reason: Exception | None = watch.stop_reason() if watch is not None else None
         if by_clock and not self.timed:
             return False
@@ -177,7 +179,7 @@ class Guard:
 
     def tick(self, *arguments: object) -> int:
         """Implement fauna_tick(): return 1, or raise the error that stops the statement."""
-        self._ticked = True
+        self._was_called = self._ticked = True
         if self._pending is not None:
             reason, self._pending = self._pending, None
             raise reason
@@ -188,10 +190,6 @@ class Guard:
         if self.inline:
             raise MustMove
         return 1
-
-    def is_replaying(self, *arguments: object) -> int:
-        """Implement fauna_replaying(): return 1 during a replay."""
-        return int(self.replaying)
 
 
 class Handle:
@@ -312,7 +310,7 @@ def open_connection(
         FreeRows(connection)
         configure(connection)
         if writer:
-            connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
+            connection.create_scalar_function("fauna_replaying", partial(getattr, guard, "replaying"), 0)
             connection.create_scalar_function("fauna_indexing", lambda *_: guard.indexing, 0, deterministic=True)
         guard.install(connection, settings.inline_steps)
         if not writer:

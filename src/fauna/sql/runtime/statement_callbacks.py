@@ -41,7 +41,7 @@ from fauna.catalog.values import text_of
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.long_strings import by_pieces
 from fauna.parser.raw_text import raw
-from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
+from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current, this_thread
 from fauna.shard.supervisor import paced
 from fauna.sql import user_variables
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
@@ -68,7 +68,7 @@ from fauna.sqltypes import INT64_MAX, INT64_MIN, Kind, SqlType, scaled_of, to_un
 
 
 def _um(changed: Any) -> Any:
-    context = current()
+    context = getattr(this_thread, "context", None) or current()
     context.matched += 1
     context.row = context.matched
     if changed:
@@ -78,7 +78,7 @@ def _um(changed: Any) -> Any:
 
 
 def _um_row() -> int:
-    context = current()
+    context = getattr(this_thread, "context", None) or current()
     context.row = context.matched + 1
     context.muted = False
     context.row_muting = True
@@ -267,7 +267,7 @@ def _seq_read(number: int, which: int) -> Any:
 
 
 def _fk_checks() -> int:
-    return int(current().foreign_key_checks)
+    return int((getattr(this_thread, "context", None) or current()).foreign_key_checks)
 
 
 def _b2t(value: Any) -> Any:

@@ -34,7 +34,8 @@ from fauna.shard.sqlite.transactions.commits import Commit
 from fauna.shard.sqlite.transactions.exclusive import Exclusive
 from fauna.shard.sqlite.transactions.locks import Reference
 from fauna.shard.sqlite.transactions.snapshots import RecentCommits, Snapshot
-from fauna.shard.sqlite.transactions.transaction import State, Transaction
+from fauna.shard.sqlite.transactions.states import State
+from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.shard.sqlite.transactions.waits import Waits
 from fauna.shard.sqlite.wal.group_commit import CommitDependency, GroupCommit
 from fauna.shard.sqlite.writer import MOMENT_S, take

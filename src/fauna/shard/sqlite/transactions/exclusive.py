@@ -190,8 +190,9 @@ class Exclusive:
 
     # -- statements
 
-    def pause(self) -> None:
-        pass
+    def pause(self, retried: bool) -> None:
+        if not retried:
+            self.stop_waiting()
 
     def open_snapshot(self) -> None:
         pass

@@ -219,19 +219,20 @@ class Table:
 
     # -- conflicts
 
-    def others(self, owner: Transaction | None) -> list[Footprint]:
-        """Return the footprints that `owner` must respect.
+    def others(self, owner: Transaction) -> Collection[Footprint]:
+        """Return the footprints that `owner` must respect, which may include its own.
 
         A single statement passes commits that only wait for the disk, because its own reply comes after theirs."""
-        others = [each for user, each in self.users.items() if user is not owner]
-        if others and owner is not None and owner.is_alone:
-            respected = [each for each in others if not each.owner.is_committing or each.owner.waiters]
-            owner.has_passed |= len(respected) < len(others)
-            return respected
-        return others
+        if not owner.is_alone:
+            return self.users.values()
+        respected = [each for user, each in self.users.items() if not user.is_committing or user.waiters]
+        owner.has_passed |= len(respected) < len(self.users)
+        return respected
 
-    def blocks_search(self, others: Sequence[Footprint], wanted: Range, *, shared: bool) -> Blocked | None:
-        for other in others:
+    def blocks_search(self, owner: Transaction, wanted: Range, *, shared: bool) -> Blocked | None:
+        for other in self.others(owner):
+            if other.owner is owner:
+                continue
             if other.is_whole:
                 return Blocked(self, (other.owner,))
             if other.changes:
@@ -240,21 +241,22 @@ class Table:
                         return Blocked(self, (other.owner,), key, shared)
         return None
 
-    def blocks_row(self, others: Sequence[Footprint], mine: Footprint, key: Hashable, *, shared: bool) -> Blocked | None:
-        queues = shared and key not in mine.shares and key not in mine.rows
-        holders = [each.owner for each in others if each.holds(key, shared=shared) or queues and each.wanted == key]
+    def blocks_row(self, others: Collection[Footprint], mine: Footprint, key: Hashable, *, shared: bool) -> Blocked | None:
+        """Find the holders of a key that `mine` does not have yet. A shared lock also queues behind those who wait."""
+        holders = [
+            each.owner for each in others
+            if (key in each.rows or each.is_whole or (each.wanted == key if shared else key in each.shares)) and each is not mine
+        ]  # fmt: skip
         return Blocked(self, holders, key, shared) if holders else None
 
-    def blocks_change(self, others: Sequence[Footprint], mine: Footprint, change: Change) -> Blocked | None:
+    def blocks_change(self, others: Collection[Footprint], mine: Footprint, change: Change) -> Blocked | None:
         _, key, old, new = change
+        if key not in mine.rows and (blocked := self.blocks_row(others, mine, key, shared=False)) is not None:
+            return blocked
         for other in others:
-            if key in other.rows or key in other.shares or other.is_whole:
-                return self.blocks_row(others, mine, key, shared=False)
-        for other in others:
-            if other.searches and (other.searches_for(old) or other.searches_for(new)):
-                return Blocked(self, (other.owner,))
-            if other.frees and new is not None and self._has_freed(other, old, new):
-                return Blocked(self, (other.owner,))
+            if (other.searches or other.frees) and other is not mine:
+                if other.searches_for(old) or other.searches_for(new) or other.frees and new and self._has_freed(other, old, new):
+                    return Blocked(self, (other.owner,))
         return None
 
     def _has_freed(self, other: Footprint, old: Row | None, new: Row) -> bool:

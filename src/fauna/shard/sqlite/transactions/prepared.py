@@ -20,7 +20,8 @@ from fauna.native.library import encode_row_changes
 from fauna.shard.shard import READ_COMMITTED, TransactionOptions, waited
 from fauna.shard.sqlite.prepared_records import DELETE, INSERT, SELECT, WITHOUT_PARTS, name_of_part
 from fauna.shard.sqlite.transactions.changes import Change
-from fauna.shard.sqlite.transactions.transaction import OPEN, Transaction
+from fauna.shard.sqlite.transactions.states import OPEN
+from fauna.shard.sqlite.transactions.transaction import Transaction
 from fauna.sqltypes import Ticket
 
 if TYPE_CHECKING:
@@ -109,7 +110,9 @@ def find(engine: Engine) -> dict[str, Prepared]:
         try:
             found[str(gtrid)] = _reopened(engine, str(gtrid), json.loads(without_digest(str(text))))
         except ValueError, LookupError, TypeError, Malformed:
-            raise StartError(f"prepared transaction '{gtrid!s}' in '{first.path}' is damaged", "restore it from a backup") from None
+            raise StartError(
+                f"prepared transaction '{gtrid!s}' in '{first.path}' is damaged", "restore it from a backup"
+            ) from None
     return found
 
 
@@ -119,7 +122,9 @@ def _reopened(engine: Engine, gtrid: str, record: dict[str, Any]) -> Prepared:
         for shard in engine.shards:
             shard.open_image(None, False)
         for part in range(1, record["parts"] + 1):
-            ((_, text),) = engine.shards[0].autocommit_query(f"{SELECT} WHERE gtrid = ?1", (name_of_part(gtrid, part),), inline=False)
+            ((_, text),) = engine.shards[0].autocommit_query(
+                f"{SELECT} WHERE gtrid = ?1", (name_of_part(gtrid, part),), inline=False
+            )
             changes = [_decoded(engine, number, b64decode(each)) for number, each in json.loads(without_digest(str(text)))]
             must_spill = transaction.changes.add(changes)
             with engine.mutex:

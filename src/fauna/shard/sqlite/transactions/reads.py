@@ -12,7 +12,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Collection, Iterator
 from contextlib import nullcontext
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import apsw
@@ -47,12 +46,12 @@ Source = tuple[Handle, Callable[..., None], bool]
 """A connection, the function that gives it back, and whether other queries are running on it."""
 
 
-def briefly[Found](handle: Handle, attempt: Callable[[], Found]) -> Found | None:
+def briefly[Found](handle: Handle, attempt: Callable[..., Found], *arguments: object) -> Found | None:
     """Try a query without effects under the limits of the event loop. Return None, leaving no trace, if it is too long."""
     context = getattr(this_thread, "context", None)
     warnings = context.warnings_count if context is not None else 0
     try:
-        return attempt()
+        return attempt(*arguments)
     except MustMove:
         handle.guard.forget_stats()
         if context is not None:
@@ -88,17 +87,22 @@ class Reads:
         """Run a short query in the image, under the latch. A long one raises MustMove if `inline`, and otherwise gives None."""
         image = self._image
         handle = image.handle
+        saved = None
         if image.depth:
             handle.renew_cursor()
-        with handle.guard.suspended() if image.depth else _NOTHING:
-            handle.guard.start(watch, inline=True)
-            try:
-                if inline:
-                    return run_inline(handle, sql, params, self._rows_max)
-                return briefly(handle, partial(run_inline, handle, sql, params, self._rows_max))
-            finally:
-                if handle.has_versions:  # it would keep reading the history as of now
-                    image.drop()
+            saved = handle.guard.save()
+        handle.guard.start(watch, inline=True)
+        try:
+            return (
+                run_inline(handle, sql, params, self._rows_max)
+                if inline
+                else briefly(handle, run_inline, handle, sql, params, self._rows_max)
+            )
+        finally:
+            if saved is not None:
+                handle.guard.restore(saved)
+            if handle.has_versions:  # it would keep reading the history as of now
+                image.drop()
 
     def on_file(
         self, sql: str, params: Params, tables: Collection[str] | None, reader: Transaction | None, snapshot: Snapshot | None,
@@ -136,8 +140,6 @@ class Reads:
             return packets
         finally:
             release()
-
-
 
     def packet_source(
         self, statement: Planned, params: Params, form: PacketForm, reader: Transaction | None, snapshot: Snapshot | None,
@@ -250,7 +252,9 @@ class Reads:
             holder.has_views = True
             return views.open(holder)
 
-    def _prepare(self, view: View, tables: list[Table], reader: Transaction | None, snapshot: Snapshot | None, inline: bool) -> None:
+    def _prepare(
+        self, view: View, tables: list[Table], reader: Transaction | None, snapshot: Snapshot | None, inline: bool
+    ) -> None:
         """Bring these tables of a view to the state that the query must see."""
         count, undos = (len(reader.changes), reader.undos) if reader is not None else (0, view.undos)
         if view.undos != undos and view.tables:

@@ -30,6 +30,7 @@ from fauna.shard.sqlite.transactions.image import Capture
 from fauna.shard.sqlite.transactions.locks import Blocked, Range, Table, all_rows
 from fauna.shard.sqlite.transactions.reads import briefly
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
+from fauna.shard.sqlite.transactions.states import OPEN
 from fauna.shard.statement_thread import outside_statement
 from fauna.sqltypes import MustMove, Row
 
@@ -60,7 +61,7 @@ class Statements:
     def _enter(self, inline: bool) -> None:
         """Take the latch, with the image ready for writing. The caller releases it."""
         transaction, image = self.branch, self._image
-        if transaction.wait is not None or not transaction.is_open:
+        if transaction.wait is not None or transaction.state is not OPEN:
             transaction.resume()
         if not self._latch.acquire(False):
             transaction.engine.take_latch(transaction.watch, inline)
@@ -104,7 +105,6 @@ class Statements:
             return None
         snapshot = transaction.note_read(statement, params, True)
         return self._reads.packets(statement, params, form, transaction, snapshot, transaction.watch)
-
 
     def packet_source(self, statement: Planned, params: Params, form: PacketForm) -> PacketStream | None:
         transaction = self.branch
@@ -248,6 +248,42 @@ class Statements:
                     self._locked(inline, partial(self._lock_found, each.table, batch, shared, refreshes))
         return self._latest(statement.sql, params, statement.tables, inline)
 
+    def lock_by_key(
+        self, statement: Planned, find: str, params: Params, form: PacketForm | None, *, inline: bool, shared: bool
+    ) -> Packets | list[Row] | None:
+        """Do `lock_query` for a pure query with one unique search, whose rowid `find` selects with the same parameters.
+
+        Return the row as packets in `form`, or else in a list. None means that `lock_query` must do it."""
+        transaction, image = self.branch, self._image
+        self._enter(inline)
+        try:
+            handle, name = image.handle, statement.tables[0]
+            if image.depth:
+                return None
+            handle.guard.start(transaction.watch, inline=inline)
+            rowids: Any = handle.execute(find, params).fetchall()
+            if not rowids:
+                return None
+            with self._mutex:
+                transaction.lock_rows(image.tables.get(name) or image.table(name), rowids[0], shared=shared)
+            if transaction.stale is not None:
+                transaction.stale.refreshed.add((name, rowids[0][0]))
+            found: Packets | list[Row] | None
+            found = (
+                handle.execute(statement.sql, params).fetchall()
+                if form is None
+                else handle.in_c.packets(statement.sql, params, form)
+            )  # type: ignore[assignment]
+            return found
+        except apsw.Error, EngineError:
+            return None
+        except SqlError as problem:
+            if transaction.wait is None and problem.errno not in (*STOPPED, 1205, 1213):
+                return None  # it may be due to an uncommitted row
+            transaction.fail(problem)
+        finally:
+            self._latch.release()
+
     def _latest(self, sql: str, params: Params, tables: Collection[str], inline: bool) -> AnyRows:
         """Read rows that locked searches cover, without the latch."""
         return self._reads.on_file(sql, params, tables, self.branch, None, self.branch.watch, inline)
@@ -344,10 +380,11 @@ class Statements:
                 image.depth -= 1
                 image.capture = outer
                 handle.guard.timed = False
-            written = Written(image.connection.changes(), 0, rows)
+            connection = image.connection
+            changed = connection.changes()
             if renumbers and capture.rows:
                 image.renumber(capture)
-            written.last_rowid = image.connection.last_insert_rowid()
+            written = Written(changed, connection.last_insert_rowid(), rows)
             if searches and not (capture.rows or capture.matched or len(changes) > mark):
                 self._lock_searches(searches, params, shared=False)
             self._take(capture)
@@ -445,7 +482,11 @@ class Statements:
             for batch in _in_batches(iter(rows), BATCH_ROWS if independent else 1):
                 self._must_go_on()
                 done += 1
-                first = self._write_row(sql, batch[0], done, renumbers) if len(batch) == 1 else self._write_batch(sql, batch, done, renumbers)
+                first = (
+                    self._write_row(sql, batch[0], done, renumbers)
+                    if len(batch) == 1
+                    else self._write_batch(sql, batch, done, renumbers)
+                )
                 total.changes, total.last_rowid = total.changes + first.changes, first.last_rowid
                 done += len(batch) - 1
         except BaseException:
@@ -538,7 +579,11 @@ def _in_batches(rows: Iterator[Params], size: int) -> Iterator[list[Params]]:
         try:
             for row in islice(rows, size):
                 batch.append(row)
-                if size > 1 and len(batch) & 15 == 1 and sum([len(each) for each in row if type(each) in (str, bytes)]) > LARGE_BYTES >> 6:
+                if (
+                    size > 1
+                    and len(batch) & 15 == 1
+                    and sum([len(each) for each in row if type(each) in (str, bytes)]) > LARGE_BYTES >> 6
+                ):
                     break
         except SqlError as problem:
             if batch and problem.errno not in (*STOPPED, 1205, 1213):

@@ -1,8 +1,8 @@
 """A transaction on all shards of an instance: a list of changes, its locks, and its snapshot.
 
-    READ COMMITTED    each query sees the latest commit. Searches are locked for one statement, and rows until the end
-    REPEATABLE READ   plain queries see the snapshot of the first. Writes and locking reads use the latest rows; see stale_reads.py
-    SERIALIZABLE      a plain query locks its searches, and sees the latest commit
+READ COMMITTED    each query sees the latest commit. Searches are locked for one statement, and rows until the end
+REPEATABLE READ   plain queries see the snapshot of the first. Writes and locking reads use the latest rows; see stale_reads.py
+SERIALIZABLE      a plain query locks its searches, and sees the latest commit
 """
 
 from __future__ import annotations
@@ -11,7 +11,6 @@ import sys
 import time
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from enum import Enum
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
@@ -27,6 +26,7 @@ from fauna.shard.sqlite.transactions.locks import Blocked, Footprint, Range, Ref
 from fauna.shard.sqlite.transactions.snapshots import Snapshot
 from fauna.shard.sqlite.transactions.stale_reads import READS_MAX, StaleReads
 from fauna.shard.sqlite.transactions.statements import Statements
+from fauna.shard.sqlite.transactions.states import OPEN, State
 from fauna.shard.sqlite.transactions.waits import Wait
 from fauna.sqltypes import MustWait, Row, Ticket
 from fauna.ticket import done_ticket
@@ -48,16 +48,6 @@ _UNPLANNED: Final = sys.maxsize
 _DEADLOCK: Final = 1213
 
 
-class State(Enum):
-    OPEN = 1
-    ENDING = 2  # handed to the engine: prepared, or about to be logged or undone
-    COMMITTING = 3  # in the log, but not durable yet
-    ENDED = 4
-
-
-OPEN: Final = State.OPEN
-
-
 class Transaction:
     """Implements `shard.Transaction`. One thread uses it at a time; others change its locks and its wait under the mutex.
 
@@ -69,7 +59,7 @@ class Transaction:
 
     __slots__ = (
         "_claims",
-        "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "_statements", "_yields", "changes",
+        "_courteous_until_s", "_kept", "_marks", "_planned", "_savepoints", "_searches", "statements", "_yields", "changes",
         "counters", "engine", "footprints", "has_passed", "has_views", "is_alone", "lock_wait_timeout_s", "reads_latest",
         "snapshot", "stale", "state", "terms", "undos", "wait", "waiters", "watch",
     )  # fmt: skip
@@ -97,7 +87,7 @@ class Transaction:
         self._searches: list[list[Range]] = []  # each locked range's list; the first `_kept` are of finished statements
         self._marks: list[int] = []  # the number of changes before each running statement
         self._savepoints: dict[str, int] = {}
-        self._statements: dict[int, Statements] = {}
+        self.statements: dict[int, Statements] = {}
         self._planned = _UNPLANNED  # `Engine.definitions` when the running statement's plan was checked
         self._courteous_until_s = 0.0
         self._claims: tuple[Hashable, ...] = ()
@@ -155,9 +145,9 @@ class Transaction:
         return self.snapshot.slots if self.snapshot is not None else None
 
     def writer(self, shard: int) -> Statements:
-        statements = self._statements.get(shard)
+        statements = self.statements.get(shard)
         if statements is None:
-            statements = self._statements[shard] = Statements(self, self.engine.shards[shard])
+            statements = self.statements[shard] = Statements(self, self.engine.shards[shard])
         return statements
 
     reader = writer
@@ -219,7 +209,9 @@ class Transaction:
             self.rollback()
         raise problem
 
-    def pause(self) -> None:
+    def pause(self, retried: bool) -> None:
+        if self.wait is not None and not retried:
+            self.stop_waiting()
         self._planned = _UNPLANNED
         if self._claims:
             with self.engine.mutex:
@@ -345,10 +337,9 @@ class Transaction:
         if self.engine.moved_at > self._planned:
             self._plan_again()
         if len(table.users) > 1:
-            others = table.others(self)
-            blocked = table.blocks_search(others, wanted, shared=shared)
+            blocked = table.blocks_search(self, wanted, shared=shared)
             if blocked is None and shared and keeps:
-                blocked = _locked_row_in(table, others, wanted)
+                blocked = _locked_row_in(table, [each for each in table.others(self) if each is not mine], wanted)
             if blocked is not None:
                 self.wait_for(blocked if keeps else blocked._replace(key=None))
         if keeps and not mine.is_whole:
@@ -357,9 +348,10 @@ class Transaction:
     def lock_rows(self, table: Table, keys: Iterable[Hashable], *, shared: bool, waits_in_turn: bool = True) -> None:
         """Lock rows, or other keys of a table. Unless it `waits_in_turn`, the waiter does not get the lock but tries again."""
         mine = self.footprints.get(table) or self._enter(table, shared=shared)
-        others = table.others(self) if len(table.users) > 1 else ()
         for key in keys:
-            if others and (blocked := table.blocks_row(others, mine, key, shared=shared)) is not None:
+            if key in mine.rows or shared and key in mine.shares:
+                continue
+            if len(table.users) > 1 and (blocked := table.blocks_row(table.others(self), mine, key, shared=shared)) is not None:
                 self.wait_for(blocked if waits_in_turn else blocked._replace(key=None))
             if mine.is_whole:
                 continue
@@ -397,8 +389,8 @@ class Transaction:
 
     def lock_table(self, table: Table) -> None:
         mine = self.footprints.get(table) or self._enter(table)
-        if others := table.others(self):
-            self.wait_for(Blocked(table, [each.owner for each in others]))
+        if holders := [each.owner for each in table.others(self) if each is not mine]:
+            self.wait_for(Blocked(table, holders))
         mine.become_whole()
 
     def lock_changes(self, changes: list[Change]) -> None:
@@ -432,7 +424,7 @@ class Transaction:
         other = table.shard.tables.get(reference.other)
         if other is not None and len(other.users) > (self in other.users):
             wanted = other.with_values(reference.other_columns, (table.picker(reference.columns)(row),))
-            if (blocked := other.blocks_search(other.others(self), wanted, shared=True)) is not None:
+            if (blocked := other.blocks_search(self, wanted, shared=True)) is not None:
                 self.wait_for(blocked._replace(key=None))
 
     def must_be_fresh(self, table: Table, key: Hashable, latest: Callable[[], Row | None] | Row) -> None:
@@ -492,7 +484,7 @@ class Transaction:
         if self.has_views:
             for shard in self.engine.shards:
                 shard.views.take_from(self)
-        self._statements = {}  # they refer to it
+        self.statements = {}  # they refer to it
 
     def release_locks(self) -> None:
         """End the transaction, whose changes are visible or undone. Requires the mutex."""
